@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import logging
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -17,16 +18,36 @@ from cloudgrpc.errors import CloudError, DatabaseUnavailable, DataLost, Limit, N
 from cloudgrpc.meta.jobs import queue
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+    from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Sequence
 
     from cloudgrpc.core.jobs import JobKind
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.jobs.queue import FailureCount, JobAttempt
 
+log = logging.getLogger(__name__)
+
 RENEWALS_PER_LEASE = 4
 
 # Errors that aren't caused by the job: a node, the database or another service is temporarily unavailable.
 TRANSIENT_ERRORS = (Unavailable, Limit, NotNow)
+
+
+class PostponementLog:
+    """Logs why a worker's jobs are postponed, but only once, because thousands of files would fail the same way."""
+
+    def __init__(self, activity: str) -> None:
+        self._activity = activity
+        self._last_code = ""
+
+    @contextlib.contextmanager
+    def catching(self) -> Iterator[None]:
+        """Log and suppress a CloudError. `Jobs.running` has already rescheduled the job."""
+        try:
+            yield
+        except CloudError as error:
+            if error.code != self._last_code:
+                log.warning("%s postponed: %s", self._activity, error.code)
+            self._last_code = error.code
 
 
 class Jobs:
@@ -64,6 +85,11 @@ class Jobs:
             raise
         finally:
             renewal_task.cancel()
+
+    async def record_crash(self, attempt: JobAttempt, *, delay_us: int | None = None) -> None:
+        """Retry a job whose decoder died or timed out. It counts as a fault, though memory may just have been short."""
+        log.warning("decoder crashed or timed out on version %s (%s)", attempt.subject, attempt.kind.name)
+        await self._db.run(queue.fail, attempt, jobs.CRASHED, is_fault=True, delay_us=delay_us)
 
     async def run_due(self, kind: JobKind, do: Callable[[str], Awaitable[None]]) -> None:
         """Call `do` with the subject of each due job. The callback must remove or reschedule the job."""

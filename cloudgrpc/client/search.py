@@ -35,6 +35,9 @@ class WordResults:
     unread_count: int
     # False if content search is turned off, or the gateway is too old.
     supports_contents: bool
+    partly_read_count: int = 0
+    # The path and reason of each file that the gateway listed.
+    partly_read: tuple[tuple[str, str], ...] = ()
 
 
 def search(session: Session, folder: RemotePlace, request: pb.SearchFilesRequest) -> Iterator[list[RemotePlace]]:
@@ -66,7 +69,15 @@ def search_with_contents(session: Session, folder: RemotePlace, request: pb.Sear
     for entry in sorted(found.values(), key=lambda entry: (-entry.content_match.score, entry.path)):
         snippet = "".join(part.text for part in entry.content_match.snippet)
         matches.append(WordMatch(_locate(entry, folder), snippet, entry.content_match.page))
-    return WordResults(matches, sum(page.unread_count for page in pages), pages[-1].supports_contents)
+    return WordResults(
+        matches,
+        unread_count=sum(page.unread_count for page in pages),
+        supports_contents=pages[-1].supports_contents,
+        partly_read_count=sum(page.partly_read_count for page in pages),
+        partly_read=tuple(
+            (path_from(folder.path, file.path), file.reason) for page in pages for file in page.partly_read
+        ),
+    )
 
 
 def _iter_pages(

@@ -70,10 +70,10 @@ class JobKind:
 # minutes, 40 minutes, 5 hours and then a day, so there are at most four attempts in any 24 hours.
 PREVIEW = JobKind("preview", first_delay_us=5 * MINUTE_US, growth=8, max_faults=4)
 VIDEO_COPY = JobKind("video_copy", first_delay_us=5 * MINUTE_US, growth=8, max_faults=3)
-# Reads a document for content search. Only a gateway's crash counts as a fault, and the first may be a coincidence.
-INDEXING = JobKind("indexing", first_delay_us=5 * MINUTE_US, growth=8, max_faults=2)
+# Reads a document for content search. Only a crash counts as a fault, and memory may just have been short.
+INDEXING = JobKind("indexing", first_delay_us=5 * MINUTE_US, growth=8, max_faults=3)
 # Reads the next scanned page of a file, with the same rule for faults.
-OCR = JobKind("ocr", first_delay_us=5 * MINUTE_US, growth=8, max_faults=2)
+OCR = JobKind("ocr", first_delay_us=5 * MINUTE_US, growth=8, max_faults=3)
 # Verifies a digest claimed by a client. It's never given up, because a false claim must not be left in place.
 DIGEST = JobKind("digest", first_delay_us=5 * MINUTE_US, growth=8)
 

@@ -47,7 +47,7 @@ def extract(file: BinaryIO, request: Extraction) -> ExtractedText:
     except pypdfium2.PdfiumError as error:
         return ExtractedText(problem="locked" if error.err_code == pypdfium2.raw.FPDF_ERR_PASSWORD else "unreadable")
     except python_calamine.CalamineError:
-        return ExtractedText(problem="encrypted_workbook" if _is_encrypted_workbook(file) else "unreadable")
+        return ExtractedText(problem="encrypted_workbook" if is_encrypted(file) else "unreadable")
     return ExtractedText(text.getvalue())
 
 
@@ -91,8 +91,8 @@ def _read_used_cells(sheet: python_calamine.CalamineSheet) -> Iterator[list[obje
         yield [cells.get(column, "") for column in columns]
 
 
-def _is_encrypted_workbook(file: BinaryIO) -> bool:
-    """Return whether a workbook needs a password. Calamine only says so for a file that it opens by name."""
+def is_encrypted(file: BinaryIO) -> bool:
+    """Return whether an office file needs a password. Calamine only says so for a file that it opens by name."""
     file.seek(0)
     content = file.read()
     try:

@@ -17,7 +17,7 @@ from typing import Annotated, Literal
 
 from msgspec import Meta, Struct
 
-from cloudgrpc.core.search.readable_files import MAX_LETTERS, MAX_SCANNED_PAGES
+from cloudgrpc.core.search.readable_files import MAX_LETTERS, MAX_SCANNED_PAGES, Gap
 
 # Must match the command name in cli.py.
 COMMAND = "decode-previews"
@@ -148,13 +148,12 @@ AnyRequest = Request | LocationRequest | PlaceRequest | Conversion | Extraction 
 
 
 class DocumentText(Struct):
-    """The text that a document can be found by. A scan has no text, but no problem either."""
+    """The text that a document can be found by. A scan has no text, but no gap either."""
 
     text: str = ""
     # Whether the text is a PDF's pages, separated by `PAGE_BREAK`. No other text contains that character.
     has_pages: bool = False
-    # Set if the file is damaged, needs a password or isn't a document.
-    problem: Literal["", "unreadable"] = ""
+    gap: Gap = ""
     # The pages that need OCR, counted from 1. A photo of a paper is page 0.
     scanned_pages: Annotated[tuple[PageNumber, ...], Meta(max_length=MAX_SCANNED_PAGES)] = ()
 

@@ -70,6 +70,15 @@ def read_archive(archive: XmlArchive, max_letters: int) -> Iterator[str]:
                 yield from archive.read_text(name, TextCollector(OFFICE))
 
 
+def has_embedded_parts(archive: XmlArchive) -> bool:
+    """Return whether a Word file contains other files, such as a workbook or an imported web page."""
+    return any(
+        link.get("Type", "").endswith(("/aFChunk", "/oleObject", "/package")) and link.get("TargetMode") != "External"
+        for name in archive.find_parts(r"word/_rels/document\d*\.xml\.rels")
+        for _, link in archive.list_elements(name)
+    )
+
+
 def _read_open_document(archive: XmlArchive) -> Iterator[str]:
     yield from archive.read_text("content.xml", TextCollector(OPEN_DOCUMENT))
     # Headers and footers are in the page styles. A presentation's styles contain only its template's prompts.

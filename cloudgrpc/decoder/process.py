@@ -28,6 +28,7 @@ from cloudgrpc.decoder.messages import (
     LocationResult,
     Place,
     PlaceRequest,
+    ScanRequest,
 )
 from cloudgrpc.errors import DecoderUnavailable
 from cloudgrpc.system import executable
@@ -43,7 +44,6 @@ if TYPE_CHECKING:
         Location,
         LocationRequest,
         Request,
-        ScanRequest,
         TextRequest,
     )
 
@@ -62,7 +62,7 @@ MIN_TEXT_SEND_BYTES_S = 10_000
 
 DECODE_TIMEOUT_S = 60.0
 
-# Reading for search only gets otherwise idle CPU time, and a file that times out isn't tried again.
+# Reading for search only gets otherwise idle CPU time.
 READ_TEXT_TIMEOUT_S = 900.0
 
 # The maximum number of bytes JSON needs for one character.
@@ -117,6 +117,10 @@ class Decoder:
         """Return a document's text for content search. Return None or raise in the same cases as `decode`."""
         send_s = SEND_TIMEOUT_S + request.size_bytes / MIN_TEXT_SEND_BYTES_S
         return await self._run(request, content, send_s, partial(_receive_text, request))
+
+    async def can_read_scans(self) -> bool:
+        """Return whether tesseract can read a blank page inside the sandbox. Raises: DecoderUnavailable."""
+        return await self.read_text(ScanRequest(size_bytes=0, max_letters=1000, page=0), iter_pieces(b"")) is not None
 
     async def read_location(self, request: LocationRequest, content: Content) -> LocationResult | None:
         """Return the location in a piece of a photo. Return None or raise in the same cases as `decode`."""

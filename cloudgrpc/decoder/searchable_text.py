@@ -8,12 +8,18 @@ import re
 import time
 import unicodedata
 import zipfile
+from contextlib import suppress
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, BinaryIO
 
+import office_oxide
 import pypdfium2  # type: ignore[import-untyped]
 import python_calamine
+from PIL import ExifTags, Image, ImageSequence
+from striprtf.striprtf import rtf_to_text
 
-from cloudgrpc.core.search.readable_files import MAX_SCANNED_PAGES
+from cloudgrpc.core.search import page_text
+from cloudgrpc.core.search.readable_files import MAX_SCANNED_PAGES, Gap
 from cloudgrpc.decoder import documents, office_text, printed_pages
 from cloudgrpc.decoder.messages import CPU_LIMIT_S, PAGE_BREAK, PDF_SIGNATURE, DocumentText
 from cloudgrpc.decoder.zipped_xml import XmlArchive
@@ -25,8 +31,17 @@ if TYPE_CHECKING:
     from cloudgrpc.decoder.messages import TextRequest
 
 ZIP_SIGNATURE = b"PK\x03\x04"
-# The container of .xls files, and of any Office file that has a password.
+# The container of .doc and .xls files, and of any Office file that has a password.
 COMPOUND_FILE_SIGNATURE = b"\xd0\xcf\x11\xe0"
+# The names of a compound file's streams for Word's text and for an embedded object.
+WORD_STREAM = "WordDocument".encode("utf-16-le")
+OBJECT_STREAM = "\x03ObjInfo".encode("utf-16-le")
+RTF_SIGNATURE = b"{\\rtf"
+# Pictures are stored in hexadecimal, and striprtf would spend the whole time limit on stepping through them.
+RTF_PICTURE_DATA = re.compile(rb"(?<=\s)[0-9a-fA-F]{64}[0-9a-fA-F\r\n]*")
+# striprtf skips headers and footers, which is where an invoice has its phone and tax numbers.
+RTF_MARGIN = re.compile(rb"\{\\(?:(?:header|footer)[lrf]?|footnote)\b")
+TIFF_SIGNATURES = (b"II*\0", b"MM\0*", b"II+\0", b"MM\0+")
 # PDF viewers accept other bytes before the header, which some websites add by mistake.
 HEAD_BYTES = 1024
 LATE_PDF_HEADER = re.compile(rb"%PDF-\d\.\d *[\r\n]")
@@ -34,10 +49,6 @@ MAX_LETTER_BYTES = 4
 # These are 8% of random bytes. NUL isn't among them, because exports use it for padding.
 BINARY_CHARACTER = re.compile("[\x01-\x08\x0e-\x19]")
 MAX_BINARY_SHARE = 0.04
-
-# Scanner apps stamp their name or a date on a page, so a little text beside a large picture is still a scan.
-MAX_STAMP_LETTERS = 100
-MIN_SCAN_COVERAGE = 0.3
 
 # Stop well before the sandbox's limit, so that a slow file keeps the text read so far.
 READING_CPU_S = CPU_LIMIT_S / 2
@@ -60,38 +71,72 @@ ACCENT_AFTER = re.compile(
 )
 
 
+@dataclass
+class _Findings:
+    """What a reader notices besides the text."""
+
+    gap: Gap = ""
+    scanned_pages: list[int] = field(default_factory=list)
+
+
 def read_text(file: BinaryIO, request: TextRequest) -> DocumentText:
-    """Return the beginning of a file's text, or the reason it has none. Damage only loses the text after it."""
+    """Return the beginning of a file's text, and why any is missing. Damage only loses the text after it."""
     if request.is_photo:
         return DocumentText(scanned_pages=(0,) if printed_pages.shows_print(file) else ())
-    scanned_pages: list[int] = []
+    findings = _Findings()
     head = file.read(HEAD_BYTES)
     file.seek(0)
+    if head.startswith(TIFF_SIGNATURES):
+        return DocumentText(gap="pages" if _has_second_page(file) else "")
     has_pages = False
     if head.startswith(ZIP_SIGNATURE):
-        pieces = _read_archive(file, request.max_letters)
+        pieces = _read_archive(file, request.max_letters, findings)
     elif head.startswith(COMPOUND_FILE_SIGNATURE):
-        pieces = _read_old_workbook(file)
+        pieces = _read_compound_file(file, findings)
+    elif head.startswith(RTF_SIGNATURE):
+        pieces = _read_rtf(file, findings)
     elif head.startswith(PDF_SIGNATURE) or LATE_PDF_HEADER.search(head):
-        pieces = _read_pdf(file, scanned_pages)
+        pieces = _read_pdf(file, findings)
         has_pages = True
     else:
-        pieces = _read_plain_text(file, request.max_letters)
+        pieces = _read_plain_text(file, request.max_letters, findings)
 
+    text = _collect(pieces, request.max_letters, findings, has_pages=has_pages)
+    if text or findings.scanned_pages:
+        return DocumentText(text, has_pages, findings.gap, tuple(findings.scanned_pages))
+    with suppress(Exception):
+        if findings.gap and documents.is_encrypted(file):
+            findings.gap = "protected"
+    return DocumentText(gap=findings.gap)
+
+
+def _collect(pieces: Iterator[str], max_letters: int, findings: _Findings, *, has_pages: bool) -> str:
     text = io.StringIO()
     deadline = time.process_time() + READING_CPU_S
-    is_damaged = False
     try:
         for piece in pieces:
             text.write(_clean(piece) + PAGE_BREAK if has_pages else _clean(piece))
-            if text.tell() >= request.max_letters or time.process_time() > deadline:
+            if text.tell() > max_letters or time.process_time() > deadline:
+                findings.gap = "too_long"
                 break
-    except Exception:  # noqa: BLE001 - broken files raise errors of every kind
-        is_damaged = True
-    kept = text.getvalue()[: request.max_letters].rstrip()
-    if kept or scanned_pages:
-        return DocumentText(kept, has_pages, scanned_pages=tuple(scanned_pages))
-    return DocumentText(problem="unreadable" if is_damaged else "")
+    except Exception as error:  # noqa: BLE001 - broken files raise errors of every kind
+        findings.gap = "protected" if _is_password_error(error) else "unreadable"
+    return text.getvalue()[:max_letters].rstrip()
+
+
+def _is_password_error(error: Exception) -> bool:
+    if isinstance(error, pypdfium2.PdfiumError):
+        return error.err_code in {pypdfium2.raw.FPDF_ERR_PASSWORD, pypdfium2.raw.FPDF_ERR_SECURITY}
+    # This library has one class for all its errors.
+    return isinstance(error, office_oxide.OfficeOxideError) and "encrypt" in str(error).lower()
+
+
+def _has_second_page(file: BinaryIO) -> bool:
+    with suppress(Exception):
+        frames = ImageSequence.Iterator(Image.open(file, formats=["TIFF"]))
+        # The lowest bit marks a smaller copy of another frame.
+        return any(frame.tell() and not frame.getexif().get(ExifTags.Base.NewSubfileType, 0) & 1 for frame in frames)
+    return False
 
 
 def _clean(text: str) -> str:
@@ -101,9 +146,38 @@ def _clean(text: str) -> str:
     return WHITE_SPACE.sub(lambda match: "\n" if "\n" in match[0] else " ", text)
 
 
-def _read_archive(file: BinaryIO, max_letters: int) -> Iterator[str]:
-    with zipfile.ZipFile(file) as archive:
-        yield from office_text.read_archive(XmlArchive(archive), max_letters)
+def _read_archive(file: BinaryIO, max_letters: int, findings: _Findings) -> Iterator[str]:
+    with zipfile.ZipFile(file) as zipped:
+        archive = XmlArchive(zipped)
+        yield from office_text.read_archive(archive, max_letters)
+        findings.gap = archive.gap or ("embedded" if office_text.has_embedded_parts(archive) else "")
+
+
+def _read_rtf(file: BinaryIO, findings: _Findings) -> Iterator[str]:
+    content = RTF_PICTURE_DATA.sub(b"", file.read())
+    if b"\\objdata" in content:
+        findings.gap = "embedded"
+    content = RTF_MARGIN.sub(rb"{\\par", content)
+    # striprtf's pattern for links is greedy, and takes quadratic time on a long line. Line breaks mean nothing in RTF.
+    content = content.replace(b"{\\field", b"{\n\\field")
+    yield rtf_to_text(content.decode("cp1252", errors="replace"), errors="replace")  # type: ignore[no-untyped-call]
+
+
+def _read_compound_file(file: BinaryIO, findings: _Findings) -> Iterator[str]:
+    content = file.read()
+    file.seek(0)
+    if WORD_STREAM in content:
+        findings.gap = "embedded" if OBJECT_STREAM in content else ""
+        try:
+            yield office_oxide.Document.from_bytes(content, "doc").plain_text()
+        except office_oxide.OfficeOxideError as error:
+            if _is_password_error(error):
+                raise
+            # It may be a workbook that has a Word file inside it.
+            findings.gap = "embedded"
+        else:
+            return
+    yield from _read_old_workbook(file)
 
 
 def _read_old_workbook(file: BinaryIO) -> Iterator[str]:
@@ -118,26 +192,32 @@ def _read_old_workbook(file: BinaryIO) -> Iterator[str]:
                 yield " ".join(cells) + "\n"
 
 
-def _read_plain_text(file: BinaryIO, max_letters: int) -> Iterator[str]:
+def _read_plain_text(file: BinaryIO, max_letters: int, findings: _Findings) -> Iterator[str]:
     text = text_files.decode_any(file.read(max_letters * MAX_LETTER_BYTES))
     if len(BINARY_CHARACTER.findall(text)) > len(text) * MAX_BINARY_SHARE:
         raise ValueError("not a text file")
+    if file.read(1):
+        findings.gap = "too_long"
     yield text
 
 
-def _read_pdf(file: BinaryIO, scanned_pages: list[int]) -> Iterator[str]:
-    """Yield the text of each page, which is empty for a damaged page, and add the scans to `scanned_pages`."""
+def _read_pdf(file: BinaryIO, findings: _Findings) -> Iterator[str]:
+    """Yield the text of each page, which is empty for a damaged page, and add the scans to `findings`."""
     document = pypdfium2.PdfDocument(file)
     for index in range(len(document)):
         try:
             page = document[index]
             printed = page.get_textpage().get_text_range()
             text = "\n".join([printed, *_read_annotations(page)])
-            if len(scanned_pages) < MAX_SCANNED_PAGES and _is_scan(page, printed.strip()):
-                scanned_pages.append(index + 1)
+            if _is_scan(page, printed.strip()):
+                if len(findings.scanned_pages) < MAX_SCANNED_PAGES:
+                    findings.scanned_pages.append(index + 1)
+                else:
+                    findings.gap = "pages"
             page.close()
         except pypdfium2.PdfiumError:
             text = ""
+            findings.gap = "unreadable"
         text = ACCENT_BEFORE.sub(_attach_accent, text)
         yield ACCENT_AFTER.sub(_attach_accent, text)
 
@@ -146,11 +226,13 @@ def _is_scan(page: pypdfium2.PdfPage, text: str) -> bool:
     if not text:
         # Some printer drivers draw letters as shapes, so anything but a blank page counts.
         return bool(pypdfium2.raw.FPDFPage_CountObjects(page))
-    if len(text) > MAX_STAMP_LETTERS:
+    if page_text.is_gibberish(text):
+        return True
+    if len(text) > page_text.MAX_STAMP_LETTERS:
         return False
     bounds = (image.get_bounds() for image in page.get_objects([pypdfium2.raw.FPDF_PAGEOBJ_IMAGE]))
     area = sum((right - left) * (top - bottom) for left, bottom, right, top in bounds)
-    return bool(area >= MIN_SCAN_COVERAGE * page.get_width() * page.get_height())
+    return page_text.is_stamped_scan(text, area / max(1, page.get_width() * page.get_height()))
 
 
 def _read_annotations(page: pypdfium2.PdfPage) -> Iterator[str]:

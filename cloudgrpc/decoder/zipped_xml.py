@@ -6,13 +6,14 @@ import html
 import re
 import zipfile
 import zlib
-from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 from xml.parsers import expat
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
+
+    from cloudgrpc.core.search.readable_files import Gap
 
 # The limit for all parts together. Word needs up to 100 bytes of XML for each letter of heavily edited text.
 MAX_XML_BYTES = 32 << 20
@@ -92,6 +93,8 @@ class XmlArchive:
         self._archive = archive
         self._remaining_bytes = MAX_XML_BYTES
         self.names = archive.namelist()
+        # Why a part that was asked for wasn't read to its end.
+        self.gap: Gap = ""
 
     def find_parts(self, pattern: str) -> list[str]:
         """Return the matching names, with slide2 before slide10."""
@@ -123,9 +126,10 @@ class XmlArchive:
     def _parse(self, name: str, parser: expat.XMLParserType) -> Iterator[None]:
         """Feed a part to the parser, pausing after each block."""
         # zipfile raises RuntimeError for a part that needs a password.
-        errors = (KeyError, EOFError, ValueError, RuntimeError, zipfile.BadZipFile, zlib.error, expat.ExpatError)
-        with suppress(*errors):
+        errors = (EOFError, ValueError, RuntimeError, zipfile.BadZipFile, zlib.error, expat.ExpatError)
+        try:
             if self._archive.getinfo(name).compress_type not in SAFE_COMPRESSION:
+                self.gap = "unreadable"
                 return
             with self._archive.open(name) as part:
                 while block := part.read(min(BLOCK_BYTES, self._remaining_bytes)):
@@ -134,6 +138,10 @@ class XmlArchive:
                     yield
                 # Newer versions of expat may postpone parsing until they know that no more is coming.
                 parser.Parse(b"", True)
+        except KeyError:
+            return
+        except errors:
+            self.gap = "unreadable" if self._remaining_bytes else "too_long"
 
 
 def strip_prefix(tag: str) -> str:

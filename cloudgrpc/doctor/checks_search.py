@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import asyncio
 from typing import TYPE_CHECKING
 
 from cloudgrpc.decoder import programs
+from cloudgrpc.decoder.process import Decoder
 from cloudgrpc.doctor.findings import DoctorFinding, make_note, make_ok
+from cloudgrpc.errors import DecoderUnavailable
 from cloudgrpc.terminal.language import tr
 
 if TYPE_CHECKING:
@@ -29,15 +32,29 @@ def run_checks(config: Config) -> Iterator[DoctorFinding]:
             packages=" ".join(TESSERACT_PACKAGES),
         )
         yield make_note("search", problem, advice)
+    elif not asyncio.run(_can_read_scans()):
+        problem = tr("scans can only be found by name, because tesseract doesn't work in the sandbox")
+        advice = tr("Use your system's own tesseract. {remedy:install_packages}", packages=" ".join(TESSERACT_PACKAGES))
+        yield make_note("search", problem, advice)
     else:
         yield make_ok("search", tr("scans can be read in French and English"))
 
 
 def diagnose_tesseract() -> str:
-    """Return why scans can't be read on this machine, or "" if they can."""
+    """Return what has to be installed to read scans, or "" if nothing is missing."""
     tesseract = programs.find_tesseract()
     if tesseract is None:
         return tr("scans can only be found by name, because tesseract isn't installed or doesn't start")
     if names := ", ".join(tesseract.missing_languages):
         return tr("scans can only be found by name, because tesseract is missing language data: {names}", names=names)
     return ""
+
+
+async def _can_read_scans() -> bool:
+    decoder = Decoder(is_for_ocr=True)
+    try:
+        return await decoder.can_read_scans()
+    except DecoderUnavailable:
+        return False
+    finally:
+        await decoder.close()

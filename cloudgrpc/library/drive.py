@@ -144,7 +144,13 @@ class Drive:
         request = pb.SearchFilesRequest(words=words, with_shares=folder.path == "/")
         results = search_with_contents(self._session, folder, request)
         matches = (SearchMatch(records.entry_of(match.place), match.snippet, match.page) for match in results.matches)
-        return SearchResults(tuple(matches), results.unread_count, results.supports_contents)
+        return SearchResults(
+            tuple(matches),
+            results.unread_count,
+            results.supports_contents,
+            results.partly_read_count,
+            results.partly_read,
+        )
 
     def favourites(self) -> Iterator[Entry]:
         """Yield your favourites sorted by path, including those shared with you."""

@@ -55,11 +55,14 @@ class SearchMatch:
 
 @dataclass(frozen=True)
 class SearchResults:
-    """A search's matches. Some may be missing if files haven't been read yet, or the server can't search contents."""
+    """A search's matches. Some may be missing if files weren't fully read, or the server can't search contents."""
 
     matches: tuple[SearchMatch, ...]
     unread_count: int
     supports_contents: bool
+    partly_read_count: int = 0
+    # The path of each document that wasn't fully read, and a reason such as "protected". A long list is cut short.
+    partly_read: tuple[tuple[str, str], ...] = ()
 
 
 @dataclass(frozen=True)

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: a8acd7f2084f8e975ca9ea24f5988bf3ade037a96ff229bf9b3e2330f017b672
+# sha256 of the proto: 8edd36a725067ef4175fe826c95ad3ac9038d273eb05886c80fd926d5dc7c438

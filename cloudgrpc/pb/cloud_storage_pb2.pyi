@@ -3884,6 +3884,8 @@ class SearchFilesResponse(_message.Message):
     UNREAD_COUNT_FIELD_NUMBER: _builtins.int
     HIDDEN_COUNT_FIELD_NUMBER: _builtins.int
     IS_WAITING_FOR_ADMIN_FIELD_NUMBER: _builtins.int
+    PARTLY_READ_COUNT_FIELD_NUMBER: _builtins.int
+    PARTLY_READ_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     next_page_token: _builtins.str
     supports_words: _builtins.bool
@@ -3896,9 +3898,15 @@ class SearchFilesResponse(_message.Message):
     """see count_hidden; add up the pages' counts"""
     is_waiting_for_admin: _builtins.bool
     """true if some of the unread files won't be read until an admin allows downloading them"""
+    partly_read_count: _builtins.int
+    """With in_contents: how many of the searched documents weren't fully read. Add up the pages' counts."""
     @_builtins.property
     def found(self) -> _containers.RepeatedCompositeFieldContainer[Global___FoundEntry]:
         """unsorted; an empty page isn't necessarily the last one"""
+
+    @_builtins.property
+    def partly_read(self) -> _containers.RepeatedCompositeFieldContainer[Global___PartlyReadFile]:
+        """up to page_size of them"""
 
     def __init__(
         self,
@@ -3911,14 +3919,48 @@ class SearchFilesResponse(_message.Message):
         unread_count: _builtins.int = ...,
         hidden_count: _builtins.int = ...,
         is_waiting_for_admin: _builtins.bool = ...,
+        partly_read_count: _builtins.int = ...,
+        partly_read: _abc.Iterable[Global___PartlyReadFile] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["found", b"found", "hidden_count", b"hidden_count", "is_waiting_for_admin", b"is_waiting_for_admin", "next_page_token", b"next_page_token", "success", b"success", "supports_contents", b"supports_contents", "supports_words", b"supports_words", "unread_count", b"unread_count"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["found", b"found", "hidden_count", b"hidden_count", "is_waiting_for_admin", b"is_waiting_for_admin", "next_page_token", b"next_page_token", "partly_read", b"partly_read", "partly_read_count", b"partly_read_count", "success", b"success", "supports_contents", b"supports_contents", "supports_words", b"supports_words", "unread_count", b"unread_count"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___SearchFilesResponse: _TypeAlias = SearchFilesResponse  # noqa: Y015
+
+@_typing.final
+class PartlyReadFile(_message.Message):
+    """A document that may contain words that a search can't find."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    FILE_ID_FIELD_NUMBER: _builtins.int
+    PATH_FIELD_NUMBER: _builtins.int
+    REASON_FIELD_NUMBER: _builtins.int
+    file_id: _builtins.str
+    path: _builtins.str
+    """see FoundEntry"""
+    reason: _builtins.str
+    """"too_large", "too_long" (only its beginning was read), "protected", "format" (unsupported), "unreadable",
+    "embedded" (it contains other files), "pages" (only its first scanned pages were read), "no_ocr" (the server can't
+    read its scanned pages at present) or "outdated" (waiting to be read again after an upgrade). More may be added.
+    """
+    def __init__(
+        self,
+        *,
+        file_id: _builtins.str = ...,
+        path: _builtins.str = ...,
+        reason: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_id", b"file_id", "path", b"path", "reason", b"reason"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___PartlyReadFile: _TypeAlias = PartlyReadFile  # noqa: Y015
 
 @_typing.final
 class FoundEntry(_message.Message):

@@ -110,6 +110,8 @@ def test_search_check_names_missing_tesseract_or_language(doctor: Doctor, tmp_pa
     tesseract.chmod(0o755)
     assert "missing language data: fra" in doctor(PATH=tmp_path).text("search", "note")
     tesseract.write_text(f"{tesseract.read_text()}echo fra\n")
+    assert "doesn't work in the sandbox" in doctor(PATH=tmp_path).text("search", "note")
+    tesseract.write_text('#!/bin/sh\n[ "$1" != --list-langs ] || printf "eng\nfra\nosd\n"\n')
     assert "French and English" in doctor(PATH=tmp_path).text("search", "ok")
 
 

@@ -42,7 +42,10 @@ def test_shell_and_library_search_contents(make_cluster: Callable[..., LocalClus
     terminal.expect_exact("a.txt\r\n    Le ]0;title loyer est dû\r\n")
     assert terminal.wait_for_exit() == 0
 
+    user.upload("broken.pdf", b"%PDF-1.7")
+    index_everything(cluster)
     with Drive(cluster.address, key=user.add_key().key) as drive:
+        assert drive.search("vente").partly_read == (("/broken.pdf", "unreadable"),)
         results = drive.search("loyer", "/Baux")
         assert [(match.entry.path, match.snippet) for match in results.matches] == [
             ("/Baux/b.txt", "est loyer, loyers et loyers")
@@ -59,11 +62,14 @@ def test_shell_and_library_search_contents(make_cluster: Callable[..., LocalClus
     assert [found.path for found in (*first.found, *second.found)] == ["/Baux/b.txt", "/a.txt"]
     assert not second.next_page_token
 
+    note = "1 file couldn't be fully searched:\n    /broken.pdf: damaged or unreadable"
+    assert note in person.run_in_process("find", "--contents", "vente")
+
     # Without its nodes, the gateway can't read a file again.
     cluster.kill("node1", "node2", "node3")
     with cluster.transaction("rw") as cursor:
         cursor.execute("DELETE FROM search_row")
-    assert "hasn't read 3 files yet" in person.run_in_process("find", "--contents", "bail", "vente")
+    assert "hasn't read 4 files yet" in person.run_in_process("find", "--contents", "bail", "vente")
 
 
 def test_search_says_when_content_search_is_off(user: GrpcUser, tmp_path: Path) -> None:

@@ -145,8 +145,9 @@ def test_row_only_opens_for_its_own_version_and_kind(database, alice):
 def test_rows_of_highly_compressed_file_keep_only_its_beginning():
     rng = random.Random(1)
     text = "first " + " ".join(rng.randbytes(4).hex() for _ in range(5000))
-    words, packed = build_rows(text, has_pages=False, size_bytes=1000)
+    words, packed, gap = build_rows(text, has_pages=False, size_bytes=1000)
     assert b" first " in words
+    assert gap == "too_long"
     assert len(words) + len(packed) <= MAX_SIZE_RATIO * 1000
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import io
+import struct
 import zipfile
 from pathlib import Path
 
@@ -51,6 +52,25 @@ def build_plain_pdf(*pages: bytes, annotations: bytes = b"") -> bytes:
     return b"%PDF-1.4\n" + body + b"trailer<</Root 1 0 R>>\n%%EOF"
 
 
+def build_doc(text: str) -> bytes:
+    """Build a Word 97 file with one piece of text. Its sectors are the FAT, the directory and two streams of eight."""
+    word = bytearray(4096)
+    struct.pack_into("<HH6xH20xH28xH12xI72xH", word, 0, 0xA5EC, 193, 0x0200, 14, 22, len(text), 93)
+    pieces = struct.pack("<BIIIHIH", 2, 16, 0, len(text), 0, 2048, 0)
+    struct.pack_into("<II", word, 0x1A2, 0, len(pieces))
+    struct.pack_into("2048s", word, 2048, text.encode("utf-16-le"))
+    fields = (62, 3, 0xFFFE, 9, 6, 1, 1, 0, 4096, -2, 0, -2, 0, 0)
+    header = struct.pack("<8s16x5H10x9i", bytes.fromhex("d0cf11e0a1b11ae1"), *fields)
+    fat = struct.pack("<18i", -3, -2, *range(3, 10), -2, *range(11, 18), -2)
+    entries = [("Root Entry", 5, -1, 1, -2, 0), ("WordDocument", 2, 2, -1, 2, 4096), ("1Table", 2, -1, -1, 10, 4096)]
+    directory = b"".join(
+        struct.pack("<64sHBB3i36xiQ", name.encode("utf-16-le"), 2 * len(name) + 2, kind, 1, left, -1, *rest)
+        for name, kind, left, *rest in entries
+    )
+    sectors = header.ljust(512, b"\xff") + fat.ljust(512, b"\xff") + directory.ljust(512, b"\0")
+    return sectors + word + pieces.ljust(4096, b"\0")
+
+
 def word_run(text: str) -> str:
     return f"<w:r><w:t>{text}</w:t></w:r>"
 
@@ -66,6 +86,9 @@ def test_sandbox_reads_every_format():
     expected = {(TESTS / path).read_bytes(): text for path, text in samples.items()}
     expected |= {FRENCH.encode(encoding): FRENCH for encoding in ("utf-16", "utf-32", "cp1252")}
     expected[build_plain_pdf(FRENCH.encode("cp1252"))] = FRENCH
+
+    expected[build_doc(FRENCH)] = FRENCH
+    expected[rb"{\rtf1 Yaound\'e9}"] = "Yaoundé"
 
     async def read_all() -> None:
         async def stream(content: bytes):
@@ -148,23 +171,24 @@ def test_text_reader_detects_encoding_and_has_no_pages(encoding):
 
 
 def test_long_file_keeps_its_beginning():
-    assert read(("a" + "é" * 100).encode(), max_letters=5).text == "aéééé"
+    assert read(("a" + "é" * 100).encode(), max_letters=5) == DocumentText("aéééé", gap="too_long")
+    assert read(b"whole", max_letters=5) == DocumentText("whole")
     assert read(build_workbook(sheet_xml([["row"]] * 100)), max_letters=11).text.split() == ["Sheet1", "row"]
 
 
 @pytest.mark.parametrize(
-    "content",
+    ("content", "gap"),
     [
-        (TESTS / "page/files/office/protected.docx").read_bytes(),
-        (TESTS / "page/files/office/letter.docx").read_bytes()[:900],
-        build_pdf([["secret"] * 7], password="1234"),
-        b"%PDF-1.7 and nothing else",
-        bytes(range(1, 256)),
+        ((TESTS / "page/files/office/protected.docx").read_bytes(), "protected"),
+        ((TESTS / "page/files/office/letter.docx").read_bytes()[:900], "unreadable"),
+        (build_pdf([["secret"] * 7], password="1234"), "protected"),
+        (b"%PDF-1.7 and nothing else", "unreadable"),
+        (bytes(range(1, 256)), "unreadable"),
     ],
     ids=["password", "truncated", "pdf-password", "damaged-pdf", "binary"],
 )
-def test_unreadable_file_has_no_text(content):
-    assert read(content) == DocumentText(problem="unreadable")
+def test_unreadable_file_has_no_text(content, gap):
+    assert read(content) == DocumentText(gap=gap)
 
 
 def test_entities_are_not_expanded():
@@ -176,3 +200,18 @@ def test_entities_are_not_expanded():
 def test_zip_bomb_is_read_only_up_to_budget():
     document = f"<p><t>first</t>{' ' * zipped_xml.MAX_XML_BYTES}<t>last</t></p>"
     assert read_line(build_zip({"word/document.xml": document, "word/footer1.xml": "<t>footer</t>"})) == "first"
+
+
+def test_rtf_reader_includes_footers_but_not_pictures():
+    content = rb"{\rtf1\ansi{\footer 677 12 34 56\par}{\pict\pngblip %b}Re\'e7u 15 \u8364?}" % (b"0f" * 500)
+    assert read_line(content) == "677 12 34 56 Reçu 15 €"
+
+
+@pytest.mark.parametrize(("kind", "gap"), [("aFChunk", "embedded"), ("package", "embedded"), ("chart", "")])
+def test_word_file_with_embedded_parts_is_not_fully_read(kind, gap):
+    parts = {"word/document.xml": word_run("Bail"), "word/_rels/document.xml.rels": f'<Relationship Type="r/{kind}"/>'}
+    assert read(build_zip(parts)) == DocumentText("Bail", gap=gap)
+
+
+def test_damaged_part_is_not_fully_read():
+    assert read(build_zip({"word/document.xml": "<t>Bail</x>"})) == DocumentText("Bail", gap="unreadable")

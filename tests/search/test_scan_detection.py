@@ -26,13 +26,25 @@ def list_scanned_pages(content, *, is_photo=False):
 
 def test_pdf_page_needs_ocr_if_it_has_a_picture_and_at_most_a_stamp():
     scan = photograph(height=200)
-    pages = ["Title", scan, "", (scan, "Scanned with a free app"), (scan, RECEIPT)]
-    assert list_scanned_pages(build_pdf(pages)) == (2, 4)
+    signature = (
+        "Digitally signed by Marie Mbarga, Direction Générale des Impôts, on 12 May 2026 at 10:42, reference 7F3A-99C1"
+    )
+    pages = ["Title", scan, "", (scan, "Scanned with a free app"), (scan, RECEIPT * 3), (scan, signature)]
+    assert list_scanned_pages(build_pdf(pages)) == (2, 4, 6)
+
+
+def test_pdf_page_needs_ocr_if_its_text_has_no_words():
+    shifted = "".join(chr(ord(letter) - 29) if "a" <= letter <= "z" else letter for letter in RECEIPT)
+    pages = [RECEIPT, shifted, "!#$% &'(! )#+" * 9, "12/05 150 000 FCFA\n" * 20, "Nom " + "." * 90]
+    assert list_scanned_pages(build_pdf(pages)) == (2, 3)
 
 
 def test_long_scan_stops_at_page_limit():
     pages = ["Title", *[photograph(height=200)] * 30]
-    assert list_scanned_pages(build_pdf(pages)) == tuple(range(2, 2 + MAX_SCANNED_PAGES))
+    content = build_pdf(pages)
+    document = searchable_text.read_text(io.BytesIO(content), TextRequest(len(content), MAX_LETTERS))
+    assert document.gap == "pages"
+    assert document.scanned_pages == tuple(range(2, 2 + MAX_SCANNED_PAGES))
 
 
 @pytest.mark.parametrize("conditions", [{}, {"tilt": 9}, {"tilt": -15, "turn": 90}, {"is_dim": True}], ids=str)

@@ -5,7 +5,10 @@ from __future__ import annotations
 import zlib
 
 import pytest
+from msgspec.structs import replace
 
+from cloudgrpc.config import Config
+from cloudgrpc.core.accounts.site import from_config
 from cloudgrpc.core.backups.backup_format import GZIP_WBITS
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.jobs import OCR
@@ -42,7 +45,7 @@ def read_page(database, person, version_id):
     """Pretend to read a file's next page. Return its number, or None if it has to wait."""
     page = database.run(scan_jobs.claim, person.account_id, version_id)
     if page:
-        database.run(scan_jobs.finish, page, *add_page(page.text, page.number, f"scan{page.number}", SIZE_BYTES))
+        database.run(scan_jobs.finish, page, *add_page(page.job.text, page.number, f"scan{page.number}", SIZE_BYTES))
     return page and page.number
 
 
@@ -74,6 +77,17 @@ def test_scan_over_daily_budget_waits_without_holding_up_other_accounts(database
     for table in ("job", "pace"):
         database.age(table, "due_at", DAY_US)
     assert read_page(database, alice, long_id) == 1
+
+
+@pytest.mark.parametrize(
+    ("join", "sells", "is_read"), [("open", False, False), ("closed", True, False), ("invitation", False, True)]
+)
+def test_daily_budget_only_applies_with_open_sign_up_or_sales(database, alice, join, sells, is_read):
+    read_page(database, alice, add_scan(database, alice, "first.pdf", [1]))
+    database.sql(f"UPDATE pace SET due_at = due_at + {DAY_US - PAGE_US} WHERE SUBSTR(name, 1, 7) = 'scanned'")
+    has_budget = database.read(scan_jobs.needs_budget, replace(from_config(Config()), join=join, sells=sells))
+    version_id = add_scan(database, alice, "next.pdf", [1])
+    assert bool(database.run(scan_jobs.claim, alice.account_id, version_id, has_budget=has_budget)) == is_read
 
 
 def test_copy_of_waiting_scan_reuses_its_ocr(database, alice, bob):

@@ -92,8 +92,8 @@ class PreviewGenerator:
         async with contextlib.aclosing(self.content(claimed, cipher, request.parts)) as content:
             result = await decoder.decode(request, content)
         if result is None:
-            log.warning("decoder crashed or timed out on version %s", version_id)
-            await self._db.run(backlog.record_crash, claimed)
+            # Retry immediately, since a user may be waiting.
+            await self._jobs.record_crash(claimed.attempt, delay_us=0)
         elif result.problem or result.needs:
             log.debug(
                 "can't generate a preview for version %s: %s",

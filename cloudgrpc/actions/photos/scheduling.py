@@ -11,10 +11,10 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from cloudgrpc.actions.job_turns import JobTurns
+from cloudgrpc.actions.jobs import PostponementLog
 from cloudgrpc.core.jobs import PREVIEW
 from cloudgrpc.decoder import programs
 from cloudgrpc.decoder.process import Decoder
-from cloudgrpc.errors import CloudError
 from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.photos import backlog
 from cloudgrpc.system.fair_semaphore import FairSemaphore
@@ -72,7 +72,7 @@ class PreviewScheduler:
         self.semaphore = FairSemaphore(MAX_ON_DEMAND, MAX_ON_DEMAND_PER_ACCOUNT)
         self._asked: set[asyncio.Task[Any]] = set()
         self._backlog_turns = JobTurns(database, PREVIEW, restore_mode.is_paused)
-        self._last_failure = ""
+        self._postponements = PostponementLog("preview generation")
         self.is_enabled = settings.enabled
 
     async def generate_now(self, account_id: str, version_id: str) -> None:
@@ -139,16 +139,11 @@ class PreviewScheduler:
 
     async def _process_backlog(self, decoder: Decoder) -> bool:
         """Read some sidecar files and generate some previews. Return False if there were none."""
-        try:
+        with self._postponements.catching():
             has_read = await self._side_files.read_batch()
             has_made = await self._backlog_turns.take(partial(self._attempt, decoder))
-        except CloudError as error:
-            # Log a failure only once, because thousands of files would fail the same way.
-            if error.code != self._last_failure:
-                log.warning("preview generation postponed: %s", error.code)
-            self._last_failure = error.code
-            return False
-        return has_read or has_made
+            return has_read or has_made
+        return False
 
     async def _attempt(self, decoder: Decoder, version_id: str) -> None:
         await self._throttle.acquire(await self._generator.attempt(version_id, decoder))

@@ -4,18 +4,21 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import logging
+from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.job_turns import JobTurns
+from cloudgrpc.actions.jobs import PostponementLog
 from cloudgrpc.actions.photos.places import read_place
 from cloudgrpc.core.jobs import INDEXING
-from cloudgrpc.core.search.readable_files import MAX_LETTERS
+from cloudgrpc.core.search.readable_files import MAX_DOCUMENT_BYTES, MAX_LETTERS, TIFF_EXTENSIONS, get_extension
+from cloudgrpc.core.search.rereading import keep_earlier_text
 from cloudgrpc.core.search.row_limits import build_rows
+from cloudgrpc.core.search.word_lists import StoredText
 from cloudgrpc.decoder.messages import DocumentText, TextRequest
 from cloudgrpc.decoder.process import Decoder, iter_pieces
-from cloudgrpc.errors import CloudError, DataLost
+from cloudgrpc.errors import DataLost
 from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.search import indexing_jobs
 
@@ -26,8 +29,6 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.search.fetching import IndexFetcher
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.search.indexing_jobs import ClaimedIndexingJob
-
-log = logging.getLogger(__name__)
 
 # The polling interval while no job is due.
 POLL_INTERVAL_S = 2.0
@@ -45,7 +46,7 @@ class DocumentReader:
         self._should_wait = should_wait
         self._turns = JobTurns(database, INDEXING, should_wait)
         self._decoder = Decoder()
-        self._last_failure = ""
+        self._postponements = PostponementLog("reading files for content search")
         # Set when a file has been queued for OCR.
         self.has_found_scan = asyncio.Event()
 
@@ -65,17 +66,14 @@ class DocumentReader:
         if claimed is None:
             return
         check = partial(self._fetcher.check, claimed)
-        try:
-            # No error is the file's fault, so only the gateway's own crashes count towards giving up.
-            async with self._jobs.running(claimed.attempt, check=check, counts_faults=False):
-                await self._read(claimed)
-        except CloudError as error:
-            if isinstance(error, DataLost):
-                await self._db.run(indexing_jobs.record_lost, version_id)
-            # The job has been rescheduled. Log a failure only once, because many files would fail the same way.
-            if error.code != self._last_failure:
-                log.warning("reading files for content search postponed: %s", error.code)
-            self._last_failure = error.code
+        with self._postponements.catching():
+            try:
+                # No error is the file's fault, so only crashes count towards giving up.
+                async with self._jobs.running(claimed.attempt, check=check, counts_faults=False):
+                    await self._read(claimed)
+            except DataLost:
+                await self._db.run(indexing_jobs.record_lost, claimed.file)
+                raise
         await self._fetcher.rest()
 
     async def _read(self, claimed: ClaimedIndexingJob) -> None:
@@ -85,22 +83,40 @@ class DocumentReader:
         if file.is_photo:
             read_chunk = partial(self._stream_original, claimed)
             place = await read_place(self._db, self._decoder, file.version_id, file.size_bytes, read_chunk)
-            preview = await self._fetcher.read(claimed)
-            request = TextRequest(len(preview), MAX_LETTERS, is_photo=True)
-            content = iter_pieces(preview)
-        else:
-            request = TextRequest(file.size_bytes, MAX_LETTERS)
-            content = self._fetcher.stream(claimed)
-        async with contextlib.aclosing(content):
-            document = await self._decoder.read_text(request, content)
+        document = await (self._read_photo(claimed) if file.is_photo else self._read_original(claimed))
         if document is None:
-            log.warning("decoder crashed or timed out while reading the text of version %s", file.version_id)
-            document = DocumentText()
-        words, text = await asyncio.to_thread(build_rows, document.text, document.has_pages, file.size_bytes)
-        finish = partial(indexing_jobs.finish, place=place, scanned_pages=document.scanned_pages)
-        await self._db.run(finish, claimed.owner_id, file.version_id, words, text)
-        if document.scanned_pages:
+            await self._jobs.record_crash(claimed.attempt)
+            return
+        fresh = StoredText(document.text, document.has_pages)
+        merged, scanned_pages = await asyncio.to_thread(keep_earlier_text, fresh, document.scanned_pages, claimed.text)
+        rows = await asyncio.to_thread(build_rows, merged.text, merged.has_pages, file.size_bytes, document.gap)
+        finish = partial(indexing_jobs.finish, place=place, scanned_pages=scanned_pages)
+        await self._db.run(finish, claimed.owner_id, file.version_id, *rows)
+        if scanned_pages:
             self.has_found_scan.set()
+
+    async def _read_original(self, claimed: ClaimedIndexingJob) -> DocumentText | None:
+        async with contextlib.aclosing(self._fetcher.stream(claimed)) as content:
+            return await self._decoder.read_text(TextRequest(claimed.file.size_bytes, MAX_LETTERS), content)
+
+    async def _read_photo(self, claimed: ClaimedIndexingJob) -> DocumentText | None:
+        """Check whether a photo shows a paper, and whether a TIFF has more pages than its preview."""
+        file = claimed.file
+        preview = await self._fetcher.read(claimed)
+        request = TextRequest(len(preview), MAX_LETTERS, is_photo=True)
+        photo = await self._decoder.read_text(request, iter_pieces(preview))
+        if photo is None or get_extension(file.name) not in TIFF_EXTENSIONS:
+            return photo
+        if file.size_bytes > MAX_DOCUMENT_BYTES:
+            photo.gap = "too_large" if photo.scanned_pages else ""
+            return photo
+        as_document = replace(claimed, file=replace(file, is_photo=False))
+        await self._fetcher.check(as_document)
+        original = await self._read_original(as_document)
+        if original is None:
+            return None
+        photo.gap = "pages" if original.gap == "pages" else ""
+        return photo
 
     async def _stream_original(self, claimed: ClaimedIndexingJob, position: int) -> AsyncGenerator[memoryview]:
         await self._fetcher.check(claimed, position)

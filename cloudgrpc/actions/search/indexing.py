@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.units import format_size
 from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import DatabaseUnavailable
-from cloudgrpc.meta.search import index_rows, index_state, sweep
+from cloudgrpc.meta.search import index_rows, index_state, index_upgrade, sweep
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
@@ -77,6 +77,8 @@ class SearchIndexer:
         self._resting_until_s: dict[str, float] = {}
         # The accounts that have more unread files than their last sweep queued.
         self._backlogs: set[str] = set()
+        # The last version whose older rows were reviewed, or None once all have been.
+        self._reviewed_id: str | None = ""
         # Set when jobs have been queued.
         self.has_queued = asyncio.Event()
 
@@ -109,14 +111,24 @@ class SearchIndexer:
             return False
 
         local_ids, knows_all_nodes = await self._update_local_nodes()
-        premises = state.created_at, state.may_download, local_ids
+        is_reviewing = await self._review_old_rows()
+        premises = state.created_at, state.may_download, local_ids, is_reviewing
         if premises != self._premises:
             self._premises = premises
             self._swept_tokens.clear()
         has_more = await self._sweep_drives()
         if knows_all_nodes:
             await self._report_waiting(state)
-        return has_more
+        return has_more or is_reviewing
+
+    async def _review_old_rows(self) -> bool:
+        """Review some of the rows that an older release stored, and return whether more remain."""
+        if self._reviewed_id is not None:
+            files = await self._db.read(index_upgrade.list_old_files, self._reviewed_id, FILES_PER_SWEEP)
+            for file in files:
+                await self._db.run(index_upgrade.review, file)
+            self._reviewed_id = files[-1].version_id if len(files) == FILES_PER_SWEEP else None
+        return self._reviewed_id is not None
 
     async def _update_local_nodes(self) -> tuple[frozenset[str], bool]:
         """Return the nodes on the server's own disks, and whether every node has had time to say where it stores."""

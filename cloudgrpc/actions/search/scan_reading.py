@@ -7,13 +7,14 @@ import logging
 from functools import partial
 from typing import TYPE_CHECKING
 
+from cloudgrpc.actions.jobs import PostponementLog
 from cloudgrpc.core.jobs import OCR
-from cloudgrpc.core.search.readable_files import MAX_LETTERS
+from cloudgrpc.core.search.readable_files import MAX_LETTERS, Gap
 from cloudgrpc.core.search.row_limits import add_page
 from cloudgrpc.decoder import programs
 from cloudgrpc.decoder.messages import ScanRequest
 from cloudgrpc.decoder.process import READ_TEXT_TIMEOUT_S, Decoder, iter_pieces
-from cloudgrpc.errors import CloudError, DecoderUnavailable
+from cloudgrpc.errors import DecoderUnavailable
 from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.search import index_state, scan_jobs
 from cloudgrpc.system import clock
@@ -23,6 +24,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.actions.jobs import Jobs
     from cloudgrpc.actions.search.fetching import IndexFetcher
+    from cloudgrpc.core.accounts.site import SiteSettings
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.search.scan_jobs import ClaimedPage
 
@@ -36,18 +38,25 @@ class ScanReader:
     """Accounts take turns, a file each. `should_wait` returns whether more urgent work is waiting."""
 
     def __init__(
-        self, database: Database, fetcher: IndexFetcher, jobs: Jobs, *, should_wait: Callable[[], Awaitable[bool]]
+        self,
+        database: Database,
+        fetcher: IndexFetcher,
+        jobs: Jobs,
+        site: SiteSettings,
+        *,
+        should_wait: Callable[[], Awaitable[bool]],
     ) -> None:
         self._db = database
         self._fetcher = fetcher
         self._jobs = jobs
+        self._site = site
         self._should_wait = should_wait
         self._decoder = Decoder(is_for_ocr=True)
         self._has_ocr = False
         # The current or last file. Its content is kept until its last page, so that it's only downloaded once.
         self._job = queue.DueJob("", "")
         self._content = bytearray()
-        self._last_failure = ""
+        self._postponements = PostponementLog("reading scans for content search")
 
     async def read_page(self) -> bool:
         """Read the next page. Return False if there's nothing to do now. Raises: DecoderUnavailable."""
@@ -55,7 +64,8 @@ class ScanReader:
         if job is None or not await self._check_tesseract() or await self._should_wait():
             return False
         self._job = job
-        page = await self._db.run(scan_jobs.claim, job.account_id, job.subject)
+        has_budget = await self._db.read(scan_jobs.needs_budget, self._site)
+        page = await self._db.run(scan_jobs.claim, job.account_id, job.subject, has_budget=has_budget)
         if page is None or not await self._attempt(page):
             self._content = bytearray()
         await self._fetcher.rest()
@@ -70,7 +80,7 @@ class ScanReader:
             return True
         tesseract = await asyncio.to_thread(programs.find_tesseract)
         is_installed = tesseract is not None and not tesseract.missing_languages
-        works = is_installed and await self._recognise(bytearray(), page=0) is not None
+        works = is_installed and await self._decoder.can_read_scans()
         state = await self._db.read(index_state.get_state)
         if state and state.has_ocr != works:
             await self._db.run(index_state.set_has_ocr, has_ocr=works)
@@ -82,20 +92,17 @@ class ScanReader:
     async def _attempt(self, page: ClaimedPage) -> bool:
         """Read a page, and return whether to continue with the same file."""
         check = None if self._content else partial(self._fetcher.check, page.job)
-        try:
+        with self._postponements.catching():
             async with self._jobs.running(page.job.attempt, check=check, counts_faults=False):
                 return await self._read(page)
-        except CloudError as error:
-            if error.code != self._last_failure:
-                log.warning("reading scans for content search postponed: %s", error.code)
-            self._last_failure = error.code
-            return False
+        return False
 
     async def _read(self, page: ClaimedPage) -> bool:
         file = page.job.file
         self._content = self._content or await self._fetcher.read(page.job)
         deadline_s = clock.monotonic() + READ_TEXT_TIMEOUT_S
         page_text = await self._recognise(self._content, page.number)
+        gap: Gap = ""
         if page_text is None:
             if clock.monotonic() >= deadline_s:
                 # A slow page would have reached its CPU limit first.
@@ -104,9 +111,14 @@ class ScanReader:
             self._has_ocr = False
             if not await self._check_tesseract():
                 raise DecoderUnavailable(reason="tesseract is no longer installed")
+            # Each retry downloads the file again, so a file that has already lost a page gets no more of them.
+            if page.gap != "unreadable" and not OCR.is_exhausted(page.job.attempt.faults + 1):
+                await self._jobs.record_crash(page.job.attempt)
+                return False
             log.warning("OCR failed on page %d of version %s", page.number, file.version_id)
-        words, text = await asyncio.to_thread(add_page, page.text, page.number, page_text or "", file.size_bytes)
-        return await self._db.run(scan_jobs.finish, page, words, text)
+            gap = "unreadable"
+        rows = await asyncio.to_thread(add_page, page.job.text, page.number, page_text or "", file.size_bytes, gap)
+        return await self._db.run(scan_jobs.finish, page, *rows)
 
     async def _recognise(self, content: bytearray, page: int) -> str | None:
         document = await self._decoder.read_text(ScanRequest(len(content), MAX_LETTERS, page), iter_pieces(content))

@@ -2,11 +2,18 @@
 
 from __future__ import annotations
 
-# Raise this when the readers find more than before, so that every file is read again.
-READER_VERSION = 1
+from typing import Literal
 
-# About 80 pages. A longer file keeps its beginning.
-MAX_LETTERS = 200_000
+# Raise this when the readers find more than before, and say in `rereading` which files that affects.
+READER_VERSION = 2
+
+# Why a file wasn't fully read, or "" if it was. The proto's `PartlyReadFile` explains each reason.
+Gap = Literal[
+    "", "too_large", "too_long", "protected", "format", "unreadable", "embedded", "pages", "no_ocr", "outdated"
+]
+
+# About 800 pages. A longer file keeps its beginning.
+MAX_LETTERS = 2_000_000
 
 # OCR takes about ten CPU seconds for a page, so an account's budget is under an hour a day.
 MAX_SCANNED_PAGES = 20
@@ -21,8 +28,26 @@ MAX_TEXT_BYTES = 10 << 20
 # The only rule for which documents are fetched. The reader is then chosen by the file's first bytes.
 MAX_BYTES_BY_EXTENSION: dict[str, int] = {
     **dict.fromkeys(("pdf", "epub"), MAX_DOCUMENT_BYTES),
-    **dict.fromkeys(("docx", "docm", "dotx", "odt", "ott", "odg"), MAX_DOCUMENT_BYTES),
+    **dict.fromkeys(("doc", "rtf", "docx", "docm", "dotx", "odt", "ott", "odg"), MAX_DOCUMENT_BYTES),
     **dict.fromkeys(("pptx", "pptm", "ppsx", "potx", "odp", "otp"), MAX_DOCUMENT_BYTES),
     **dict.fromkeys(("xlsx", "xlsm", "xltx", "xls", "ods", "ots"), MAX_WORKBOOK_BYTES),
     **dict.fromkeys(("txt", "text", "md", "markdown", "rst", "tex", "csv", "tsv"), MAX_TEXT_BYTES),
 }
+
+# Documents that users would expect to be searched, but that have no reader.
+UNSUPPORTED_EXTENSIONS = ("ppt", "pps", "xlsb", "wps", "wpd", "sxw", "sxc", "xps", "oxps", "djvu", "pages", "numbers")
+# Pictures that may have more pages than their preview shows.
+TIFF_EXTENSIONS = ("tif", "tiff")
+
+
+def get_extension(name: str) -> str:
+    _, dot, extension = name.rpartition(".")
+    return extension.lower() if dot else ""
+
+
+def explain_skipped(name: str) -> Gap:
+    """Return the gap of a file that isn't fetched at all, or "" if it isn't a document."""
+    extension = get_extension(name)
+    if extension in MAX_BYTES_BY_EXTENSION:
+        return "too_large"
+    return "format" if extension in UNSUPPORTED_EXTENSIONS else ""

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
     from cloudgrpc.core.files.name_patterns import NamePattern
+    from cloudgrpc.core.search.readable_files import Gap
     from cloudgrpc.core.search.snippets import ContentMatch
     from cloudgrpc.meta.files.descriptions import File, Folder
     from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
@@ -81,6 +82,13 @@ class SearchHit:
 
 
 @dataclass(frozen=True)
+class PartlyReadFile:
+    file_id: str
+    path: str
+    reason: Gap
+
+
+@dataclass(frozen=True)
 class SearchPage:
     hits: list[SearchHit]
     # The files whose contents couldn't be searched, because they haven't been read yet.
@@ -89,6 +97,9 @@ class SearchPage:
     hidden_count: int = 0
     # Whether some of the unread files won't be read until an admin allows downloading them.
     is_waiting_for_admin: bool = False
+    # How many of the searched documents weren't fully read, and the first of them.
+    partly_read_count: int = 0
+    partly_read: tuple[PartlyReadFile, ...] = ()
 
 
 def search(

@@ -100,11 +100,6 @@ def claim(version_id: str, *, is_urgent: bool = False) -> ClaimedMediaJob | None
     return ClaimedMediaJob(version_id, owner_id, kind, name, size_bytes, attempt)
 
 
-def record_crash(claimed: ClaimedMediaJob) -> None:
-    """Record a decoder crash or timeout. The retry is due immediately, since a user may be waiting."""
-    queue.fail(claimed.attempt, CRASHED, is_fault=True, delay_us=0)
-
-
 def give_up(version_id: str, needs: str = "") -> None:
     """Record that a version can't be decoded, or that it requires a decoder for the format `needs`."""
     _stop_waiting(version_id, needs)

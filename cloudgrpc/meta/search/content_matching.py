@@ -6,7 +6,9 @@ The caller chooses the files, and must only pass those that `content_access` all
 from __future__ import annotations
 
 from functools import cache, partial
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple, cast
+
+from peewee import Case, fn
 
 from cloudgrpc.core.search import snippets
 from cloudgrpc.core.search.places import match_place
@@ -14,7 +16,7 @@ from cloudgrpc.core.search.snippets import ContentMatch
 from cloudgrpc.core.search.word_lists import unpack_text
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.search import index_rows, scan_jobs
-from cloudgrpc.meta.search.models import PLACE, TEXT, WORDS, SearchRow
+from cloudgrpc.meta.search.models import GAP, PLACE, SCAN, TEXT, WORDS, SearchRow
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -22,10 +24,13 @@ if TYPE_CHECKING:
     from cloudgrpc.core.search.content_words import ContentWords
     from cloudgrpc.core.search.index_cipher import IndexCipher
     from cloudgrpc.core.search.places import PlaceMatch
+    from cloudgrpc.core.search.readable_files import Gap
 
 # The text that one call may read for phrases and snippets.
 MAX_LETTERS_PER_CALL = 3_000_000
 MAX_TEXTS_PER_CALL = 1000
+# Longer word lists are loaded one at a time, which limits a batch to 16 MiB.
+MAX_BATCHED_LIST_BYTES = 128 << 10
 # The lowest score, so that a thousand photos of Douala don't bury a letter about it.
 PLACE_SCORE = 1
 
@@ -49,8 +54,10 @@ class ContentMatcher:
         self.loaded_bytes = 0
         # The versions that might have matched if they had been read.
         self.unread_ids: list[str] = []
-        self._word_rows: dict[str, bytes] = {}
-        self._place_rows: dict[str, bytes] = {}
+        # Why each of the versions that weren't fully read has a gap.
+        self.gaps: dict[str, Gap] = {}
+        # The batch's rows by version and kind. A long word list is None.
+        self._rows: dict[tuple[str, str], bytes | None] = {}
         self._letter_count = 0
         self._text_count = 0
         self._get_cipher = cache(index_rows.get_cipher)
@@ -61,20 +68,25 @@ class ContentMatcher:
     def may_read_text(self) -> bool:
         return self._letter_count < MAX_LETTERS_PER_CALL and self._text_count < MAX_TEXTS_PER_CALL
 
-    def load(self, version_ids: Sequence[str], photo_ids: Sequence[str]) -> None:
-        """Read these versions' word lists, and the places of those that are photos."""
-        self._word_rows = dict(_list_rows(WORDS, version_ids))
-        self._place_rows = dict(_list_rows(PLACE, photo_ids)) if photo_ids else {}
-        self.loaded_bytes += sum(map(len, self._word_rows.values()))
+    def load(self, version_ids: Sequence[str]) -> None:
+        """Read these versions' rows, except for their texts."""
+        self._rows = {(version_id, kind): content for version_id, kind, content in _list_rows(version_ids)}
 
     def match(self, owner_id: str, version_id: str, wanted: int) -> IndexMatch | None:
         """Look for the `wanted` words in a file's place and text. If none is wanted, any one word is enough."""
         cipher = self._get_cipher(owner_id)
-        words_row = self._word_rows.get(version_id)
+        words_row = self._rows.get((version_id, WORDS), b"")
+        if words_row is None:
+            (words_row,) = _get_row(version_id, WORDS) or (b"",)
+        self.loaded_bytes += len(words_row)
         if not words_row or not cipher:
             self.unread_ids.append(version_id)
             return None
-        place_row = self._place_rows.get(version_id)
+        if (version_id, SCAN) in self._rows and version_id not in self._list_unread_scans(owner_id):
+            self.gaps[version_id] = "no_ocr"
+        elif gap_row := self._rows.get((version_id, GAP)):
+            self.gaps[version_id] = cast("Gap", cipher.open(version_id, GAP, gap_row).decode())
+        place_row = self._rows.get((version_id, PLACE))
         place = self._match_place(cipher.open(version_id, PLACE, place_row) if place_row else b"")
         missing = wanted & ~place.found
         if place.found and not missing:
@@ -91,19 +103,20 @@ class ContentMatcher:
         """Return a match's snippet, or None if its text lacks a phrase."""
         if not match.in_text:
             return ContentMatch(match.place.snippet, page=0, score=match.score, is_place=True)
-        (content,) = _get_text(match.version_id) or (b"",)
+        (content,) = _get_row(match.version_id, TEXT) or (b"",)
         stored = unpack_text(match.cipher.open(match.version_id, TEXT, content))
         self._letter_count += len(stored.text)
         self._text_count += 1
         return snippets.find_match(stored, self.words, match.in_text, match.score)
 
 
-@prepared.rows(tuple[str, bytes])
-def _list_rows(kind: str, version_ids: Sequence[str]) -> Any:
-    query = SearchRow.select(SearchRow.version, SearchRow.content)
-    return query.where(SearchRow.kind == kind, SearchRow.version.in_(version_ids))
+@prepared.rows(tuple[str, str, bytes | None])
+def _list_rows(version_ids: Sequence[str]) -> Any:
+    content = Case(None, [(fn.LENGTH(SearchRow.content) <= MAX_BATCHED_LIST_BYTES, SearchRow.content)])
+    query = SearchRow.select(SearchRow.version, SearchRow.kind, content)
+    return query.where(SearchRow.kind != TEXT, SearchRow.version.in_(version_ids))
 
 
 @prepared.row(tuple[bytes])
-def _get_text(version_id: str) -> Any:
-    return SearchRow.select(SearchRow.content).where(SearchRow.version == version_id, SearchRow.kind == TEXT)
+def _get_row(version_id: str, kind: str) -> Any:
+    return SearchRow.select(SearchRow.content).where(SearchRow.version == version_id, SearchRow.kind == kind)

@@ -11,16 +11,16 @@ from collections import defaultdict
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from peewee import JOIN, SQL
+from peewee import JOIN, SQL, Case
 
 from cloudgrpc.core.paging import count_fitting
 from cloudgrpc.core.photos.media import KINDS_BY_EXTENSION
 from cloudgrpc.core.search.content_words import ContentWords
-from cloudgrpc.core.search.readable_files import MAX_BYTES_BY_EXTENSION
+from cloudgrpc.core.search.readable_files import MAX_BYTES_BY_EXTENSION, UNSUPPORTED_EXTENSIONS, explain_skipped
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import prefer_indexes
 from cloudgrpc.meta.files import file_search, search_scopes
-from cloudgrpc.meta.files.file_search import SearchPage
+from cloudgrpc.meta.files.file_search import PartlyReadFile, SearchPage
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.search_scopes import FoundPath, is_one_of
 from cloudgrpc.meta.models import DATABASE
@@ -44,7 +44,6 @@ _PHOTO_EXTENSIONS = [extension for extension, kind in KINDS_BY_EXTENSION.items()
 MAX_FILES_PER_ROUND = 10_000
 MAX_DRIVES_PER_ROUND = 20
 MAX_LIST_BYTES_PER_ROUND = 48 << 20
-# Limits the memory that a search uses.
 LISTS_PER_QUERY = prepared.BATCH_SIZE
 
 
@@ -65,6 +64,8 @@ class _Document(NamedTuple):
     # None for a file that is itself shared.
     folder: SearchedFolder | None
     scope: Scope
+    # False if its size or format rules out reading it.
+    is_readable: bool
     # True for a hidden photo that is only counted.
     is_omitted: bool
 
@@ -95,10 +96,12 @@ def search(
     matches, stopped_at = _rank(documents, query, matcher)
     omitted_ids = {document.version_id for document in documents if document.is_omitted}
     unread_ids = [version_id for version_id in matcher.unread_ids if version_id not in omitted_ids]
+    partly_read = _list_partly_read(documents, matcher)
     until = stopped_at or until
     if cursor.entry_id:
         # The round's first page has already counted its unread files.
         matches, unread_ids = [match for match in matches if match.rank < (cursor.score, cursor.entry_id)], []
+        partly_read = []
 
     confirmed, hidden_numbers, checked_count = _confirm(matches, matcher, limit)
     paths = [_get_path(match.document) for match, _ in confirmed]
@@ -111,9 +114,24 @@ def search(
     hits.sort(key=lambda hit: hit.content_match.score if hit.content_match else 0, reverse=True)
     hidden_count = sum(number < checked_count for number in hidden_numbers)
     page = SearchPage(hits, len(unread_ids), hidden_count, sweep.is_any_waiting(unread_ids))
+    # The list gets the room that the matches leave in the response.
+    listed = partly_read[:limit]
+    all_paths = [hit.path for hit in hits] + [file.path for file in listed]
+    room = count_fitting(len(path.encode()) for path in all_paths) - len(hits)
+    page = replace(page, partly_read_count=len(partly_read), partly_read=tuple(listed[:room]))
     if checked_count < len(matches):
         return page, Cursor(cursor.after, until, *matches[checked_count - 1].rank)
     return page, None if until == NO_POSITION else Cursor(until)
+
+
+def _list_partly_read(documents: list[_Document], matcher: ContentMatcher) -> list[PartlyReadFile]:
+    """Return the searched documents that have a gap. Those that only may have one come last."""
+    files = [
+        PartlyReadFile(document.entry_id, _get_path(document).path, gap)
+        for document in documents
+        if (gap := matcher.gaps.get(document.version_id)) and not document.is_omitted
+    ]
+    return sorted(files, key=lambda file: file.reason == "outdated")
 
 
 def _list_round(
@@ -155,7 +173,7 @@ def _cap(position: Position, cursor: Cursor) -> Position:
 def _scan_drive(
     scopes: list[Scope], folders: dict[str, SearchedFolder], query: WordQuery, after: Position, limit: int
 ) -> list[_Document]:
-    """Return the next files of readable types in one drive's scopes, in order. There may be more than `limit`."""
+    """Return the next documents or photos in one drive's scopes, in order. There may be more than `limit`."""
     stage, drive, after_folder_id, after_key = after
     owner_id = scopes[0].top.owner_id
     files = _select_documents(scopes[0], query, stage)
@@ -164,10 +182,12 @@ def _scan_drive(
     if shared_files and not after_folder_id:
         later_ids = [entry_id for entry_id in shared_files if entry_id > after_key]
         shared_rows = _fetch(files.where(is_one_of(Entry.entry_id, later_ids)))
-        for _, _, entry_id, version_id, name, is_omitted in shared_rows:
+        for _, _, entry_id, version_id, name, is_readable, is_omitted in shared_rows:
             scope = shared_files[entry_id]
             documents.append(
-                _Document((stage, drive, "", entry_id), entry_id, version_id, name, None, scope, is_omitted)
+                _Document(
+                    (stage, drive, "", entry_id), entry_id, version_id, name, None, scope, is_readable, is_omitted
+                )
             )
         documents.sort(key=lambda document: document.position)
 
@@ -182,23 +202,28 @@ def _scan_drive(
     later_ids = [folder_id for folder_id in folder_ids if folder_id > after_folder_id]
     if later_ids and len(rows) < limit:
         rows += _fetch(children.where(is_one_of(Entry.parent, later_ids)).limit(limit - len(rows)))
-    for parent_id, key, entry_id, version_id, name, is_omitted in rows:
+    for parent_id, key, entry_id, version_id, name, is_readable, is_omitted in rows:
         folder = folders[parent_id]
         position = stage, drive, parent_id, key
-        documents.append(_Document(position, entry_id, version_id, name, folder, folder.scope, is_omitted))
+        documents.append(_Document(position, entry_id, version_id, name, folder, folder.scope, is_readable, is_omitted))
     return documents
 
 
 def _select_documents(scope: Scope, query: WordQuery, stage: int) -> Any:
     owner_id = scope.top.owner_id
-    extensions = _PHOTO_EXTENSIONS if stage == _PHOTOS else MAX_BYTES_BY_EXTENSION
+    extensions = _PHOTO_EXTENSIONS if stage == _PHOTOS else [*MAX_BYTES_BY_EXTENSION, *UNSUPPORTED_EXTENSIONS]
     files = (
         Entry.select(Entry.parent, Entry.sort_key, Entry.entry_id, Entry.version_id, Entry.name)
         # CROSS JOIN makes SQLite start with the folders' index.
         .join(Version, JOIN.CROSS)
         .where(file_search.may_have_extension(extensions), Version.version_id == Entry.version_id)
-        .where(eligibility.is_eligible(owner_id), file_search.build_condition(query.search_filter))
+        .where(eligibility.is_searched(owner_id), file_search.build_condition(query.search_filter))
     )
+    if stage == _PHOTOS:
+        files = files.where(eligibility.is_readable()).select_extend(SQL("TRUE"))
+    else:
+        # Unlike a bare condition, CASE lets SQLite stop at the first type that fits.
+        files = files.select_extend(Case(None, [(eligibility.is_readable(), SQL("TRUE"))], SQL("FALSE")))
     is_hidden = file_search.is_hidden_photo(owner_id)
     if query.only_hidden:
         files = files.where(is_hidden)
@@ -220,20 +245,20 @@ def _rank(
     all_words = matcher.words.all
     matches = []
     stopped_at = None
-    for start in range(0, len(documents), LISTS_PER_QUERY):
+    for number, document in enumerate(documents):
         if matcher.loaded_bytes >= MAX_LIST_BYTES_PER_ROUND:
-            stopped_at = documents[start - 1].position
+            stopped_at = documents[number - 1].position
             break
-        batch = documents[start : start + LISTS_PER_QUERY]
-        photo_ids = [document.version_id for document in batch if document.position[0] == _PHOTOS]
-        matcher.load([document.version_id for document in batch], photo_ids)
-        for document in batch:
-            missing_words = document.folder.missing_words if document.folder else all_words
-            wanted = query.words.find_missing(missing_words & all_words, document.name)
-            if not wanted or not query.search_filter.matches_name(document.name):
-                continue
-            if index_match := matcher.match(document.scope.top.owner_id, document.version_id, wanted):
-                matches.append(_Match(document, index_match))
+        if number % LISTS_PER_QUERY == 0:
+            matcher.load([document.version_id for document in documents[number : number + LISTS_PER_QUERY]])
+        missing_words = document.folder.missing_words if document.folder else all_words
+        wanted = query.words.find_missing(missing_words & all_words, document.name)
+        if not wanted or not query.search_filter.matches_name(document.name):
+            continue
+        if not document.is_readable:
+            matcher.gaps[document.version_id] = explain_skipped(document.name)
+        elif index_match := matcher.match(document.scope.top.owner_id, document.version_id, wanted):
+            matches.append(_Match(document, index_match))
     matches.sort(key=lambda match: match.rank, reverse=True)
     return matches, stopped_at
 

@@ -9,7 +9,7 @@ from typing import Any
 
 from peewee import SQL, fn
 
-from cloudgrpc.core.search.readable_files import MAX_BYTES_BY_EXTENSION
+from cloudgrpc.core.search.readable_files import MAX_BYTES_BY_EXTENSION, TIFF_EXTENSIONS
 from cloudgrpc.meta.db import is_postgres
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.photos import hidden_filter
@@ -24,6 +24,11 @@ def is_eligible(owner_id: str) -> Any:
 
     Sidecar files and most temporary files are left out by their extensions.
     """
+    return is_readable() & is_searched(owner_id)
+
+
+def is_readable() -> Any:
+    """Return the condition that a file's type and size allow reading it."""
     # One comparison for each length and size limit, because this runs for every file in a drive.
     groups = defaultdict(list)
     for extension, max_bytes in MAX_BYTES_BY_EXTENSION.items():
@@ -35,11 +40,16 @@ def is_eligible(owner_id: str) -> Any:
             for (length, max_bytes), endings in groups.items()
         ),
     )
+    return is_photo() | has_readable_type
+
+
+def is_searched(owner_id: str) -> Any:
+    """Return the condition that a file would be read if it were readable."""
     is_companion = fn.SUBSTR(Entry.name, 1, 2).in_(_COMPANION_PREFIXES)
     has_content = (Version.size_bytes > 0) & (Version.link_target == "")
     # The condition is null for a file that was itself moved to the trash, because it has no parent.
     is_locked = fn.COALESCE(hidden_filter.is_in_locked_folder(owner_id), False)
-    return (is_photo() | has_readable_type) & has_content & ~is_companion & ~is_locked
+    return has_content & ~is_companion & ~is_locked
 
 
 def is_photo() -> Any:
@@ -47,6 +57,13 @@ def is_photo() -> Any:
     photo = Media.alias("photo")
     has_preview = (photo.kind == "picture") & (photo.state == "ready")
     return fn.EXISTS(photo.select(SQL("1")).where(photo.version == Version.version_id, has_preview))
+
+
+def is_tiff() -> Any:
+    """Return the condition that `Version` is a TIFF, whose original is fetched to count its pages."""
+    named = Entry.alias("named")
+    has_extension = reduce(or_, (named.name.endswith(f".{extension}") for extension in TIFF_EXTENSIONS))
+    return fn.EXISTS(named.select(SQL("1")).where(named.entry_id == Version.entry, has_extension))
 
 
 def _get_ending(length: int) -> Any:

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import secrets
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple, cast
+
+from peewee import SQL, fn
 
 from cloudgrpc.core.encryption.sealing import KEY_BYTES
 from cloudgrpc.core.jobs import OCR
 from cloudgrpc.core.search.index_cipher import NONCE_BYTES, IndexCipher
-from cloudgrpc.core.search.readable_files import READER_VERSION
+from cloudgrpc.core.search.readable_files import READER_VERSION, Gap
 from cloudgrpc.errors import KeyDamaged, MasterKeyMissing
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
@@ -18,7 +20,7 @@ from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.models import Version
 from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.search.models import PLACE, SCAN, TEXT, WORDS, SearchIndex, SearchKey, SearchRow
+from cloudgrpc.meta.search.models import GAP, PLACE, SCAN, TEXT, WORDS, SearchIndex, SearchKey, SearchRow
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -34,6 +36,8 @@ class VersionRows(NamedTuple):
     text: bytes
     place: bytes
     scanned_pages: list[int]
+    gap: Gap
+    reader_version: int
 
 
 @prepared.exists
@@ -65,6 +69,7 @@ def store(
     *,
     place: bytes = b"",
     scanned_pages: Sequence[int] = (),
+    gap: Gap = "",
 ) -> None:
     """Replace a version's rows, and queue OCR for `scanned_pages`. An unreadable file gets empty `words` and `text`.
 
@@ -79,7 +84,7 @@ def store(
         return
     delete([version_id])
     scan = " ".join(map(str, scanned_pages)).encode()
-    for kind, data in ((WORDS, words), (TEXT, text), (PLACE, place), (SCAN, scan)):
+    for kind, data in ((WORDS, words), (TEXT, text), (PLACE, place), (SCAN, scan), (GAP, gap.encode())):
         if data or kind == WORDS:
             content = cipher.seal(version_id, kind, data, secrets.token_bytes(NONCE_BYTES))
             SearchRow.insert(version=version_id, kind=kind, reader_version=reader_version, content=content).execute()
@@ -94,17 +99,33 @@ def load(version_id: str) -> VersionRows | None:
     """Return a version's rows, or None if they're gone or unusable."""
     owner_id = _find_owner(version_id)
     cipher = get_cipher(owner_id) if owner_id else None
-    contents = dict(_read_rows(version_id))
+    found = _read_rows(version_id)
+    contents = {kind: content for kind, content, _ in found}
     if cipher is None or WORDS not in contents:
         return None
-    data = {kind: cipher.open(version_id, kind, contents.get(kind, b"")) for kind in (WORDS, TEXT, PLACE, SCAN)}
-    return VersionRows(data[WORDS], data[TEXT], data[PLACE], [int(number) for number in data[SCAN].split()])
+    data = {kind: cipher.open(version_id, kind, contents.get(kind, b"")) for kind in (WORDS, TEXT, PLACE, SCAN, GAP)}
+    scanned_pages = [int(number) for number in data[SCAN].split()]
+    reader_version = next(number for kind, _, number in found if kind == WORDS)
+    gap = cast("Gap", data[GAP].decode())
+    return VersionRows(data[WORDS], data[TEXT], data[PLACE], scanned_pages, gap, reader_version)
+
+
+def save(version_id: str, loaded: VersionRows) -> None:
+    """Store rows that came from `load`."""
+    words, text, place, scanned_pages, gap, reader_version = loaded
+    store(version_id, words, text, reader_version, place=place, scanned_pages=scanned_pages, gap=gap)
+
+
+def has_gap() -> Any:
+    """Return the condition that the version of `SearchRow` wasn't fully read."""
+    gap = SearchRow.alias("gap")
+    return fn.EXISTS(gap.select(SQL("1")).where(gap.version == SearchRow.version, gap.kind == GAP))
 
 
 def copy(source_id: str, version_id: str) -> bool:
     """Give a version the rows of another one with the same content. Return False if those are gone or unusable."""
     if source := load(source_id):
-        store(version_id, source.words, source.text, place=source.place, scanned_pages=source.scanned_pages)
+        save(version_id, source)
     return source is not None
 
 
@@ -157,6 +178,7 @@ def _find_owner(version_id: str) -> Any:
     return query.where(Version.version_id == version_id, Account.root_id != "")
 
 
-@prepared.rows(tuple[str, bytes])
+@prepared.rows(tuple[str, bytes, int])
 def _read_rows(version_id: str) -> Any:
-    return SearchRow.select(SearchRow.kind, SearchRow.content).where(SearchRow.version == version_id)
+    query = SearchRow.select(SearchRow.kind, SearchRow.content, SearchRow.reader_version)
+    return query.where(SearchRow.version == version_id)

@@ -15,6 +15,8 @@ from cloudgrpc.meta.search.models import NOT_READ
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from cloudgrpc.core.search.readable_files import Gap
+
 
 @dataclass(frozen=True)
 class ClaimedIndexingJob:
@@ -23,6 +25,8 @@ class ClaimedIndexingJob:
     # The nodes on the server's own disks.
     local_ids: frozenset[str]
     attempt: queue.JobAttempt
+    # The file's packed text so far.
+    text: bytes
 
 
 def claim(version_id: str) -> ClaimedIndexingJob | None:
@@ -42,23 +46,36 @@ def claim(version_id: str) -> ClaimedIndexingJob | None:
         return None
     # Lock the drive before the job, as erasing an account does.
     tree.lock([owner_id])
-    attempt = queue.claim(INDEXING, version_id, on_give_up=lambda: finish(owner_id, version_id, b"", b""))
+    rows = index_rows.load(version_id) or index_rows.VersionRows(b"", b"", b"", [], "", NOT_READ)
+
+    def give_up() -> None:
+        gap: Gap = "" if file.is_photo else "unreadable"
+        finish(owner_id, version_id, rows.words, rows.text, gap, place=rows.place, scanned_pages=rows.scanned_pages)
+
+    attempt = queue.claim(INDEXING, version_id, on_give_up=give_up)
     if attempt is None:
         return None
-    return ClaimedIndexingJob(owner_id, file, frozenset(index_state.list_local_nodes()), attempt)
+    return ClaimedIndexingJob(owner_id, file, frozenset(index_state.list_local_nodes()), attempt, rows.text)
 
 
 def finish(
-    owner_id: str, version_id: str, words: bytes, text: bytes, *, place: bytes = b"", scanned_pages: Sequence[int] = ()
+    owner_id: str,
+    version_id: str,
+    words: bytes,
+    text: bytes,
+    gap: Gap = "",
+    *,
+    place: bytes = b"",
+    scanned_pages: Sequence[int] = (),
 ) -> None:
     """Store what was read, unless the file has been replaced or moved to Locked Folder meanwhile."""
     tree.lock([owner_id])
     if index_rows.is_enabled() and sweep.find_unread(owner_id, version_id):
-        index_rows.store(version_id, words, text, place=place, scanned_pages=scanned_pages)
+        index_rows.store(version_id, words, text, place=place, scanned_pages=scanned_pages, gap=gap)
     queue.remove(INDEXING, version_id)
 
 
-def record_lost(version_id: str) -> None:
+def record_lost(file: sweep.UnreadFile) -> None:
     """Stop counting a file whose data is lost as being read. Its job stays, in case a disk comes back."""
-    if index_rows.is_enabled() and index_rows.load(version_id) is None:
-        index_rows.store(version_id, b"", b"", reader_version=NOT_READ)
+    if index_rows.is_enabled() and index_rows.load(file.version_id) is None:
+        index_rows.store(file.version_id, b"", b"", reader_version=NOT_READ, gap="" if file.is_photo else "unreadable")

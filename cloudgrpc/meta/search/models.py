@@ -15,6 +15,8 @@ TEXT = "text"
 PLACE = "place"
 # The numbers of the pages that are waiting for OCR, separated by spaces. A version with this row has an OCR job.
 SCAN = "scan"
+# Why the file wasn't fully read. If an older reader produced its word list, the file is read again.
+GAP = "gap"
 
 # The `reader_version` of the empty row that a file has while its data is lost.
 NOT_READ = 0

@@ -115,7 +115,7 @@ def _scan(
             break
         if number % BATCH_SIZE == 0:
             version_ids = [photo.version_id for photo in photos[number : number + BATCH_SIZE]]
-            matcher.load(version_ids, photo_ids=version_ids)
+            matcher.load(version_ids)
         if is_match(photo):
             matches.append(photo)
     unread_ids = matcher.unread_ids

@@ -1,4 +1,4 @@
-"""Claim the pages that are waiting for OCR, within each account's daily budget, and record their words.
+"""Claim the pages that are waiting for OCR, within any daily budget, and record their words.
 
 A file has one job, and each attempt reads one page, so a restart loses at most that page.
 """
@@ -11,11 +11,12 @@ from typing import Any
 from peewee import SQL, Case, fn
 
 from cloudgrpc.core.accounts.rate_limit import RateLimit, per_day
+from cloudgrpc.core.accounts.site import OPEN, SiteSettings
 from cloudgrpc.core.jobs import MAX_DELAY_US, OCR
-from cloudgrpc.core.search.readable_files import SCANNED_PAGES_PER_DAY
+from cloudgrpc.core.search.readable_files import SCANNED_PAGES_PER_DAY, Gap
 from cloudgrpc.errors import DataLost
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import rate_limits
+from cloudgrpc.meta.accounts import rate_limits, site
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.jobs import queue
@@ -34,11 +35,17 @@ class ClaimedPage:
     job: ClaimedIndexingJob
     # Counted from 1, or 0 for a photo.
     number: int
-    # The file's packed text so far.
-    text: bytes
+    gap: Gap
+    has_budget: bool
 
 
-def claim(owner_id: str, version_id: str) -> ClaimedPage | None:
+def needs_budget(configured: SiteSettings) -> bool:
+    """Return whether accounts may belong to strangers, who could otherwise keep the server busy for ever."""
+    current = site.get_current(configured)
+    return current.sells or current.join == OPEN
+
+
+def claim(owner_id: str, version_id: str, *, has_budget: bool = True) -> ClaimedPage | None:
     """Start an attempt at a file's next page. Return None if it has to wait, or no longer needs OCR."""
     tree.lock([owner_id])
     rows = index_rows.load(version_id) if index_rows.is_enabled() else None
@@ -50,12 +57,13 @@ def claim(owner_id: str, version_id: str) -> ClaimedPage | None:
         queue.remove(OCR, version_id)
         return None
     # A file only starts if all of its pages fit, because it would have to be downloaded again for the rest.
-    if wait_us := rate_limits.get_wait_us([replace(_get_budget(owner_id), cost=len(rows.scanned_pages))]):
+    budget = replace(_get_budget(owner_id), cost=len(rows.scanned_pages))
+    if has_budget and (wait_us := rate_limits.get_wait_us([budget])):
         _postpone_due_jobs(owner_id, wait_us)
         return None
 
     def give_up() -> None:
-        index_rows.store(version_id, rows.words, rows.text, place=rows.place)
+        index_rows.save(version_id, rows._replace(scanned_pages=[], gap="unreadable"))
 
     attempt = queue.claim(OCR, version_id, on_give_up=give_up)
     if attempt is None:
@@ -64,24 +72,26 @@ def claim(owner_id: str, version_id: str) -> ClaimedPage | None:
         # Keep the job for as long as the rows, because the file may come back and nothing else would queue it.
         queue.postpone(attempt, MAX_DELAY_US)
         return None
-    job = ClaimedIndexingJob(owner_id, file, frozenset(index_state.list_local_nodes()), attempt)
-    return ClaimedPage(job, rows.scanned_pages[0], rows.text)
+    job = ClaimedIndexingJob(owner_id, file, frozenset(index_state.list_local_nodes()), attempt, rows.text)
+    return ClaimedPage(job, rows.scanned_pages[0], rows.gap, has_budget)
 
 
-def finish(page: ClaimedPage, words: bytes, text: bytes) -> bool:
+def finish(page: ClaimedPage, words: bytes, text: bytes, gap: Gap = "") -> bool:
     """Store the file's words including this page's, and return whether more pages are waiting."""
     owner_id = page.job.owner_id
     version_id = page.job.file.version_id
     tree.lock([owner_id])
-    rate_limits.take([_get_budget(owner_id)])
+    if page.has_budget:
+        rate_limits.take([_get_budget(owner_id)])
     rows = index_rows.load(version_id)
-    if rows is None or rows.scanned_pages[:1] != [page.number] or not sweep.find_scan(owner_id, version_id):
+    is_unchanged = rows and rows.scanned_pages[:1] == [page.number] and rows.text == page.job.text
+    if rows is None or not is_unchanged or not sweep.find_scan(owner_id, version_id):
         # The file has changed meanwhile. The next claim decides what becomes of the job.
         queue.postpone(page.job.attempt, delay_us=0)
         return False
     later_pages = rows.scanned_pages[1:]
     queue.remove(OCR, version_id)
-    index_rows.store(version_id, words, text, place=rows.place, scanned_pages=later_pages)
+    index_rows.save(version_id, rows._replace(words=words, text=text, scanned_pages=later_pages, gap=gap or rows.gap))
     return bool(later_pages)
 
 

@@ -26,7 +26,7 @@ from cloudgrpc.meta.photos import hidden_filter
 from cloudgrpc.meta.photos.models import Media
 from cloudgrpc.meta.replication.models import Chunk, Copy
 from cloudgrpc.meta.search import index_rows, index_state
-from cloudgrpc.meta.search.eligibility import is_eligible, is_photo
+from cloudgrpc.meta.search.eligibility import is_eligible, is_photo, is_tiff
 from cloudgrpc.meta.search.models import NOT_READ, SCAN, WORDS, SearchIndex, SearchKey, SearchLocalNode, SearchRow
 
 if TYPE_CHECKING:
@@ -170,7 +170,9 @@ def measure_progress() -> IndexProgress:
 
 
 def _has_current_rows(version_id: Any) -> Any:
-    return _has_row(version_id, WORDS, SearchRow.reader_version >= READER_VERSION)
+    """An older reader's rows stay current unless `index_upgrade` marks them."""
+    is_complete = (SearchRow.reader_version > NOT_READ) & ~index_rows.has_gap()
+    return _has_row(version_id, WORDS, (SearchRow.reader_version >= READER_VERSION) | is_complete)
 
 
 def _has_row(version_id: Any, kind: str, *conditions: Any) -> Any:
@@ -215,7 +217,7 @@ def _is_local() -> Any:
     is_remote = ~fn.EXISTS(Copy.select(SQL("1")).where(is_local_copy))
     has_content = ~fn.EXISTS(_select_content().where(is_remote))
     has_preview = ~fn.EXISTS(_select_preview().where(is_remote))
-    return Case(None, [(is_photo(), has_preview & (~_needs_location() | has_content))], has_content)
+    return Case(None, [(is_photo(), has_preview & (~(_needs_location() | is_tiff()) | has_content))], has_content)
 
 
 def _get_download_bytes() -> Any:
@@ -223,6 +225,7 @@ def _get_download_bytes() -> Any:
     size = Version.size_bytes
     location_bytes = Case(None, [(~_needs_location(), SQL("0")), (size < MAX_LOCATION_BYTES, size)], MAX_LOCATION_BYTES)
     photo_bytes = fn.COALESCE(_select_preview(), SQL("0")) * SQL("2") + location_bytes
+    photo_bytes += Case(None, [(is_tiff(), size)], SQL("0"))
     return Case(None, [(is_photo(), photo_bytes), (_has_media(Media.kind == "pdf"), size * SQL("2"))], size)
 
 

@@ -191,3 +191,34 @@ def test_search_says_when_files_are_waiting_for_admin(visit, console, make_clust
     index_everything(cluster)
     tab.press("Search again")
     tab.lists("notes.txt")
+
+
+@pytest.mark.release
+def test_search_on_a_phone_lists_partly_read_files_and_names_its_order(visit, production, tmp_path):
+    user = new_user(production)
+    user.upload("Salaires.docx", (OFFICE / "protected.docx").read_bytes())
+    user.upload("Cours.ppt", b"old")
+    user.upload("a.txt", b"loyer")
+    user.upload("b.txt", b"loyer loyer loyer loyer")
+    index_everything(production)
+    phone = visit(user, "/", "phone", "fr", viewport=SMALL_PHONE)
+    phone.search("loyer")
+    phone.lists("b.txt", "a.txt")
+    expect(phone.page.locator("[aria-sort]")).to_have_count(0)
+    phone.press("Sort")
+    phone.page.screenshot(path=tmp_path / "phone-sort.png", animations="disabled")
+    phone.press("A to Z", "menuitem")
+    phone.lists("a.txt", "b.txt")
+
+    phone.search("facture Mbarga 150 000")
+    phone.sees("No results for “{words}”", words="facture Mbarga 150 000")
+    note = phone.page.locator(".partly-read summary")
+    expect(note).to_be_in_viewport()
+    note.click()
+    phone.sees("Password-protected")
+    phone.page.screenshot(path=tmp_path / "phone-partly-read.png")
+    phone.assert_accessible()
+    is_whole = phone.page.get_by_role("searchbox").evaluate("box => box.scrollWidth <= box.clientWidth")
+    phone.page.get_by_role("link", name="Cours.ppt").click()
+    expect(phone.page.get_by_role("dialog")).to_contain_text("Cours.ppt")
+    assert is_whole

@@ -81,7 +81,7 @@ def test_photos_are_found_by_town_country_and_date(visit, user, tmp_path):
         phone.search(place)
         expect(get_tiles(phone)).to_have_accessible_name(f"DSC_{number}.jpg")
     phone.search("Kribi 2023")
-    expect(phone.page.locator(".snippet")).to_have_count(7)
+    expect(phone.page.locator(".snippet")).to_have_count(1)
     expect(get_tiles(phone)).to_have_count(6)
     phone.assert_accessible()
     phone.page.screenshot(path=tmp_path / "phone-place.png")
@@ -90,7 +90,10 @@ def test_photos_are_found_by_town_country_and_date(visit, user, tmp_path):
 
     tab.page.goto("/")
     tab.search("lima")
-    expect(tab.row("DSC_1.jpg").locator(".snippet")).to_contain_text("Location ·")
+    expect(get_tiles(tab)).to_have_accessible_name("DSC_1.jpg")
+    expect(tab.row("DSC_1.jpg")).to_have_count(0)
+    tab.search("kribi")
+    expect(tab.page.locator(".snippet")).to_contain_text(["Location ·"] * 2)
     tab.page.screenshot(path=tmp_path / "desktop-place.png")
 
 

@@ -57,6 +57,12 @@ class Documents:
             packed = pack_text(text, has_pages=False)
             self.database.run(index_rows.store, version_id, build_word_list(text), packed, place=place)
 
+    def change_rows(self, path: str, **changes: Any) -> None:
+        version_id = self._get_version_id(path)
+        rows = self.database.read(index_rows.load, version_id)
+        assert rows
+        self.database.run(index_rows.save, version_id, rows._replace(**changes))
+
     def share(self, path: str, member: Caller, change: str = "link_id = ''") -> None:
         self.database.run(sharing.share, self.owner, self.ids[path], member.email, Terms("read", None))
         self.database.sql(f"UPDATE share SET consent = 'accepted' WHERE entry_id = '{self.ids[path]}'")
@@ -86,7 +92,13 @@ class Documents:
             assert len(page.hits) <= limit
             pages.append(page)
         hits = [hit for page in pages for hit in page.hits]
-        return SearchPage(hits, sum(page.unread_count for page in pages), sum(page.hidden_count for page in pages))
+        return SearchPage(
+            hits,
+            sum(page.unread_count for page in pages),
+            sum(page.hidden_count for page in pages),
+            partly_read_count=sum(page.partly_read_count for page in pages),
+            partly_read=tuple(file for page in pages for file in page.partly_read),
+        )
 
     def find(self, person: Principal, words: str, folder: str = "", **options: Any) -> list[str]:
         return sorted(hit.entry.name for hit in self.search(person, words, folder, **options).hits)

@@ -283,6 +283,10 @@ class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
             supports_contents=await self._searching.can_search_contents(),
             unread_count=page.unread_count,
             hidden_count=page.hidden_count,
+            partly_read_count=page.partly_read_count,
+            partly_read=[
+                pb.PartlyReadFile(file_id=file.file_id, path=file.path, reason=file.reason) for file in page.partly_read
+            ],
             is_waiting_for_admin=page.is_waiting_for_admin,
         )
 

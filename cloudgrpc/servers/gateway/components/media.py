@@ -19,6 +19,7 @@ from cloudgrpc.actions.search.fetching import IndexFetcher
 from cloudgrpc.actions.search.indexing import SearchIndexer
 from cloudgrpc.actions.search.scan_reading import ScanReader
 from cloudgrpc.core import jobs
+from cloudgrpc.core.accounts.site import from_config
 
 if TYPE_CHECKING:
     from cloudgrpc.servers.gateway.components.cluster import ClusterComponents
@@ -122,7 +123,7 @@ class SearchComponents:
             wanted=self.indexer.has_queued,
         )
         shared.registry.add({"document reading": read}, close=reader.close)
-        scans = ScanReader(database, fetcher, shared.jobs, should_wait=reader.is_busy)
+        scans = ScanReader(database, fetcher, shared.jobs, from_config(dependencies.config), should_wait=reader.is_busy)
         # This task lists no `jobs`, because scans that are waiting for the OCR program (tesseract) stay due, and would
         # keep it awake. The `wanted` event wakes it instead.
         ocr = MaintenanceTask(scans.read_page, interval_s=scan_reading.POLL_INTERVAL_S, wanted=reader.has_found_scan)

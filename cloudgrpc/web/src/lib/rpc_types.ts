@@ -635,6 +635,8 @@ export interface SearchFilesResponse {
   unreadCount?: number;
   hiddenCount?: number;
   isWaitingForAdmin?: boolean;
+  partlyReadCount?: number;
+  partlyRead?: PartlyReadFile[];
 }
 
 export interface FoundEntry {
@@ -658,6 +660,12 @@ export interface ContentMatch {
 export interface SnippetPart {
   text?: string;
   isMatch?: boolean;
+}
+
+export interface PartlyReadFile {
+  fileId?: string;
+  path?: string;
+  reason?: string;
 }
 
 export interface ListRecentFilesRequest {

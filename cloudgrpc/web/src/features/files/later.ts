@@ -4,6 +4,7 @@ export { download, downloadUrl } from "./actions/download.ts";
 export { getDownloadedVersion, recordDownloads } from "./actions/downloaded_versions.ts";
 export { moveTo } from "./actions/file_placement.ts";
 export { FavouritesPage, RecentPage, SearchPage } from "./browse/search.tsx";
+export { tileIds } from "./browse/listing.ts";
 export { readSearchResults } from "./browse/search_queries.ts";
 export { changeDate } from "./photo_dates/date.tsx";
 export { askForFolder, foldersIn } from "./dialogs/folders.tsx";

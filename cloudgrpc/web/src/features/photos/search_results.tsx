@@ -21,7 +21,7 @@ import {
   type PhotoFilter,
   timelineUrl,
 } from "../files/index.ts";
-import { SearchPage } from "../files/later.ts";
+import { SearchPage, tileIds } from "../files/later.ts";
 import { AlbumCards, allAlbums } from "../links/later.ts";
 import { monthName } from "./dates.ts";
 import { parseSearch } from "./search_terms.ts";
@@ -56,6 +56,11 @@ function PhotoResults({ words }: { words: string }): JSX.Element | null {
   const months = dated.data ?? [];
   const albums = own.data?.albums ?? [];
   const groups = [...own.data?.groups ?? [], ...shared.data ?? []];
+  const ids = groups.flatMap(({ photos }) => photos.map(({ id }) => id));
+  useEffect(() => {
+    tileIds.value = ids;
+    return () => tileIds.value = [];
+  }, [ids.join()]);
   const pending = [dated, own, shared].find(({ data }) => !data);
   const { isComplete, entries, error, search } = listing.value;
   const hasNoOthers = !pending && !albums.length && !groups.length;

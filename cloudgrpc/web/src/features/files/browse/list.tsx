@@ -20,7 +20,7 @@ const scrollPositions = new Map<string, number>();
 export function List({ name, empty, asTiles }: { name: string; empty: JSX.Element; asTiles?: boolean }): JSX.Element {
   const { entries, isComplete, path } = listing.value;
   const isTile = asTiles ?? isGrid.value;
-  if (!entries.length) return isComplete ? empty : <Waiting />;
+  if (!shownEntries.value.length) return isComplete ? empty : <Waiting />;
   const hasSnippets = entries.some(({ match }) => match);
   return (
     <div class={`files ${selection.value.picked.size ? "picking" : ""} ${hasSnippets ? "with-snippets" : ""}`}>

@@ -5,8 +5,8 @@ import { type Message, msg, plural, t, translate } from "../../../lib/language.t
 import { openMenu } from "../../../ui/menu.tsx";
 import { Icon, IconButton } from "../../../ui/parts.tsx";
 import { getActions, openOtherActions } from "../actions/file_actions.tsx";
-import { isGrid, order } from "./layout.ts";
-import { isSortedByDate, listing, selectedEntries, shownIds } from "./listing.ts";
+import { isGrid, searchOrder } from "./layout.ts";
+import { getOrder, isSortedByDate, listing, selectedEntries, shownIds } from "./listing.ts";
 import { clearSelection, selection, withAllSelected } from "./selection.ts";
 import { type Column, nextSortOrder } from "./sorting.ts";
 
@@ -22,7 +22,7 @@ const SORT_OPTIONS: [Column, isDown: boolean, Message][] = [
 
 /** The sort and layout buttons. Hidden when the list is empty. */
 export function LayoutButtons(): JSX.Element | null {
-  if (!listing.value.entries.length) return null;
+  if (!shownIds.value.length) return null;
   return (
     <>
       {!isSortedByDate(listing.value.path) && (
@@ -43,19 +43,22 @@ export function LayoutButtons(): JSX.Element | null {
 }
 
 function openSortMenu(beside: Element): void {
+  const order = getOrder();
   const items = SORT_OPTIONS.map(([column, isDown, text]) => ({
-    icon: order.value.column === column && order.value.isDown === isDown ? "check" : "",
+    icon: order.value?.column === column && order.value.isDown === isDown ? "check" : "",
     text: translate(text),
     run: () => order.value = { column, isDown },
   }));
-  openMenu(beside, t("Sort"), [items]);
+  const best = { icon: order.value ? "" : "check", text: t("Best match"), run: () => order.value = null };
+  openMenu(beside, t("Sort"), [order === searchOrder ? [best, ...items] : items]);
 }
 
 export function ColumnHeaders(): JSX.Element {
   const tabIndex = selectedEntries.value.length ? -1 : 0; // The selection bar covers the column headers.
   const isAll = selectedEntries.value.length === shownIds.value.length;
   const isSortable = !isSortedByDate(listing.value.path);
-  const direction = order.value.isDown ? "descending" : "ascending";
+  const order = getOrder();
+  const direction = order.value?.isDown ? "descending" : "ascending";
   return (
     <div class="row heads" role="row" aria-rowindex={1}>
       <div class="pick" role="columnheader">
@@ -76,7 +79,7 @@ export function ColumnHeaders(): JSX.Element {
           key={column}
           class={column === "size" ? "num" : ""}
           role="columnheader"
-          aria-sort={isSortable && order.value.column === column ? direction : undefined}
+          aria-sort={isSortable && order.value?.column === column ? direction : undefined}
         >
           {!isSortable ? translate(name) : (
             <button
@@ -85,7 +88,7 @@ export function ColumnHeaders(): JSX.Element {
               onClick={() => order.value = nextSortOrder(order.value, column)}
             >
               {translate(name)}
-              {order.value.column === column && <Icon name="down" class="s" />}
+              {order.value?.column === column && <Icon name="down" class="s" />}
             </button>
           )}
         </div>

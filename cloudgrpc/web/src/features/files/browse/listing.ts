@@ -16,12 +16,12 @@ import type { AlbumInfo, Audience, SharedFileEntry } from "../../../lib/rpc_type
 import { isSignedIn, refreshStorage } from "../../../lib/session.ts";
 import { announceChange } from "../../../lib/changes.ts";
 import { type Entry, folderFromUrl, type Parent, splitPath, withoutClutter } from "../entries.ts";
-import { order } from "./layout.ts";
+import { order, searchOrder } from "./layout.ts";
 import { parsePhotoFilter, timelineUrl } from "./photo_filter.ts";
 import { type Part, readList, type SharedRoot } from "./queries.ts";
 import type { SearchStatus } from "./search_queries.ts";
 import { NO_SELECTION, pruneSelection, selection } from "./selection.ts";
-import { createComparator, sortEntries, sortIncrementally, sortSearchResults } from "./sorting.ts";
+import { createComparator, rankSearchResults, sortEntries, sortIncrementally } from "./sorting.ts";
 import { applyCounts, countPhotos, mergePage, type Month, toListingFields, updateMonths } from "./timeline.ts";
 import { offlineCopies } from "../offline_copies.tsx";
 
@@ -70,12 +70,19 @@ const IDLE_POLL_MS = 60_000;
 const ACTIVITY_EVENTS = ["pointermove", "pointerdown", "keydown", "wheel", "focus", "visibilitychange"];
 
 export const listing = signal<Listing>(createEmptyListing(""));
+/** The photos that are shown as tiles above the search results. */
+export const tileIds = signal<string[]>([]);
+/** Return the sort order of the current list. */
+export function getOrder(): typeof searchOrder {
+  return listing.value.path.startsWith("/search") ? searchOrder : order;
+}
 /** The entries in the user's chosen sort order. */
 export const shownEntries = computed(() => {
   const { path, entries } = listing.value;
   if (isSortedByDate(path)) return entries;
-  const sorted = sortEntries(entries, order.value);
-  return path.startsWith("/search") ? sortSearchResults(sorted, order.value) : sorted;
+  const rows = entries.filter(({ id, match }) => !match?.isPlace || !tileIds.value.includes(id));
+  const chosen = getOrder().value;
+  return chosen ? sortEntries(rows, chosen) : rankSearchResults(rows);
 });
 export const shownIds = computed(() => shownEntries.value.map(({ id }) => id));
 export const selectedEntries = computed(() => shownEntries.value.filter(({ id }) => selection.value.picked.has(id)));

@@ -5,7 +5,7 @@ import { address } from "../../../lib/router.ts";
 import { Empty, LoadError } from "../../../ui/loading_states.tsx";
 import { Link } from "../../../ui/link.tsx";
 import { Icon } from "../../../ui/parts.tsx";
-import { ContentNotes, isSearchPartial, NameNotes } from "../search/notes.tsx";
+import { ContentNotes, isSearchPartial, NameNotes, PartlyReadNote } from "../search/notes.tsx";
 import { LayoutButtons } from "./list_header.tsx";
 import { List } from "./list.tsx";
 import { listing, refresh } from "./listing.ts";
@@ -40,6 +40,7 @@ export function SearchPage({ children }: { children?: ComponentChildren }): JSX.
         <NameNotes />
       </Found>
       <ContentNotes />
+      <PartlyReadNote />
     </>
   );
 }

@@ -2,7 +2,7 @@
 import { call, isError, paginate, type Requests } from "../../../lib/api.ts";
 import { fold } from "../../../lib/collation.ts";
 import { parse } from "../../../lib/router.ts";
-import type { FoundEntry } from "../../../lib/rpc_types.ts";
+import type { FoundEntry, PartlyReadFile } from "../../../lib/rpc_types.ts";
 import { serverNow } from "../../../lib/session.ts";
 import { type Entry, folderFromUrl, fromFoundEntry, type Permission, splitPath, toNestedEntry } from "../entries.ts";
 import { FIELDS } from "./search_urls.ts";
@@ -21,6 +21,9 @@ export interface SearchStatus {
   unreadCount?: number;
   /** Whether some of those won't be read until the admin allows it. */
   isWaitingForAdmin?: boolean;
+  /** The number of documents that weren't fully read, and the first of them. */
+  partlyReadCount?: number;
+  partlyRead?: PartlyReadFile[];
   contents?: "searching" | "stopped" | "failed" | "done";
   /** Continue a search of contents that stopped or failed. */
   resume?: () => AsyncGenerator<SearchPart>;
@@ -109,8 +112,17 @@ export async function* readSearchResults(query: URLSearchParams): AsyncGenerator
         const unreadCount = (search.unreadCount ?? 0) + (page.unreadCount ?? 0);
         const isWaitingForAdmin = search.isWaitingForAdmin || page.isWaitingForAdmin;
         const hiddenContentCount = (search.hiddenContentCount ?? 0) + (page.hiddenCount ?? 0);
+        const partlyReadCount = (search.partlyReadCount ?? 0) + (page.partlyReadCount ?? 0);
+        const partlyRead = [...search.partlyRead ?? [], ...page.partlyRead ?? []];
         const contents = !pageToken ? "done" : isAtLimit ? "stopped" : "searching";
-        yield report(entries, { unreadCount, isWaitingForAdmin, hiddenContentCount, contents });
+        yield report(entries, {
+          unreadCount,
+          isWaitingForAdmin,
+          hiddenContentCount,
+          partlyReadCount,
+          partlyRead,
+          contents,
+        });
       }
     } catch (error) {
       if (isError(error, "session_ended")) throw error;

@@ -12,8 +12,8 @@ export type Comparator = (one: Entry, other: Entry) => number;
 export const BY_NAME: SortOrder = { column: "name", isDown: false };
 
 /** Return the sort order after a click on a column header: the default direction first, then the reverse. */
-export function nextSortOrder(order: SortOrder, column: Column): SortOrder {
-  return { column, isDown: order.column === column ? !order.isDown : column !== "name" };
+export function nextSortOrder(order: SortOrder | null, column: Column): SortOrder {
+  return { column, isDown: order?.column === column ? !order.isDown : column !== "name" };
 }
 
 /** Return a comparator that puts folders first, then sorts names naturally: "é" next to "e", 2 before 10. */
@@ -60,14 +60,12 @@ export function sortEntries(byName: Entry[], { column, isDown }: SortOrder): Ent
   return [...sortByColumn(folders, { column, isDown }), ...sortByColumn(files, { column, isDown })];
 }
 
-/** Put name matches before content matches. Unless they're sorted by date or size, the best of each come first. */
-export function sortSearchResults(sorted: Entry[], { column }: SortOrder): Entry[] {
+/** Put name matches before content matches, with the best of each first. */
+export function rankSearchResults(sorted: Entry[]): Entry[] {
   const byName = sorted.filter(({ match }) => !match);
   const byContent = sorted.filter(({ match }) => match);
-  if (column === "name") {
-    byName.sort((one, other) => Number(!!one.isFoundByPath) - Number(!!other.isFoundByPath));
-    byContent.sort((one, other) => (other.match?.score ?? 0) - (one.match?.score ?? 0));
-  }
+  byName.sort((one, other) => Number(!!one.isFoundByPath) - Number(!!other.isFoundByPath));
+  byContent.sort((one, other) => (other.match?.score ?? 0) - (one.match?.score ?? 0));
   return [...byName, ...byContent];
 }
 

@@ -1,9 +1,24 @@
 /** Notes that say what a search hasn't shown, each with a way to get it. */
 import type { JSX } from "preact";
-import { plural, t } from "../../../lib/language.ts";
+import { type Message, msg, plural, t, translate } from "../../../lib/language.ts";
 import { address, navigate } from "../../../lib/router.ts";
+import { withoutMarks } from "../../../lib/direction_marks.ts";
+import { Link } from "../../../ui/link.tsx";
 import { Icon } from "../../../ui/parts.tsx";
 import { listing, refresh, refreshCount, stopIfSignedOut, updateListing } from "../browse/listing.ts";
+import { previewPageUrl, splitPath } from "../entries.ts";
+
+const REASONS: Record<string, Message> = {
+  too_large: msg("Too large"),
+  too_long: msg("Only the beginning was read"),
+  protected: msg("Password-protected"),
+  format: msg("Unsupported format"),
+  unreadable: msg("Damaged or unreadable"),
+  embedded: msg("Embedded files weren't read"),
+  pages: msg("Some scanned pages weren't read"),
+  no_ocr: msg("The server can't read this scan yet"),
+  outdated: msg("Waiting to be read again"),
+};
 
 /** Check whether there may be matches that aren't listed, in which case "No results" would be wrong. */
 export function isSearchPartial(): boolean {
@@ -49,6 +64,27 @@ export function ContentNotes(): JSX.Element {
         </Note>
       )}
     </div>
+  );
+}
+
+export function PartlyReadNote(): JSX.Element | null {
+  const { path: list, search: { partlyReadCount: n = 0, partlyRead = [] } = {} } = listing.value;
+  if (!n) return null;
+  return (
+    <details class="partly-read">
+      <summary>
+        {t(plural("{n} file couldn't be fully searched", "{n} files couldn't be fully searched"), { n })}
+      </summary>
+      <ul>
+        {partlyRead.map(({ fileId = "", path, reason = "" }) => (
+          <li key={fileId}>
+            <Link href={previewPageUrl(fileId, list)}>{withoutMarks(splitPath(path).pop() ?? "")}</Link>
+            <small>{translate(REASONS[reason] ?? REASONS.unreadable)}</small>
+          </li>
+        ))}
+        {n > partlyRead.length && <li>{t("Search in one folder to see the others.")}</li>}
+      </ul>
+    </details>
   );
 }
 

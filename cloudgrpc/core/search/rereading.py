@@ -1,0 +1,60 @@
+"""Decide which files an improved reader has to read again, and keep what OCR has already found in them."""
+
+from __future__ import annotations
+
+from itertools import zip_longest
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.search.page_text import MAX_STAMP_LETTERS, is_gibberish
+from cloudgrpc.core.search.readable_files import (
+    MAX_BYTES_BY_EXTENSION,
+    MAX_DOCUMENT_BYTES,
+    MAX_SCANNED_PAGES,
+    TIFF_EXTENSIONS,
+    get_extension,
+)
+from cloudgrpc.core.search.row_limits import MAX_SIZE_RATIO, MIN_ALLOWANCE_BYTES
+from cloudgrpc.core.search.word_lists import PAGE_BREAK, StoredText, pack_text, unpack_text
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+# Reader 1 kept 200,000 letters, counted before repeated spaces were removed.
+_LONG_TEXT_LETTERS = 150_000
+# It read this much of a text file. A workbook of that size may have reached its limit for XML.
+_LONG_DATA_BYTES = 800_000
+# Only the file itself shows whether it has embedded parts or more pages.
+_UNCHECKED_EXTENSIONS = ("docx", "docm", "dotx", *TIFF_EXTENSIONS)
+
+
+def is_affected(name: str, size_bytes: int, words: bytes, packed: bytes) -> bool:
+    """Return whether reader 1, which stored these rows, may have missed part of the file."""
+    extension = get_extension(name)
+    if not words or extension in _UNCHECKED_EXTENSIONS:
+        return True
+    text, has_pages = unpack_text(packed)
+    is_data = MAX_BYTES_BY_EXTENSION.get(extension) != MAX_DOCUMENT_BYTES
+    may_be_halved = 2 * (len(words) + len(packed)) > max(MIN_ALLOWANCE_BYTES, MAX_SIZE_RATIO * size_bytes)
+    if len(text) > _LONG_TEXT_LETTERS or may_be_halved or (is_data and size_bytes > _LONG_DATA_BYTES):
+        return True
+    pages = text.split(PAGE_BREAK) if has_pages else []
+    return len(pages) >= MAX_SCANNED_PAGES or any(
+        len(page) <= MAX_STAMP_LETTERS or is_gibberish(page) for page in pages
+    )
+
+
+def keep_earlier_text(fresh: StoredText, scanned_pages: Sequence[int], packed: bytes) -> tuple[StoredText, list[int]]:
+    """Merge a new reading with the same version's stored text. Return it, and the pages that still need OCR.
+
+    OCR adds to a page's own text, so a stored page that's longer than the new one has been through it.
+    """
+    if not packed:
+        return fresh, list(scanned_pages)
+    earlier = unpack_text(packed)
+    normalised = unpack_text(pack_text(*fresh)).text
+    pairs = list(zip_longest(normalised.split(PAGE_BREAK), earlier.text.split(PAGE_BREAK), fillvalue=""))
+    kept = {number for number, (new, old) in enumerate(pairs, 1) if len(old.strip()) > len(new.strip())}
+    text = PAGE_BREAK.join(old if number in kept else new for number, (new, old) in enumerate(pairs, 1))
+    # A photo is page 0.
+    waiting = [number for number in scanned_pages if max(number, 1) not in kept]
+    return StoredText(text, fresh.has_pages or earlier.has_pages), waiting

@@ -1,0 +1,52 @@
+"""Review the rows that an older reader stored, and mark the files that the sweep should queue again.
+
+The rows stay searchable throughout, and an older release can still use them after a rollback.
+"""
+
+from __future__ import annotations
+
+from typing import Any, NamedTuple
+
+from cloudgrpc.core.search import rereading
+from cloudgrpc.core.search.readable_files import READER_VERSION
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.db import disable_timeouts
+from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.files.models import Entry, Version
+from cloudgrpc.meta.search import eligibility, index_rows
+from cloudgrpc.meta.search.models import NOT_READ, WORDS, SearchRow
+
+
+class OldFile(NamedTuple):
+    version_id: str
+    owner_id: str
+    name: str
+    size_bytes: int
+
+
+def list_old_files(after_id: str, limit: int) -> list[OldFile]:
+    """Return the next documents that an older reader has read. Nothing has changed for photos."""
+    disable_timeouts()
+    return _list_old_files(after_id, limit)
+
+
+def review(file: OldFile) -> None:
+    """Mark a file's rows as either outdated or current."""
+    tree.lock([file.owner_id])
+    rows = index_rows.load(file.version_id)
+    if rows is None or rows.gap or rows.reader_version >= READER_VERSION:
+        return
+    if rereading.is_affected(file.name, file.size_bytes, rows.words, rows.text):
+        index_rows.save(file.version_id, rows._replace(gap="outdated"))
+    else:
+        update = SearchRow.update(reader_version=READER_VERSION)
+        update.where(SearchRow.version == file.version_id, SearchRow.kind == WORDS).execute()
+
+
+@prepared.rows(OldFile)
+def _list_old_files(after_id: str, limit: int) -> Any:
+    query = SearchRow.select(Version.version_id, Version.owner_id, Entry.name, Version.size_bytes)
+    query = query.join(Version).join(Entry, on=(Entry.entry_id == Version.entry))
+    is_old = (SearchRow.reader_version > NOT_READ) & (SearchRow.reader_version < READER_VERSION)
+    query = query.where(SearchRow.version > after_id, SearchRow.kind == WORDS, is_old, ~index_rows.has_gap())
+    return query.where(~eligibility.is_photo() | eligibility.is_tiff()).order_by(SearchRow.version).limit(limit)

@@ -1,0 +1,103 @@
+"""Test that a real gateway reads files again after an upgrade or a crash, without losing what it had found."""
+
+from __future__ import annotations
+
+import io
+
+import pytest
+from PIL import Image
+
+from support.clients.file_transfers import new_user
+from support.large_folder import execute
+from support.printed_pages import build_pdf, photograph
+from support.search_index import OCR_PATIENCE_S, index_everything, read_scans, search_contents
+from support.settings import IDLE
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture(scope="module")
+def tesseract(tmp_path_factory):
+    return tmp_path_factory.mktemp("tools") / "tesseract"
+
+
+@pytest.fixture(scope="module")
+def cluster(make_shared_cluster, tesseract):
+    cluster = make_shared_cluster(nodes=2, start=False, search_contents=True, **IDLE)
+    cluster.start_gateway(ready=False).kill()
+    cluster.gateway.environment["PATH"] = str(tesseract.parent)
+    start_gateway(cluster)
+    cluster.start_nodes("node1", "node2")
+    return cluster
+
+
+def start_gateway(cluster):
+    cluster.gateway.start()
+    cluster.wait_ready(cluster.gateway, cluster.port)
+
+
+def install(tesseract, word, before=""):
+    """Install a tesseract that sees this word on every page."""
+    languages = r'[ "$1" = --list-langs ] && printf "eng\nfra\nosd\n" && exit'
+    tesseract.write_text(f'#!/bin/sh\n{languages}\n{before}\nprintf "conf\ttext\n96\t{word}"\n')
+    tesseract.chmod(0o755)
+
+
+def find(user, words):
+    return {hit.file.filename: hit.content_match.page for hit in search_contents(user, words).found}
+
+
+def list_gaps(user):
+    return {file.path: file.reason for file in search_contents(user, "absent").partly_read}
+
+
+def test_index_of_0_8_0_keeps_its_ocr_and_stays_searchable_during_upgrade(cluster, tesseract):
+    install(tesseract, "brouette")
+    user = new_user(cluster)
+    user.upload("scan.pdf", build_pdf(["Typed lease", (photograph(height=200), "Scanned with an app")]))
+    for name, page_count in (("fax.tif", 2), ("photo.tif", 1)):
+        file = io.BytesIO()
+        first, *others = [Image.new("L", (300, 300))] * page_count
+        first.save(file, "TIFF", save_all=True, append_images=others)
+        user.upload(name, file.getvalue())
+    read_scans(cluster)
+    cluster.kill("node1", "node2")
+    cluster.stop_gateway()
+    # These are the only differences in what 0.8.0 stores.
+    execute(cluster, ["DELETE FROM search_row WHERE kind = 'gap'"])
+    for table in ("search_row", "search_index"):
+        execute(cluster, [f"UPDATE {table} SET reader_version = 1"])
+    install(tesseract, "repeated")
+
+    start_gateway(cluster)
+    cluster.run_round("content indexing")
+    assert list_gaps(user)["/scan.pdf"] == "outdated"
+    assert find(user, "brouette") == {"scan.pdf": 2}
+
+    def is_read():
+        execute(cluster, ["UPDATE job SET due_at = 0 WHERE lease_id IS NULL"])
+        cluster.run_round("content indexing", "document reading")
+        return "outdated" not in list_gaps(user).values()
+
+    cluster.start_nodes("node1", "node2")
+    cluster.wait(is_read, what="the files to be read again")
+    read_scans(cluster)
+    assert list_gaps(user) == {"/fax.tif": "pages"}
+    assert (find(user, "brouette"), find(user, "repeated")) == ({"scan.pdf": 2}, {})
+
+
+def test_scan_is_retried_after_tesseract_is_killed(cluster, tesseract):
+    install(tesseract, "blank", before='read format; read size; [ "$size" = "100 100" ] || kill -9 $$')
+    user = new_user(cluster)
+    user.upload("scan.pdf", build_pdf([photograph(height=200)]))
+    index_everything(cluster)
+
+    def has_crashed():
+        cluster.run_round("scan reading")
+        return cluster.rows("SELECT 1 FROM job WHERE reason = 'crashed'")
+
+    cluster.wait(has_crashed, seconds=OCR_PATIENCE_S, what="the crash")
+    install(tesseract, "brouette")
+    execute(cluster, ["UPDATE job SET due_at = 0"])
+    read_scans(cluster)
+    assert (find(user, "brouette"), list_gaps(user)) == ({"scan.pdf": 1}, {})
