@@ -218,7 +218,6 @@ def test_search_on_a_phone_lists_partly_read_files_and_names_its_order(visit, pr
     phone.sees("Password-protected")
     phone.page.screenshot(path=tmp_path / "phone-partly-read.png")
     phone.assert_accessible()
-    is_whole = phone.page.get_by_role("searchbox").evaluate("box => box.scrollWidth <= box.clientWidth")
+    assert phone.page.get_by_role("searchbox").evaluate("box => box.scrollWidth <= box.clientWidth")
     phone.page.get_by_role("link", name="Cours.ppt").click()
-    expect(phone.page.get_by_role("dialog")).to_contain_text("Cours.ppt")
-    assert is_whole
+    expect(phone.page.get_by_role("heading", name="Cours.ppt")).to_be_visible()
