@@ -37,7 +37,8 @@ def test_account_email_change_export_close_and_reopen(visit, user):
     with zipfile.ZipFile(tab.download(lambda: tab.press("Download all files"))[1]) as archive:
         assert [archive.read(name) for name in archive.namelist() if name.endswith("a.txt")] == [b"mine"]
 
-    tab.enter_code(new, lambda: tab.press("Close account"))
+    tab.press("Close account")
+    tab.enter_code(new, lambda: tab.press("Continue anyway"))
     tab.sees("Your files will be deleted on")
     name, path = tab.download(lambda: tab.press("Export account data"))
     (listed,) = json.loads(path.read_bytes())["links"]
