@@ -396,4 +396,6 @@ def test_folder_tile_shows_shared_status(visit, idle_cluster):
     owner.share(owner.mkdir("Family"), new_user(idle_cluster).email)
     tab = visit(owner)
     tab.press("Grid view")
-    expect(tab.page.locator(".tile", has_text="shared").locator(".file")).to_have_text(["Family"])
+    expect(tab.page.locator(".tile", has=tab.page.get_by_role("img", name="shared")).locator(".file")).to_have_text(
+        ["Family"]
+    )

@@ -101,7 +101,7 @@ export const GUIDE: Topic[] = [
         "To work together, select <b>Add people</b>. Enter their email addresses, choose <b>Can view</b> or <b>Can edit</b>, and select <b>Invite</b>. They'll need to go to <b>Shared</b> and select <b>Accept</b>.",
       ),
       msg(
-        "To invite a whole class, paste everyone's email addresses, or create an <b>Invitation link</b> and send it to the class. To see who changed what, select the clock icon above a shared folder.",
+        "To invite a whole class, paste everyone's email addresses, or create an <b>Invitation link</b> and send it to the class. To see who changed what, choose <b>History</b> in the open folder's menu.",
       ),
       msg(
         "To collect homework or documents, create a <b>File request</b> for a folder. Senders can't see each other's files.",

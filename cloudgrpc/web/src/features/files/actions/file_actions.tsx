@@ -101,7 +101,12 @@ export function getActions(entries: Entry[]): FileAction[][] {
       },
       ...one ? getDeviceActions(one).map((action) => ({ isCommon: isInFolders, ...action })) : [],
       one && isInList && !isFolderList(listing.value.path) &&
-      { icon: "folder", text: t("Show in folder"), run: () => navigate(pathTo(one.parent.names, one.parent.base)) },
+      {
+        icon: "folder",
+        text: t("Show in folder"),
+        isCommon: isInFolders,
+        run: () => navigate(pathTo(one.parent.names, one.parent.base)),
+      },
     ],
     [
       one && mayChange &&
