@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 8edd36a725067ef4175fe826c95ad3ac9038d273eb05886c80fd926d5dc7c438
+# sha256 of the proto: 2575a005bb9408caa7723da5735a39aecc5bdc152d25ac9c3cd6428eeafe8586

@@ -2881,7 +2881,8 @@ class FileEntry(_message.Message):
     @_builtins.property
     def marks(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """In lists: "public" (it has its own public link, or is in an album that has one) and, only for the owner, "members"
-        and "file_request". For access through a parent folder, see ResolvePathResponse.audience.
+        and "file_request". Searches, recent files and favourites also count a parent's link. Elsewhere,
+        see ResolvePathResponse.audience.
         """
 
     def __init__(

@@ -12,7 +12,7 @@ from cloudgrpc.core.units import format_size
 from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.languages import placeholders
-from cloudgrpc.terminal import render, terminal
+from cloudgrpc.terminal import dependents, render, terminal
 from cloudgrpc.terminal.flags import add_yes
 from cloudgrpc.terminal.parser import CommandParser
 from cloudgrpc.terminal.sizes import MAX_SIZE_BYTES, parse_size
@@ -291,6 +291,8 @@ def _remove(client: AdminClient, args: argparse.Namespace) -> None:
             return
     client.remove_user(user, if_match="" if args.yes else user.change_token)
     common.print_status(f"Removed {user.email} and deleted their files.")
+    if args.yes and (lost := dependents.format_lines(details)):
+        print("Other people were using these items:", *lost, sep="\n")
 
 
 def _format_user(user: pb.UserInfo) -> str:

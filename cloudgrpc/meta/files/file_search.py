@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, cast
 
 from peewee import JOIN, SQL, NodeList, fn
@@ -11,7 +11,7 @@ from cloudgrpc.core.files import categories
 from cloudgrpc.core.paging import count_fitting
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import prefer_indexes, rows
-from cloudgrpc.meta.files import descriptions, favourites, files, tree
+from cloudgrpc.meta.files import descriptions, favourites, files, marks, tree
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.provenance import is_owners_own
@@ -122,7 +122,8 @@ def search(
             break
     count = min(limit, count_fitting(len(path.encode()) for path in paths.values()))
     page_ids = list(paths)[:count]
-    return load_results(principal, page_ids, paths, is_own=folder.is_own), page_ids[-1] if count < len(paths) else last
+    hits = load_results(principal, page_ids, paths, is_own=folder.is_own)
+    return add_public_marks(principal, hits), page_ids[-1] if count < len(paths) else last
 
 
 def list_recent(
@@ -138,9 +139,10 @@ def list_recent(
     )
     query = query.where(is_not_hidden(principal.account_id))
     prefer_indexes(for_order=True)
-    return build_dated_page(
+    hits, last = build_dated_page(
         principal, tree.resolve_folder(principal, ""), rows(paginate_by_time(query, after, limit + 1)), limit
     )
+    return add_public_marks(principal, hits), last
 
 
 def list_favourites(principal: Principal, after: str, limit: int) -> tuple[list[SearchHit], str]:
@@ -149,7 +151,7 @@ def list_favourites(principal: Principal, after: str, limit: int) -> tuple[list[
     shown = accessible[: count_fitting(len(entry.seen_path.encode()) for entry in accessible)]
     results = [SearchHit(files.locate(entry, principal).entry, entry.seen_path, entry.permission) for entry in shown]
     descriptions.add_author_names([result.entry for result in results], principal)
-    return results, shown[-1].entry_id if len(shown) < len(accessible) else last
+    return add_public_marks(principal, results), shown[-1].entry_id if len(shown) < len(accessible) else last
 
 
 def paginate_by_time(query: Any, after: tuple[int, str] | None, count: int) -> Any:
@@ -299,6 +301,19 @@ def may_have_extension(extensions: Iterable[str]) -> Any:
     # Use the sort key, which ends with the name, because it's indexed and the name isn't.
     ending = fn.LOWER(fn.SUBSTR(Entry.sort_key, fn.LENGTH(Entry.sort_key) - 2))
     return (Entry.kind == "file") & ending.in_(sorted({f".{extension}"[-3:] for extension in extensions}))
+
+
+def add_public_marks(principal: Principal, hits: list[SearchHit]) -> list[SearchHit]:
+    """Mark the results that are public, even through a folder above. A folder's list shows its audience instead."""
+    if not principal.email:
+        return hits
+    ids = [hit.entry.file_id if isinstance(hit.entry, descriptions.File) else hit.entry.folder_id for hit in hits]
+    public_ids = marks.filter_public(ids, Ancestry())
+
+    def mark(hit: SearchHit) -> SearchHit:
+        return replace(hit, entry=replace(hit.entry, marks=tuple(sorted({*hit.entry.marks, marks.PUBLIC}))))
+
+    return [mark(hit) if entry_id in public_ids else hit for entry_id, hit in zip(ids, hits, strict=True)]
 
 
 def load_results(

@@ -17,7 +17,9 @@ from cloudgrpc.meta.sharing.models import Share, is_unexpired
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-_PUBLIC = "public"
+    from cloudgrpc.meta.files.ancestry import Ancestry
+
+PUBLIC = "public"
 # Every other kind of access is a public link.
 _OWNER_ONLY_MARKS = {"drop": "file_request", "share": "members", **dict.fromkeys(INVITATION_PERMISSIONS, "members")}
 
@@ -33,16 +35,20 @@ def find(entry_ids: Sequence[str], *, is_own: bool) -> SharingMarks:
     """Return the entries' marks. A paused link counts, because it can be resumed."""
     marks = SharingMarks()
     for entry_id, access in _select_access(now(), entry_ids):
-        mark = _OWNER_ONLY_MARKS.get(access, _PUBLIC)
-        if is_own or mark == _PUBLIC:
+        mark = _OWNER_ONLY_MARKS.get(access, PUBLIC)
+        if is_own or mark == PUBLIC:
             marks.by_id.setdefault(entry_id, set()).add(mark)
         if is_own and access != "album":
             marks.shared_ids.add(entry_id)
     return marks
 
 
-def filter_public(entry_ids: Sequence[str]) -> set[str]:
-    return set(find(entry_ids, is_own=False).by_id)
+def filter_public(entry_ids: Sequence[str], ancestry: Ancestry) -> set[str]:
+    """Return the entries that are public, themselves or through a folder above."""
+    ancestry.load(entry_ids)
+    chains = {entry_id: ancestry.list_ids_to_root(entry_id) for entry_id in entry_ids}
+    linked = find(sorted({entry_id for chain in chains.values() for entry_id in chain}), is_own=False).by_id
+    return {entry_id for entry_id, chain in chains.items() if not linked.keys().isdisjoint(chain)}
 
 
 @prepared.rows(tuple[str, str])

@@ -101,7 +101,8 @@ def load_hits(principal: Principal, matches: Sequence[FoundPath]) -> list[Search
     hits = {}
     for is_own in (True, False):
         entry_ids = [match.entry_id for match in matches if match.scope.top.is_own == is_own]
-        for hit in file_search.load_results(principal, entry_ids, paths, is_own=is_own):
+        results = file_search.load_results(principal, entry_ids, paths, is_own=is_own)
+        for hit in file_search.add_public_marks(principal, results):
             hits[hit.entry.file_id if isinstance(hit.entry, File) else hit.entry.folder_id] = hit
     return [
         _add_share(hits[entry_id], entry_id, scope.top) if scope.is_share else hits[entry_id]

@@ -108,6 +108,9 @@ def _follow(entry_id: str, missing_names: Sequence[str]) -> tuple[str, Sequence[
         entry = Entry.get_or_none(Entry.entry_id == entry_id)
         if entry is None or entry.parent_id is None:
             return None
+        # A sync app may have recreated the folder, with only its unsynced changes.
+        if missing_names and (transfer := _find_by_place(entry.parent_id, entry.name)):
+            break
         names.insert(0, entry.name)
         entry_id = entry.parent_id
     return transfer.folder_id, names

@@ -314,13 +314,12 @@ def _add_list_details(shares: list[IncomingShare], ancestry: Ancestry) -> list[I
     accepted = [share for share in shares if not share.is_waiting]
     names = authors.get_names(share.owner_email for share in accepted)
     editable_ids = [share.entry_id for share in accepted if share.terms.permission == "write"]
-    chains = {entry_id: ancestry.list_ids_to_root(entry_id) for entry_id in editable_ids}
-    public_ids = marks.filter_public(sorted({entry_id for chain in chains.values() for entry_id in chain}))
+    public_ids = marks.filter_public(editable_ids, ancestry)
     return [
         replace(
             share,
             owner_name=names.get(share.owner_email, ""),
-            is_public=not public_ids.isdisjoint(chains.get(share.entry_id, ())),
+            is_public=share.entry_id in public_ids,
         )
         for share in shares
     ]

@@ -248,3 +248,21 @@ def test_full_device_puts_waiting_files_before_offline_copies(visit, user, tmp_p
     tab.sees("Not fully downloaded")
     tab.page.get_by_role("button", name="Update (").click()
     tab.sees("This device is full.")
+
+
+def test_offline_folder_follows_transfer_and_says_when_it_is_gone(visit, user):
+    owner = new_user(user.cluster)
+    folder = owner.mkdir("Clients")
+    owner.upload("a.txt", b"prices", folder=folder)
+    owner.share(folder, user.email, "write")
+    user.answer(owner.email)
+    tab = visit(user, "/shared")
+    tab.menu("Clients")
+    keep(tab, "Clients")
+
+    received = user.answer_offer(owner.offer_folder(folder, user.email).offer_id)
+    tab.page.goto("/offline")
+    tab.sees("is available offline")
+    user.delete(received.folder_id)
+    tab.page.reload()
+    tab.sees("is no longer available offline")

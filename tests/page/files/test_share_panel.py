@@ -8,7 +8,7 @@ from __future__ import annotations
 import pytest
 from playwright.sync_api import expect
 
-from support.clients.sharing_tab import choose_for, create_link, new_person, open_row, panel_row
+from support.clients.sharing_tab import choose_for, create_link, new_person, open_row, open_shared_row, panel_row
 
 OTHER_SCREENS = [pytest.param(how, marks=pytest.mark.soak) for how in (("phone", "en"), ("desktop", "fr"))]
 
@@ -119,3 +119,38 @@ def test_members_panel_has_no_addresses_and_tells_only_editors_about_public_link
         html = tab.page.get_by_role("dialog").inner_html()
         assert [secret for secret in ("@", other_name, link.url) if secret in html] == []
         assert ("This file has a public link" in html) == (member is editor)
+
+
+def test_link_is_only_copied_once_its_password_is_saved(visit, user):
+    link = user.link(user.upload("Payroll.txt", b"60").file_id)
+    tab = visit(user, permissions=["clipboard-read", "clipboard-write"])
+    tab.menu("Payroll.txt", "Share")
+    open_row(tab, "Public link")
+    held = []
+    tab.page.route("**/ChangeLink", lambda route: held.append(route), times=1)  # noqa: PLW0108 - Playwright needs a function
+    tab.field("Password").fill("accountant")
+    tab.press("Copy public link")
+    user.cluster.wait(lambda: tab.page.title() and held)
+    held[0].fulfill(status=400, json={"error": "invalid_field"})
+    expect(tab.field("Password")).to_have_value("")
+    assert tab.page.evaluate("navigator.clipboard.readText()") != link.url
+
+    tab.field("Password").fill("accountant")
+    tab.keys("Enter")
+    tab.press("Copy public link")
+    tab.sees("Copied")
+    assert user.links()[0].has_password
+    assert tab.page.evaluate("navigator.clipboard.readText()") == link.url
+
+
+def test_removal_by_person_can_be_undone_and_browser_back_closes_panel(visit, user):
+    user.share(user.mkdir("Clients"), "boris@example.org", "write")
+    tab = visit(user, "/shared")
+    tab.press("By person", "link")
+    open_shared_row(tab, "boris@")
+    choose_for(tab, "Clients", "Remove…")
+    tab.press("Remove")
+    tab.press("Undo")
+    user.cluster.wait(lambda: [share.permission for share in user.shares()] == ["write"])
+    tab.page.go_back()
+    expect(tab.page.locator("dialog")).to_have_count(0)

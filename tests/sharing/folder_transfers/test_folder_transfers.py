@@ -126,6 +126,7 @@ def test_admin_sees_dependent_folders_and_offers_one_for_disabled_account(user):
     assert "/Budget.xlsx (shared file)\n  /Budget.xlsx (public link)" in output
     assert f"FOLDER --user {editor.email}" in output
     assert link.url not in output
+    assert "/Budget.xlsx (shared file)" in admin(cluster, "user", "remove", editor.email, "--yes")
 
 
 @pytest.mark.slow

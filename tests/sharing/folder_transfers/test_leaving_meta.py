@@ -9,7 +9,7 @@ from cloudgrpc.core.accounts.notifications import from_stored
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES
 from cloudgrpc.errors import DavRefused, Missing, ShareEnded
 from cloudgrpc.meta.accounts import access_keys, notification_lists
-from cloudgrpc.meta.files import changes
+from cloudgrpc.meta.files import changes, favourites, file_search
 from cloudgrpc.meta.sharing import dependent_folders, folder_transfers, past_transfers, sharing
 from cloudgrpc.meta.webdav import write_operations
 from cloudgrpc.meta.webdav.path_lookup import DavRequest
@@ -57,6 +57,8 @@ def test_bookmark_leads_to_transferred_folder_only_for_those_who_can_open_it(off
     mbarga = office.find(office.editor, "Clients/Mbarga").entry_id
     assert find(office.editor, office.clients) == clients
     assert find(office.owner, "", "Office", "Clients", "Mbarga") == find(inner, office.mbarga) == mbarga
+    database.mkdir(office.owner, "Clients", office.parent)
+    assert find(office.owner, "", "Office", "Clients", "Mbarga") == mbarga
     assert find(inner, office.clients) is None
     assert find(above, office.parent, "Clients") is None
     assert find(office.viewer, office.clients, "Unknown") is None
@@ -101,6 +103,8 @@ def test_unsynced_changes_are_reported_to_former_owner_and_listed(office, databa
     assert "your own folder /Office/Clients" in read_notifications(database, office.owner)
     edit = database.put(office.owner, "edit.txt", 1, parent_id=office.find(office.owner, "Office/Clients").entry_id)
     assert list_items(office) == [("unsynced", "/Office/Clients")]
+    office.share(office.parent, office.editor, "write")
+    assert list_items(office) == [("unsynced", "/Office/Clients")], "transferring the parent wouldn't merge them"
     database.run(changes.trash, office.owner, edit)
     assert list_items(office) == []
 
@@ -113,3 +117,18 @@ def test_transfer_mentions_old_copy_only_to_members_who_sync_a_computer(office, 
     office.transfer()
     assert "your computer" in read_notifications(database, office.viewer)
     assert read_notifications(database, with_phone) == f"Clients now belongs to {office.editor.email}"
+
+
+def test_search_recent_and_favourites_mark_file_in_public_folder_until_link_expires(office, database):
+    def list_marks():
+        only_files = file_search.SearchFilter(None, "file", "", None, None)
+        found, _ = database.read(file_search.search, office.editor, office.mbarga, only_files, "", 10)
+        recent, _ = database.read(file_search.list_recent, office.owner, None, 10)
+        starred, _ = database.read(file_search.list_favourites, office.editor, "", 10)
+        return [hit.entry.marks for hit in (*found, *recent, *starred) if hit.entry.file_id == office.quote]
+
+    database.run(favourites.mark, office.editor, office.quote, is_favourite=True)
+    office.link(office.parent)
+    assert list_marks() == [("public",)] * 3
+    database.sql("UPDATE link SET until_at = 1")
+    assert list_marks() == [()] * 3

@@ -1,5 +1,6 @@
 /** Bring a kept item up to date. Each file's previous copy stays in use until the new one is complete. */
 import { signal } from "@preact/signals";
+import { call } from "../../lib/api.ts";
 import { errorText } from "../../lib/errors.ts";
 import { t } from "../../lib/language.ts";
 import { isDeviceFull } from "../../lib/offline_cache.ts";
@@ -7,7 +8,7 @@ import { toast } from "../../ui/dialogs.tsx";
 import { checkRoom, downloadSnapshot, prepareWorker } from "./downloading.ts";
 import { findMissing, listParts, needsConsent, type OfflineItem, sumBytes, withoutRemovedFiles } from "./items.ts";
 import { ItemGoneError, planItem } from "./planning.ts";
-import { isComplete, items, loadItems, removeItem, storedKeys, updateItem } from "./store.ts";
+import { changeItems, isComplete, items, loadItems, removeItem, storedKeys, updateItem } from "./store.ts";
 
 interface SyncStatus {
   percent?: number;
@@ -35,12 +36,32 @@ export async function syncItem(id: string, { isAgreed = false } = {}): Promise<v
       setStatus(id, await updateCopy(item, isAgreed, removed.signal));
     } catch (error) {
       setStatus(id, removed.signal.aborted ? {} : { error });
-      if (error instanceof ItemGoneError) await removeItem(id);
+      if (error instanceof ItemGoneError) await replaceGoneItem(item);
       else await loadItems(); // the files that did arrive can be opened
     } finally {
       unsubscribe();
     }
   });
+}
+
+/** Delete a copy, and keep the folder's successor instead if it only has a new owner. */
+async function replaceGoneItem({ id, name, kind, userId }: OfflineItem): Promise<void> {
+  await removeItem(id);
+  const found = kind === "folder"
+    ? await call("SharingService/FindTransferredFolder", { folderId: id, path: "/" }).catch(() => undefined)
+    : undefined;
+  const newId = found?.folderId;
+  if (newId) {
+    // This lists no files, so a large download still needs the user's consent.
+    const pending = { name, href: `/shared/${newId}`, files: [], lists: [], readers: [], checkedAt: Date.now() };
+    await changeItems((all) =>
+      all.some((each) => each.id === newId) ? all : [...all, { id: newId, name, kind, userId, pending }]
+    );
+    await syncItem(newId);
+  }
+  if (!items.peek().some((each) => each.id === newId && isComplete(each))) {
+    toast(t("“{name}” is no longer available offline.", { name }));
+  }
 }
 
 function setStatus(id: string, status: SyncStatus): void {

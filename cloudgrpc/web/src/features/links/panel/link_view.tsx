@@ -79,25 +79,29 @@ function LinkView({ item, link: opened, close }: Props): JSX.Element {
     setOutcome({});
     item.queueSave(() => trySaving(options));
   };
+  const getSendable = async () => item.access.data ? await item.getSendable(link) : link;
   const copy = async () => {
     // A browser that blocks the clipboard API may still allow copying the selection.
     address.current?.select();
-    setCopied(await copyLink(link) || document.execCommand("copy"));
+    setCopied(false);
+    // Wait for a password that was just typed, or the link could be sent without it.
+    const sendable = getSendable();
+    const isWritten = await copyLink(sendable.then((saved) => saved ?? {}));
+    setCopied(!!await sendable && (isWritten || document.execCommand("copy")));
   };
   const footer = link.url && isWorking(link) && (
-    <Sending
-      label={translate(words.send)}
-      link={async () => item.access.data ? await item.getSendable(link) : link}
-    >
+    <Sending label={translate(words.send)} link={getSendable}>
       <Button look={startupData.isAtHome ? "main" : ""} run={copy}>
         {(isCopied || kind === "public") && <Icon name={isCopied ? "check" : "globe"} />}
         <span aria-live="polite">{isCopied ? t("Copied") : translate(words.copy)}</span>
       </Button>
     </Sending>
   );
+  const siblings = item.listLinks(kind);
   const subtitle = (
     <>
       {withoutMarks(item.file.name)}
+      {siblings.length > 1 && ` · ${siblings.indexOf(link) + 1}/${siblings.length}`}
       <span role="status">{outcome.isSaved && ` · ${t("Saved")}`}</span>
     </>
   );
@@ -157,7 +161,7 @@ function describeReach(link: LinkInfo, audience?: Audience): string {
 
 function describeUse(link: LinkInfo): string {
   const n = Number(link.visits ?? 0);
-  if (isInvitation(link)) return t(plural("{n} person joined", "{n} people joined"), { n });
+  if (isInvitation(link)) return n ? t(plural("{n} person joined", "{n} people joined"), { n }) : "";
   if (link.access === "drop" && !link.uploads) return t("Nothing received yet");
   if (!n && !link.downloads && !link.uploads) return t("No account needed");
   return summariseLink({ ...link, until: "", hasPassword: false, hidePosition: false });

@@ -61,7 +61,16 @@ function ViewStack(): JSX.Element {
       if (!event.cancelable) closePanel();
     };
     document.addEventListener("cancel", cancel, true);
-    return () => document.removeEventListener("cancel", cancel, true);
+    // The browser's own Back button changes the page behind the panel.
+    const leave = () => {
+      goBack();
+      closePanel();
+    };
+    addEventListener("popstate", leave);
+    return () => {
+      document.removeEventListener("cancel", cancel, true);
+      removeEventListener("popstate", leave);
+    };
   }, []);
   useLayoutEffect(() => {
     const view = stack.current!.lastElementChild;

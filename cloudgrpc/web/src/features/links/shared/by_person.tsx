@@ -94,6 +94,16 @@ function PersonView({ person, close }: { person: ShareRecipient; close: () => vo
   const { email = "" } = person;
   const items = useSharing(() => fetchMoreItems(email));
   const work = useAsyncAction();
+  const [undoable, setUndoable] = useState<ShareEntry>();
+  const removeItem = async (item: ShareEntry) => {
+    const outcome = await removeFromItem(item, formatPerson(person));
+    if (outcome) setUndoable(outcome.canUndo && item.path ? item : undefined);
+  };
+  const undo = ({ fileId, permission, until }: ShareEntry) =>
+    work.run(async () => {
+      await call("FileService/ShareFile", { fileId, shareWithEmail: email, permission, until });
+      setUndoable(undefined);
+    });
   const showMore = () => work.run(async () => items.set(await fetchMoreItems(email, items.data)));
   const remove = async () => {
     const outcome = await removeFromEverything(email, formatPerson(person));
@@ -117,8 +127,22 @@ function PersonView({ person, close }: { person: ShareRecipient; close: () => vo
               })}
             </h3>
             <ul>
+              {undoable && (
+                <Row
+                  picture={<FileTile name={getSharedName(undoable)} isFolder={undoable.isFolder} />}
+                  title={getSharedName(undoable)}
+                  status={<span role="status">{t("Access removed")}</span>}
+                >
+                  <Button look="plain action" run={() => undo(undoable)}>{t("Undo")}</Button>
+                </Row>
+              )}
               {shares.map((item) => (
-                <PersonItem key={item.shareToken} item={item} who={formatPerson(person)} work={work} />
+                <PersonItem
+                  key={item.shareToken}
+                  item={item}
+                  remove={() => removeItem(item)}
+                  work={work}
+                />
               ))}
             </ul>
             {next && <Button isDisabled={work.isBusy} run={showMore}>{t("Show more")}</Button>}
@@ -129,7 +153,7 @@ function PersonView({ person, close }: { person: ShareRecipient; close: () => vo
   );
 }
 
-function PersonItem({ item, who, work }: { item: ShareEntry; who: string; work: AsyncAction }): JSX.Element {
+function PersonItem({ item, remove, work }: { item: ShareEntry; remove: () => void; work: AsyncAction }): JSX.Element {
   const { fileId, sharedWithEmail: shareWithEmail, until, isSuspended, path } = item;
   const name = getSharedName(item);
   const parent = splitPath(path).slice(0, -1).join("/");
@@ -143,7 +167,7 @@ function PersonItem({ item, who, work }: { item: ShareEntry; who: string; work: 
   }));
   const actions = [
     ...isSuspended ? [{ icon: "retry", text: t("Turn back on"), run: () => shareAs(item.permission) }] : [],
-    { icon: "person-remove", text: t("Remove…"), isDestructive: true, run: () => removeFromItem(item, who) },
+    { icon: "person-remove", text: t("Remove…"), isDestructive: true, run: remove },
   ];
   const status = joinDetails(
     parent && t("In “{name}”", { name: parent }),
