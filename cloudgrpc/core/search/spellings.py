@@ -38,13 +38,14 @@ _YEAR = "(?:19|20)[0-9]{2}"
 # A whole number or date in a query. The first form that fits wins.
 NUMBER = re.compile(
     rf"""(?<![^\s,/"])(?:
-        (?P<date>[0-3]?\d[/.-][0-3]?\d[/.-](?:{_YEAR}|\d\d) | {_YEAR}[/.-][01]?\d[/.-][0-3]?\d)
-      | (?P<written_date>(?:{_DAY}\ {_MONTH} | {_MONTH}\ {_DAY},?)\ {_YEAR})
+        (?P<date>[0-3]?\d[/.-](?:[0-3]?\d|{_MONTH})[/.-](?:{_YEAR}|\d\d) | {_YEAR}[/.-][01]?\d[/.-][0-3]?\d)
+      | (?P<written_date>(?:{_DAY}\ {_MONTH}\.? | {_MONTH}\.?\ {_DAY},?)\ {_YEAR})
       | (?P<phone>(?=(?:[ .()+-]*\d){{8}})
             (?:(?:[(+]+|0(?=\d\d))\d+(?:[ .()-]+\d+)* | \d{{1,3}}(?P<gap>[ .-])\d{{1,3}}(?:(?P=gap)\d{{2,3}}){{2,}})
             (?!,\d))
       | (?P<groups>\d{{4,}}(?:[ -]\d{{4,}})+)
-      | [$€£\#]?(?P<whole>\d{{1,3}}(?:[ ,.']\d{{3}})+|\d+)(?:[.,](?P<fraction>\d\d?))?(?:f|fcfa|xaf|€|%)?
+      | (?:[$€£\#]|n°\ ?)?(?P<whole>\d{{1,3}}(?:[ ,.']\d{{3}})+|\d+)(?:[.,](?P<fraction>\d\d?))?
+            (?:\ ?(?:f\ ?cfa|cfa|xaf|frs)|[f€%])?
     )(?![^\s,/"])""",
     re.VERBOSE | re.ASCII,
 )
@@ -162,7 +163,7 @@ def _spell_date(text: str) -> list[Spelling]:
         ([full_year], months, days),
         (months if day > len(_MONTHS) else names, days, years),
     ]
-    patterns = ["[ ,./_-]{1,2}".join(f"(?:{'|'.join(forms)})" for forms in order) for order in orders]
+    patterns = ["[ ,./_-]{1,3}".join(f"(?:{'|'.join(forms)})" for forms in order) for order in orders]
     needles = [[f"{years[1]} "], [f" {form} " for form in months], [f" {day}", f" {day:02}"]]
     compact = f"{full_year}{month:02}{day:02}"
     return [
