@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from cloudgrpc.core.search.rereading import is_affected
+from cloudgrpc.core.search.row_limits import build_rows
 from cloudgrpc.meta.search import index_state, index_upgrade, sweep
 from support.metadata.searched_drive import Documents
 
@@ -76,3 +78,8 @@ def test_upgrade_rereads_only_affected_files_and_asks_before_downloading(drive, 
     assert not database.read(sweep.sweep, alice.account_id, 10).unread
     database.run(index_state.allow_downloads, "admin")
     assert {file.name for file in database.read(sweep.sweep, alice.account_id, 10).unread} == affected
+
+
+def test_upgrade_rereads_ledger_that_reached_the_old_limit():
+    rows = build_rows("achat 150 " * 20_000, False, size_bytes=300_000)
+    assert is_affected("ledger.xlsx", 300_000, rows.words, rows.text)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import shutil
 
 import pytest
 from PIL import Image
@@ -51,6 +52,16 @@ def list_gaps(user):
     return {file.path: file.reason for file in search_contents(user, "absent").partly_read}
 
 
+def wait_for_crash(cluster, task, kind):
+    def has_crashed():
+        cluster.run_round(task)
+        reasons = [reason for job_kind, reason in cluster.rows("SELECT kind, reason FROM job") if job_kind == kind]
+        assert reasons, "the job ended without a retry"
+        return "crashed" in reasons
+
+    cluster.wait(has_crashed, seconds=OCR_PATIENCE_S, what="the crash")
+
+
 def test_index_of_0_8_0_keeps_its_ocr_and_stays_searchable_during_upgrade(cluster, tesseract):
     install(tesseract, "brouette")
     user = new_user(cluster)
@@ -87,17 +98,34 @@ def test_index_of_0_8_0_keeps_its_ocr_and_stays_searchable_during_upgrade(cluste
 
 
 def test_scan_is_retried_after_tesseract_is_killed(cluster, tesseract):
-    install(tesseract, "blank", before='read format; read size; [ "$size" = "100 100" ] || kill -9 $$')
+    # The sandbox blocks `kill`, so exit with the status of a killed program.
+    install(tesseract, "blank", before='read format; read size; [ "$size" = "100 100" ] || exit 137')
     user = new_user(cluster)
     user.upload("scan.pdf", build_pdf([photograph(height=200)]))
     index_everything(cluster)
-
-    def has_crashed():
-        cluster.run_round("scan reading")
-        return cluster.rows("SELECT 1 FROM job WHERE reason = 'crashed'")
-
-    cluster.wait(has_crashed, seconds=OCR_PATIENCE_S, what="the crash")
+    wait_for_crash(cluster, "scan reading", "ocr")
     install(tesseract, "brouette")
     execute(cluster, ["UPDATE job SET due_at = 0"])
     read_scans(cluster)
     assert (find(user, "brouette"), list_gaps(user)) == ({"scan.pdf": 1}, {})
+
+
+def test_document_is_retried_after_decoder_is_killed(cluster, tmp_path):
+    library = tmp_path / "striprtf"
+    library.mkdir()
+    (library / "__init__.py").touch()
+    (library / "striprtf.py").write_text("import os\ndef rtf_to_text(text, errors): os._exit(137)")
+    cluster.stop_gateway()
+    environment = cluster.gateway.environment
+    environment["PYTHONPATH"] = ":".join(filter(None, [str(tmp_path), environment.get("PYTHONPATH")]))
+    start_gateway(cluster)
+    cluster.kill("node1", "node2")
+    cluster.start_nodes("node1", "node2")
+    user = new_user(cluster)
+    user.upload("lease.rtf", rb"{\rtf1 brouette}")
+    cluster.run_round("content indexing")
+    wait_for_crash(cluster, "document reading", "indexing")
+    shutil.rmtree(library)
+    execute(cluster, ["UPDATE job SET due_at = 0"])
+    index_everything(cluster)
+    assert (find(user, "brouette"), list_gaps(user)) == ({"lease.rtf": 0}, {})
