@@ -28,7 +28,8 @@ def find_unneeded_modules():
 
     They must be excluded by name, because libraries may import them.
     """
-    needed = set(re.findall(r"^([\w.-]+)==", Path("scripts/locks/run.txt").read_text(), re.MULTILINE))
+    pins = "".join(Path(f"scripts/locks/{name}.txt").read_text() for name in ("run", "msword"))
+    needed = set(re.findall(r"^([\w.-]+)==", pins, re.MULTILINE))
     # `pip install .` leaves cloudgrpc.egg-info in the clone, which makes our own package look installed.
     needed.add("cloudgrpc")
     for module, distributions in packages_distributions().items():

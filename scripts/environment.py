@@ -39,6 +39,8 @@ MIN_PYTHON = (3, 11)
 
 # Each flavour includes the packages of the previous ones.
 FLAVOURS = ("run", "build", "dev")
+# The extra that's added to every flavour on systems that it has a wheel for.
+OPTIONAL_EXTRA = "msword"
 
 # Containers often set this variable. We unset it for the tests, which start hundreds of processes that would each spend
 # 0.4 s recompiling every module.
@@ -154,6 +156,7 @@ def _expected_setup(flavour: str) -> dict[str, str]:
     """Return the expected cloudgrpc-setup.json: the lock file digests, and the paths of .venv and its Python."""
     return {
         **{name: _digest(lock_path(name)) for name in FLAVOURS[: FLAVOURS.index(flavour) + 1]},
+        **({OPTIONAL_EXTRA: _digest(lock_path(OPTIONAL_EXTRA))} if lock_path(OPTIONAL_EXTRA).exists() else {}),
         # The scripts in .venv contain this path, so a moved checkout needs a new .venv.
         "venv": str(VENV),
         "python": os.path.realpath(PYTHON),
@@ -189,10 +192,20 @@ def _set_up(flavour: str, lock: int) -> None:
         if _fetch_wheels(pip, [pin for pin in pins(flavour) if pin not in installed], Path(wheels), lock):
             pinned += ["--no-index", "--find-links", wheels]
         _run([*pip, *pinned], "pip couldn't install the dependencies", lock)
+    _install_optional(pip, lock)
     _run([*pip, "check"], f"{lock_path(flavour).relative_to(ROOT)} isn't compatible with this Python", lock)
     record = {**_expected_setup(flavour), "packages": " ".join(sorted(_list_packages()))}
     SETUP_RECORD.write_text(json.dumps(record, indent=1), encoding="utf-8")
     UNFINISHED.unlink()
+
+
+def _install_optional(pip: list[str], lock: int) -> None:
+    path = lock_path(OPTIONAL_EXTRA)
+    if not path.exists():
+        return
+    command = [*pip, "install", "--no-deps", "--require-hashes", "--only-binary=:all:", "-r", str(path)]
+    if subprocess.run(command, capture_output=True, pass_fds=_inherited_fds(lock), check=False).returncode:
+        say("Couldn't install office-oxide, so search won't read .doc files.")
 
 
 def pins(flavour: str) -> list[str]:

@@ -113,7 +113,7 @@ def find_runtime_packages() -> Iterator[metadata.Distribution]:
     PyInstaller is included because every executable contains its bootloader.
     """
     seen: set[str] = set()
-    pending = [*_read_dependencies(), "pyinstaller"]
+    pending = [*_read_dependencies(), "office-oxide", "pyinstaller"]
     while pending:
         name = pending.pop()
         key = re.sub(r"[-_.]+", "-", name).lower()

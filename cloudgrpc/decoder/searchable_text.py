@@ -12,7 +12,6 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, BinaryIO
 
-import office_oxide
 import pypdfium2  # type: ignore[import-untyped]
 import python_calamine
 from PIL import ExifTags, Image, ImageSequence
@@ -24,6 +23,13 @@ from cloudgrpc.decoder import documents, office_text, printed_pages
 from cloudgrpc.decoder.messages import CPU_LIMIT_S, PAGE_BREAK, PDF_SIGNATURE, DocumentText
 from cloudgrpc.decoder.zipped_xml import XmlArchive
 from cloudgrpc.text import text_files
+
+try:
+    import office_oxide
+except (ImportError, OSError):
+    HAS_DOC_READER = False
+else:
+    HAS_DOC_READER = True
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -128,7 +134,7 @@ def _is_password_error(error: Exception) -> bool:
     if isinstance(error, pypdfium2.PdfiumError):
         return error.err_code in {pypdfium2.raw.FPDF_ERR_PASSWORD, pypdfium2.raw.FPDF_ERR_SECURITY}
     # This library has one class for all its errors.
-    return isinstance(error, office_oxide.OfficeOxideError) and "encrypt" in str(error).lower()
+    return HAS_DOC_READER and isinstance(error, office_oxide.OfficeOxideError) and "encrypt" in str(error).lower()
 
 
 def _has_second_page(file: BinaryIO) -> bool:
@@ -166,6 +172,12 @@ def _read_rtf(file: BinaryIO, findings: _Findings) -> Iterator[str]:
 def _read_compound_file(file: BinaryIO, findings: _Findings) -> Iterator[str]:
     content = file.read()
     file.seek(0)
+    if WORD_STREAM in content and not HAS_DOC_READER:
+        findings.gap = "format"
+        with suppress(python_calamine.CalamineError):
+            yield from _read_old_workbook(file)
+            findings.gap = "embedded"
+        return
     if WORD_STREAM in content:
         findings.gap = "embedded" if OBJECT_STREAM in content else ""
         try:

@@ -1,12 +1,12 @@
 # Build from the repository root: docker build -f scripts/deploy/Dockerfile -t cloudgrpc:0.8.0 .
 # The source is copied last, so that changing it doesn't reinstall any packages.
 FROM python:3.11-slim-bookworm AS packages
-COPY scripts/locks/run.txt /source/scripts/locks/
+COPY scripts/locks/run.txt scripts/locks/msword.txt /source/scripts/locks/
 # pip has its own environment, which keeps it out of the image.
 RUN python3 -m venv /opt/pip \
     && python3 -m venv --without-pip /opt/cloudgrpc \
     && /opt/pip/bin/pip --python /opt/cloudgrpc/bin/python install --no-cache-dir --no-deps --require-hashes \
-        -r /source/scripts/locks/run.txt
+        -r /source/scripts/locks/run.txt -r /source/scripts/locks/msword.txt
 
 FROM packages AS program
 WORKDIR /source

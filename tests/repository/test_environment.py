@@ -40,6 +40,7 @@ class ProjectCheckout:
         self.index = folder / "index"
         self.index.mkdir()
         shutil.copytree(ROOT / "scripts", self.folder / "scripts", ignore=shutil.ignore_patterns("__pycache__"))
+        (self.folder / "scripts" / "locks" / "msword.txt").unlink()
         shutil.copytree(ROOT / "proto", self.folder / "proto")
         (self.folder / "cloudgrpc" / "pb").mkdir(parents=True)
         shutil.copy(ROOT / "cloudgrpc" / "pb" / "__init__.py", self.folder / "cloudgrpc" / "pb")
@@ -199,3 +200,16 @@ def test_unreachable_package_index_error_explains_cause_and_fix(checkout: Projec
         )
     assert result.returncode == 1
     assert "Couldn't reach the package index. Check your connection" in result.stderr
+
+
+@pytest.mark.parametrize("has_wheel", [True, False])
+def test_doc_reader_is_installed_only_where_it_has_a_wheel(tmp_path: Path, has_wheel: bool) -> None:
+    checkout = ProjectCheckout(tmp_path)
+    checkout.lock(checkout.publish("needed", "1.0"))
+    (checkout.folder / "scripts" / "locks" / "msword.txt").write_text(checkout.publish("reader", "1.0"))
+    if not has_wheel:
+        next(checkout.index.glob("reader-*")).unlink()
+    result = checkout.set_up()
+    assert result.returncode == 0, result.stderr
+    assert any(checkout.folder.glob(".venv/lib/*/site-packages/reader.py")) == has_wheel
+    assert ("won't read .doc files" in result.stderr) != has_wheel

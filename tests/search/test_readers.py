@@ -13,7 +13,7 @@ import pytest
 from cloudgrpc.core.search.readable_files import MAX_LETTERS
 from cloudgrpc.decoder import searchable_text, zipped_xml
 from cloudgrpc.decoder.messages import DocumentText, TextRequest
-from cloudgrpc.decoder.process import Decoder
+from cloudgrpc.decoder.process import Decoder, iter_pieces
 from support.statement_files import build_pdf, build_workbook, sheet_xml
 
 pytestmark = pytest.mark.quick
@@ -215,3 +215,23 @@ def test_word_file_with_embedded_parts_is_not_fully_read(kind, gap):
 
 def test_damaged_part_is_not_fully_read():
     assert read(build_zip({"word/document.xml": "<t>Bail</x>"})) == DocumentText("Bail", gap="unreadable")
+
+
+def test_unloadable_doc_reader_only_affects_doc_files(tmp_path, monkeypatch):
+    (tmp_path / "office_oxide.py").write_text("raise ImportError('GLIBC_2.34 not found')")
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path), prepend=":")
+    expected = {
+        build_doc(FRENCH): DocumentText(gap="format"),
+        b"PK\x03\x04": DocumentText(gap="unreadable"),
+        b"Bail": DocumentText("Bail"),
+    }
+
+    async def read_all() -> None:
+        decoder = Decoder()
+        try:
+            for content, document in expected.items():
+                assert await decoder.read_text(TextRequest(len(content), MAX_LETTERS), iter_pieces(content)) == document
+        finally:
+            await decoder.close()
+
+    asyncio.run(read_all())

@@ -358,6 +358,7 @@ def test_run_py_sets_up_and_starts_the_program(anna: WindowsUser, tmp_path: Path
         shutil.copytree(ROOT / name, tmp_path / "clone" / name, ignore=shutil.ignore_patterns("__pycache__", "web"))
     # Installing the packages takes minutes under Wine, so provide them through PYTHONPATH instead.
     (tmp_path / "clone" / "scripts" / "locks" / "run.txt").write_text("")
+    (tmp_path / "clone" / "scripts" / "locks" / "msword.txt").unlink()
     anna.environment["PYTHONPATH"] = windows_path(PACKAGES)
     del anna.environment["PYTHONSAFEPATH"]
     _, output = anna.python("..\\clone\\scripts\\run.py", "ls", "/not here", exit_code=Exit.NOT_FOUND)

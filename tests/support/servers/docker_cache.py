@@ -83,13 +83,13 @@ def download_engine() -> None:
 
 def download_wheels(source: Path) -> None:
     """Add the Python packages that a source tree's Dockerfile installs to the mirror."""
-    lock = source / "scripts/locks/run.txt"
-    marker = DOWNLOADS / _digest(lock.read_bytes())
+    locks = [path for name in ("run", "msword") if (path := source / f"scripts/locks/{name}.txt").exists()]
+    marker = DOWNLOADS / _digest(b"".join(lock.read_bytes() for lock in locks))
     if marker.exists():
         return
     download = [sys.executable, "-m", "pip", "download", "--quiet", "--no-deps", "--dest", str(MIRROR / "pypi")]
     download += ["--only-binary=:all:", "--python-version", "3.11"]
-    subprocess.run([*download, "--require-hashes", "--requirement", str(lock)], check=True)
+    subprocess.run([*download, "--require-hashes", *(f"--requirement={lock}" for lock in locks)], check=True)
     subprocess.run([*download, "setuptools"], check=True)
     marker.touch()
 
