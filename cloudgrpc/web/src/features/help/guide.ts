@@ -113,7 +113,7 @@ export const GUIDE: Topic[] = [
         "When someone leaves, go to <b>Shared</b>, <b>By person</b>, and select their name, then <b>Remove from everything</b>. Copies they've already made can't be taken back.",
       ),
       msg(
-        "If you're the one leaving, select <b>Share</b> on each of your shared folders, then an editor's role, then <b>Make owner</b>. They can accept the folder in <b>Shared</b>.",
+        "If you're the one leaving, select <b>Share</b> on each of your shared folders, then an editor's role, then <b>Make owner…</b> They can accept the folder in <b>Shared</b>.",
       ),
     ],
   },
