@@ -23,11 +23,15 @@ FACTS = dict.fromkeys(("bytes", "used_bytes", "quota_bytes", "needed_bytes"), SI
 FACTS |= dict.fromkeys(("until_at", "due_at"), LONGEST_DATE_US)
 
 
-def test_folder_for_saved_copies_is_recognised_by_its_released_and_current_names():
+@pytest.mark.parametrize(
+    ("kind", "english", "french"),
+    [("PHOTO", "Saved from others", "Photos reçues"), ("DOCUMENT", "Shared copies", "Copies partagées")],
+)
+def test_folder_for_saved_copies_is_recognised_by_its_released_and_current_names(kind, english, french):
     source = (ROOT / "cloudgrpc/web/src/features/links/albums/copies.ts").read_text(encoding="utf-8")
-    known = json.loads(re.search(r"KNOWN_FOLDER_NAMES = (.*);", source)[1])
-    current = [Locale(code).tr("Saved from others") for code in languages.list_available()]
-    assert {"Saved from others", "Photos reçues", *current} <= set(known)
+    known = json.loads(re.search(rf"{kind}_FOLDER_NAMES = (.*);", source)[1])
+    current = [Locale(code).tr(english) for code in languages.list_available()]
+    assert {english, french, *current} <= set(known)
 
 
 @pytest.mark.parametrize("language", languages.list_available())
