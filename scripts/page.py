@@ -99,13 +99,16 @@ def _collect_styles() -> dict[str, list[Path]]:
         for folder in (SOURCES, SOURCES / "admin")
     )
     first = [path for path in app if any(path.is_relative_to(SOURCES / folder) for folder in FIRST_STYLES)]
+    first = [path for path in first if path.name != "later.css"]
     return {"style.css": first, "later.css": [path for path in app if path not in first], "admin.css": admin}
 
 
 def _join_css(paths: list[Path]) -> str:
     """Concatenate CSS files, stripping comments and putting one rule on each line."""
     text = re.sub(r"/\*.*?\*/", "", "".join(path.read_text(encoding="utf-8") for path in paths), flags=re.DOTALL)
-    return re.sub(r" ?([{};]) ?", r"\1", " ".join(text.split())).replace("}", "}\n")
+    return (
+        re.sub(r" ?([{};]) ?", r"\1", " ".join(text.split())).replace(": ", ":").replace(";}", "}").replace("}", "}\n")
+    )
 
 
 def _bundle_web_app(target: Path) -> None:

@@ -33,7 +33,7 @@ READ_TEXTS = """() => {
 # Names that are the same in every language, as are email addresses, URLs and IDs.
 NAMES = "CloudGrpc|WhatsApp|Chrome|Android|English|Français|UK|EN|FR|KES|UTC|jpg|XXXX"
 # The backup folder's name isn't translated, so that switching language doesn't create a second folder.
-BACKUP_FOLDER = "“Photos”|^Photos ·"
+BACKUP_FOLDER = r"“Photos”|^Photos ·|· Photos\b"
 UNTRANSLATED = re.compile(rf"\S+@\S+|http\S+|\b[0-9a-f-]{{8,}}\b|\b({NAMES})\b|{BACKUP_FOLDER}")
 
 
