@@ -117,8 +117,8 @@ def search(
     # The list gets the room that the matches leave in the response.
     listed = partly_read[:limit]
     all_paths = [hit.path for hit in hits] + [file.path for file in listed]
-    room = count_fitting(len(path.encode()) for path in all_paths) - len(hits)
-    page = replace(page, partly_read_count=len(partly_read), partly_read=tuple(listed[:room]))
+    listed_count = count_fitting(len(path.encode()) for path in all_paths) - len(hits)
+    page = replace(page, partly_read_count=len(partly_read), partly_read=tuple(listed[:listed_count]))
     if checked_count < len(matches):
         return page, Cursor(cursor.after, until, *matches[checked_count - 1].rank)
     return page, None if until == NO_POSITION else Cursor(until)
