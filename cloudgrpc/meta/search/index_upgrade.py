@@ -5,7 +5,8 @@ The rows stay searchable throughout, and an older release can still use them aft
 
 from __future__ import annotations
 
-from typing import Any, NamedTuple
+from dataclasses import dataclass
+from typing import Any
 
 from cloudgrpc.core.search import rereading
 from cloudgrpc.core.search.readable_files import READER_VERSION
@@ -17,7 +18,8 @@ from cloudgrpc.meta.search import eligibility, index_rows
 from cloudgrpc.meta.search.models import NOT_READ, WORDS, SearchRow
 
 
-class OldFile(NamedTuple):
+@dataclass(frozen=True)
+class OldFile:
     version_id: str
     owner_id: str
     name: str
