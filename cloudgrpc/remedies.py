@@ -31,6 +31,12 @@ class Remedy(NamedTuple):
         }[kind]
 
 
+def _make_recovery_remedy(advice: str, *, manual: str) -> Remedy:
+    """Give the installations that have `--recover` the same advice. It's written with the command for `serve`."""
+    for_setup = advice.replace("{cloudgrpc:serve --recover}", "{cloudgrpc:setup --recover}")
+    return Remedy(systemd=for_setup, serve=advice, by_hand=manual, cluster=manual)
+
+
 _REPLACE_DISK = Remedy(
     systemd="Mount that disk or a replacement at the same path, then run: {cloudgrpc:setup}",
     serve="Mount that disk again, or mount a replacement there and run: {cloudgrpc:serve --replace-disk $folder}",
@@ -47,6 +53,7 @@ _RESTORE_BACKUP = (
     "Stop the gateway, move the damaged database somewhere else and start the gateway again. Then restore "
     "the backup from the nodes by running: {cloudgrpc:admin backups --restore newest}"
 )
+_RECOVER = "To recover the server from its disks, run: {cloudgrpc:serve --recover}"
 _UPDATE_IMAGE = "CloudGrpc's own image includes it, so rebuild or pull that image, then recreate the container."
 
 REMEDIES = {
@@ -101,10 +108,31 @@ REMEDIES = {
         systemd="To fix this, run: {cloudgrpc:setup --sells yes}",
         serve="To fix this, turn off shared_space and set new_account_mb in the settings.",
     ),
-    "restore_database": Remedy(
-        systemd=_RESTORE_BACKUP,
-        serve="To keep the damaged file and restore the backup from the disks, run: {cloudgrpc:serve --recover}",
-        cluster=_RESTORE_BACKUP,
+    "restore_database": _make_recovery_remedy(_RECOVER, manual=_RESTORE_BACKUP),
+    "restore_lost_database": _make_recovery_remedy(
+        _RECOVER, manual="If the database was lost, run: {cloudgrpc:admin backups --restore newest}"
+    ),
+    "allow_changes": _make_recovery_remedy(
+        "To allow changes again, run: {cloudgrpc:serve --recover}",
+        manual="To allow changes again, run: {cloudgrpc:admin reconcile}",
+    ),
+    "choose_state": _make_recovery_remedy(
+        _RECOVER, manual="To compare the two and choose which to continue with, run: {cloudgrpc:admin reconcile}"
+    ),
+    "recover_files": _make_recovery_remedy(
+        "To bring back the files before then, run: {cloudgrpc:serve --recover}",
+        manual=(
+            "[Their restore point is {name}. ]To bring back the files before then, run: {cloudgrpc:admin recover-files}"
+        ),
+    ),
+    "take_disks_back": _make_recovery_remedy(
+        "If it was only a test and is now off, or if you put back an older data folder, run: "
+        "{cloudgrpc:serve --recover}",
+        manual=(
+            "If that recovery was only a test, shut the other server down and run: "
+            "{cloudgrpc:admin move --cancel --force}. Then bring back any files that were saved on it with: "
+            "{cloudgrpc:admin recover-files}"
+        ),
     ),
     "mount_node_disk": Remedy(
         systemd=(

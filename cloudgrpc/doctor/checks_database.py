@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.backups.key_check import KeyCheck
 from cloudgrpc.core.clock import find_jump
 from cloudgrpc.core.encryption.sealing import Keyring
-from cloudgrpc.core.monitoring.admin_warnings import DatabaseExposed
+from cloudgrpc.core.monitoring.admin_warnings import DatabaseCorrupt, DatabaseExposed
 from cloudgrpc.deployment import format_command
 from cloudgrpc.doctor.checks_machine import check_clock_skew
 from cloudgrpc.doctor.findings import DoctorFinding, from_error, make_note, make_ok, make_problem
@@ -67,11 +67,7 @@ def _describe_database(config: Config) -> str:
 
 
 def _format_sqlite_advice() -> str:
-    return tr(
-        "If you use `serve` or the container, run `{cloudgrpc:serve --recover}`. Otherwise, stop the gateway, move "
-        "the database somewhere else and start the gateway again. Then restore the backup from the nodes by running: "
-        "{cloudgrpc:admin backups --restore newest}"
-    )
+    return translate_advice(DatabaseCorrupt(reason=""))
 
 
 def _check_sqlite(config: Config, label: str) -> Iterator[DoctorFinding]:

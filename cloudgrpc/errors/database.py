@@ -36,8 +36,7 @@ class BackupAwaited(NotNow):
     words = "The database is empty, but the nodes contain files from an existing cluster."
     hint = (
         "Don't delete the nodes' folders. Check the [database] settings and the data folder. To set up a new "
-        "cluster, use a different database and different folders. If the database was lost, run: "
-        "{cloudgrpc:admin backups --restore newest}"
+        "cluster, use a different database and different folders. {remedy:restore_lost_database}"
     )
     shown_in = Shown.CONSOLE
 
@@ -45,11 +44,7 @@ class BackupAwaited(NotNow):
 class DriveReplaced(NotNow):
     code = "drive_replaced"
     words = "Another server has taken over from this one, so this server will stay read-only."
-    hint = (
-        "If the other server is in use, shut this one down. If that recovery was only a test, shut the other server "
-        "down and run: {cloudgrpc:admin move --cancel --force}. Then bring back any files that were saved on it "
-        "with: {cloudgrpc:admin recover-files}"
-    )
+    hint = "If the other server is in use, shut this one down. {remedy:take_disks_back}"
     shown_in = Shown.CONSOLE
 
 

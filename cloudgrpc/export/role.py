@@ -70,13 +70,17 @@ def _export_from_gateway(load: Callable[[], Config], folder: Path, args: argpars
 def _export_from_disks(load: Callable[[], Config], folder: Path, args: argparse.Namespace) -> ExportResult | None:
     node_folders = node_disks.find_folders(args.sources, warn=lambda line: _print_lines(args, [line]))
     _print_lines(args, [tr("Reading {path}", path=path) for path in node_folders])
-    if not args.kit and (args.data_dir or args.config):
-        secrets = keys.from_machine(load())
-    else:
-        secrets = keys.from_recovery_kit(args.kit, node_folders)
-    return _export(
-        node_disks.NodeDisks(node_folders, secrets, _choose_scratch_folder(), args.restore_point), folder, args
-    )
+    uses_data_folder = not args.kit and (args.data_dir or args.config)
+    secrets = keys.from_machine(load()) if uses_data_folder else keys.from_recovery_kit(args.kit, node_folders)
+    disks = node_disks.NodeDisks(node_folders, secrets, _choose_scratch_folder(), args.restore_point)
+    outcome = _export(disks, folder, args)
+    if uses_data_folder:
+        reminder = tr(
+            "Your recovery sheet wasn't tested, because the keys came from the data folder. To test it, leave out "
+            "--data-dir and --config."
+        )
+        _print_lines(args, [reminder])
+    return outcome
 
 
 def _export(source: ExportSource, folder: Path, args: argparse.Namespace) -> ExportResult | None:

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 2575a005bb9408caa7723da5735a39aecc5bdc152d25ac9c3cd6428eeafe8586
+# sha256 of the proto: 414c21f2dc1045cfe5be5d3ae067355eb899e9587f986e28d50a664a342b9592

@@ -210,4 +210,4 @@ def _offer_recovery_code(*, is_asking: bool) -> None:
 def _allow_writes_after_restore() -> None:
     allow_writes = partial(machine.try_run_cli, "admin", "reconcile", "--open", "--yes", "--json")
     if not machine.wait_for(tr("Comparing the nodes with the backup…"), allow_writes, recovery.NODES_TIMEOUT_S):
-        print(tr("The server is still read-only. To find out why and allow changes, run: {cloudgrpc:admin reconcile}"))
+        print(tr("The server is still read-only. {remedy:allow_changes}"))

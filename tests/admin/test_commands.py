@@ -7,7 +7,6 @@ import os
 import shutil
 import signal
 import stat
-import sys
 from contextlib import closing
 from typing import TYPE_CHECKING, Any
 
@@ -19,9 +18,8 @@ from cloudgrpc.admin.client import AdminClient
 from cloudgrpc.admin.commands import backup_file
 from cloudgrpc.client.session import Gateway
 from cloudgrpc.errors import BackupUnreadable, Exit, PreconditionFailed, QuotaMoved
-from support.clients.admin_cli import admin, admin_args, admin_json, admin_key
+from support.clients.admin_cli import admin, admin_args, admin_json, admin_key, start_in_terminal
 from support.clients.grpc_user import rejected
-from support.clients.shell_user import ShellTerminal
 from support.cluster import LocalCluster
 from support.settings import UNHURRIED
 
@@ -47,13 +45,6 @@ def site(make_shared_cluster: Callable[..., LocalCluster]) -> LocalCluster:
 @pytest.fixture
 def alice(site: LocalCluster, tmp_path: Path) -> GrpcUser:
     return site.enroll(f"{tmp_path.name.replace('_', '-')}@example.org")
-
-
-def start_in_terminal(cluster: LocalCluster, folder: Path, *words: object) -> ShellTerminal:
-    """Start a subcommand in a terminal, where it can ask for confirmation."""
-    target_args = ["--gateway", cluster.address, "--data-dir", str(cluster.data)]
-    command = [sys.executable, "-m", "cloudgrpc", "admin", *target_args, *map(str, words)]
-    return ShellTerminal(command, folder, {**cluster.environment(), "TERM": "xterm"})
 
 
 def resume_nodes(cluster: LocalCluster, *nodes: str) -> None:
@@ -396,7 +387,7 @@ def test_restore_describes_backup_and_next_steps(make_cluster: Callable[..., Loc
     path = tmp_path / "drive.backup"
     admin(site, "backup", path)
     ((cluster_id,),) = site.rows("SELECT cluster_id FROM cluster")
-    with closing(LocalCluster(tmp_path / "new", nodes=0)) as empty:
+    with closing(LocalCluster(tmp_path / "new", nodes=0, cluster_heartbeat_s=0.5, cluster_offline_after_s=1)) as empty:
         shutil.copytree(site.data / "secrets", empty.data / "secrets")
         empty.start_gateway()
         prompt = start_in_terminal(empty, tmp_path, "restore", path)

@@ -19,10 +19,10 @@ from backups.test_timelines import (
 from cloudgrpc.core.backups.node_backups import SEGMENT_PREFIX
 from cloudgrpc.errors import DriveRestored, Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.clients.admin_cli import admin, admin_json, warning_codes
+from support.clients.admin_cli import admin, admin_json, start_in_terminal, warning_codes
 from support.clients.file_transfers import MIB, content
-from support.exports import export, tree
-from support.node_backups import lose_database, upload_and_log
+from support.exports import export, export_args, tree
+from support.node_backups import lose_database, recover, upload_and_log
 
 pytestmark = pytest.mark.slow
 
@@ -92,7 +92,11 @@ def test_recovery_copies_only_missing_files_privately_and_over_quota(launch_clus
     shared_id = alice.mkdir("Recovered")
     alice.share(shared_id, bob.email, "write")
     purged_id = alice.upload("purged later", b"purged later").file_id
+    restored_id = alice.mkdir("restored")
+    alice.upload("letter", b"letter", folder=restored_id)
+    alice.delete(restored_id)
     snapshot = take_snapshot()
+    cluster.history.RestoreFile(pb.RestoreFileRequest(session_token=alice.token, file_id=restored_id))
     film = content(5 * MIB)
     bob.upload("film", film, folder=shared_id)
     alice.upload("old", b"edited")
@@ -108,6 +112,11 @@ def test_recovery_copies_only_missing_files_privately_and_over_quota(launch_clus
     upload_and_log(erased, "erased")
     upload_and_log(cluster.enroll("check-1@upgrade.invalid"), "health check")
     upload_and_log(cluster.enroll("new@example.org"), "newcomer")
+    for name in ("disabled", "twice", "evader"):
+        upload_and_log(cluster.enroll(f"{name}@example.org"), name)
+    for name in ("disabled", "evader"):
+        admin(cluster, "user", "disable", f"{name}@example.org", "--reason", "Spam", "--yes")
+    cluster.run_round("change log")
     boot_from(cluster, snapshot)
     reopen_server(cluster)
     alice, bob = cluster.login(alice.email), cluster.login(bob.email)
@@ -116,12 +125,14 @@ def test_recovery_copies_only_missing_files_privately_and_over_quota(launch_clus
     admin(cluster, "user", "remove", erased.email, "--yes")
     admin(cluster, "quota", alice.email, "1MB", "--yes")
     before = read_drive(alice)
+    twice, evader = cluster.enroll("twice@example.org"), cluster.enroll("evader@example.org")
 
     output = admin(cluster, "recover-files", "--yes", exit_code=Exit.FAILED)
     expected = {
         "Recovered/film": film,
         "old": b"edited",
         "empty": b"",
+        "restored/letter": b"letter",
         "hidden.jpg": b"hidden",
         "private/a.jpg": b"private",
     }
@@ -131,8 +142,15 @@ def test_recovery_copies_only_missing_files_privately_and_over_quota(launch_clus
     assert sum("Recovered (2)" in facts for (facts,) in cluster.rows("SELECT facts FROM listed_notice")) == 1
     assert erased.email not in output
     assert "upgrade.invalid" not in output
-    export(cluster, tmp_path / "export", *output.split("export FOLDER")[1].split())
-    assert list(tree(tmp_path / "export" / "new@example.org")) == ["newcomer"]
+    export(cluster, tmp_path / "export", *output.split("export FOLDER")[1].splitlines()[0].split())
+    assert list(tree(tmp_path / "export" / evader.email)) == ["evader"]
+    assert not read_drive(evader)
+    assert not admin_json(cluster, "recover-files", "--dry-run")["is_complete"]
+    assert list(read_drive(twice)) == ["Recovered/twice"]
+    assert list(read_drive(cluster.login("new@example.org"))) == ["Recovered/newcomer"]
+    assert cluster.rows("SELECT email FROM account WHERE disabled_at IS NOT NULL") == [("disabled@example.org",)]
+    admin(cluster, "user", "enable", "disabled@example.org", "--yes")
+    assert list(read_drive(cluster.login("disabled@example.org"))) == ["Recovered/disabled"]
 
     alice.delete(next(folder.folder_id for folder in alice.ls().folders if folder.folder_id != shared_id))
     assert "Recovered 0 files" in admin(cluster, "recover-files", "--yes", exit_code=Exit.FAILED)
@@ -170,6 +188,51 @@ def test_real_server_continues_after_practice_recovery_with_one_disk(launch_clus
     listing = admin(cluster, "backups")
     assert "(other timeline)" in listing
     assert "abandoned" not in listing
+
+
+def test_practice_recovery_without_files_leaves_no_deadline(launch_cluster, tmp_path):
+    cluster, _, take_snapshot = launch_cluster()
+    real_server = take_snapshot()
+    recover(cluster)
+    reopen_server(cluster)
+    boot_from(cluster, real_server)
+    wait_for_warning(cluster, "replaced")
+    admin(cluster, "move", "--cancel", "--force", "--yes")
+    cluster.run_round("timelines", "expiring files")
+    assert ABANDONED_WARNING not in warning_codes(cluster)
+    assert admin_json(cluster, "recover-files", "--dry-run")["is_complete"]
+    result = cluster.run(*export_args(cluster, tmp_path / "export"), "--from", str(cluster.data))
+    assert "sheet wasn't tested" in result.stdout
+
+
+def test_rollback_to_backup_warns_until_later_files_are_recovered(launch_cluster, tmp_path):
+    cluster, alice, _ = launch_cluster()
+    admin(cluster, "backup", tmp_path / "before")
+    upload_and_log(alice, "a", "b")
+    lose_database(cluster)
+    admin(cluster, "restore", tmp_path / "before", "--yes")
+    reopen_server(cluster)
+    cluster.run_round("timelines", "expiring files")
+    assert ABANDONED_WARNING in warning_codes(cluster)
+    assert admin_json(cluster, "recover-files", "--yes")["is_complete"]
+    cluster.stop_gateway()
+    cluster.start_gateway()
+    cluster.run_round("timelines", "expiring files")
+    assert ABANDONED_WARNING not in warning_codes(cluster)
+
+
+def test_open_straight_after_use_nodes_waits_for_the_checks(launch_cluster, tmp_path):
+    cluster, alice, take_snapshot = launch_cluster()
+    snapshot = take_snapshot()
+    upload_and_log(alice, "a", "b")
+    boot_from(cluster, snapshot)
+    admin(cluster, "reconcile", "--use-nodes", "--yes")
+    cluster.kill("node1")
+    prompt = start_in_terminal(cluster, tmp_path, "reconcile", "--open", "--yes")
+    prompt.expect_exact("Waiting for the checks")
+    cluster.start_node("node1")
+    cluster.wait(lambda: cluster.run_round("inventories") or "restored" not in warning_codes(cluster))
+    assert prompt.wait_for_exit() == Exit.OK
 
 
 def test_use_nodes_needs_lost_flag_for_offline_node_and_keeps_access_keys(launch_cluster):

@@ -6,13 +6,14 @@ import io
 
 import pytest
 
-from cloudgrpc.errors import AccountDisabled, NameTaken
+from cloudgrpc.errors import NameTaken
 from cloudgrpc.meta.accounts import account_admin, closed_accounts
 from cloudgrpc.meta.backups import recovered_files
+from cloudgrpc.meta.db import now
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.export.snapshot import open_snapshot
 from cloudgrpc.meta.export.timeline_files import PathPart, TimelineSnapshot, iter_missing
-from cloudgrpc.meta.files import actors, changes
+from cloudgrpc.meta.files import changes
 from cloudgrpc.meta.links import takedowns
 from cloudgrpc.meta.transfers import upload_commit
 from support.metadata.backups import back_up
@@ -52,9 +53,9 @@ def strand_photo(database, person, **options):
     return timeline
 
 
-def list_missing(database, timeline, shared=None):
+def list_missing(database, timeline, shared=None, split_at=0):
     with open_state(timeline) as theirs, open_state(back_up(database)) as ours:
-        return [file.entry.name for file in iter_missing(theirs, ours, shared, sealing.keyring())]
+        return [file.entry.name for file in iter_missing(theirs, ours, shared, sealing.keyring(), split_at)]
 
 
 def recover(database, person, timeline, name="recovered"):
@@ -152,7 +153,25 @@ def test_recovered_file_stays_foreign_and_names_its_author_unless_erased(databas
     assert database.rows(query) == [(True, True, "" if is_erased else bob.email)]
 
 
-def test_nothing_is_recovered_into_disabled_account(database, alice):
+def test_trashed_file_is_missing_only_if_it_was_trashed_before_timelines_split(database, alice):
+    file_id = store(database, alice, "photo")
+    timeline = back_up(database)
+    before_at = database.run(now)
+    database.run(changes.trash, alice, file_id)
+    assert not list_missing(database, timeline, split_at=before_at)
+    assert list_missing(database, timeline, split_at=database.run(now) + 1) == ["photo"]
+    with open_state(back_up(database)) as shared:
+        assert list_missing(database, timeline, shared) == ["photo"]
+        purge(database, alice, file_id)
+        assert list_missing(database, timeline, shared) == ["photo"], "the old trash may expire before the recovery"
+
+
+def test_erased_account_stays_erased_if_other_timeline_has_a_later_revocation(database, alice):
     database.run(account_admin.disable, alice.email, "fraud", "boss", visitor())
-    with pytest.raises(AccountDisabled):
-        database.run(recovered_files.create_top_folder, database.run(actors.find, alice.account_id), "boss", LIMITS)
+    database.sql("UPDATE account SET disabled_at = NULL")
+    timeline = strand_photo(database, alice)
+    database.run(account_admin.remove, alice.email, alice.email, "boss", visitor())
+    database.sweep()
+    database.run(closed_accounts.delete_emptied, 10)
+    database.sql("UPDATE revocation SET recorded_at = 1")
+    assert not list_missing(database, timeline)

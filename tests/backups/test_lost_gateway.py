@@ -118,7 +118,6 @@ def test_files_lost_from_nodes_are_reported_by_name_after_restore(make_cluster: 
     admin(cluster, "restore", backup, "--yes")
     waiting = admin_json(cluster, "reconcile")["nodes_waiting"]
     assert sorted(waiting) == ["node1", "node2"]
-    admin(cluster, "reconcile", "--open", "--yes", exit_code=Exit.NOT_NOW)
     cluster.start_nodes("node1", "node2")
     cluster.wait(lambda: not admin_json(cluster, "reconcile")["nodes_waiting"], what="both nodes looked at")
     state = admin_json(cluster, "reconcile")

@@ -16,7 +16,7 @@ import messages
 from cloudgrpc import cli, deployment, errors, languages
 from cloudgrpc.admin.commands import common
 from cloudgrpc.core.accounts.locales import Locale
-from cloudgrpc.core.monitoring.admin_warnings import NodeDiskFailed, NodeOfflineWarning
+from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, NodeDiskFailed, NodeOfflineWarning
 from cloudgrpc.deployment import InstallationKind, format_command
 from cloudgrpc.doctor import checks_folder
 from cloudgrpc.languages import Phrase, placeholders
@@ -137,6 +137,18 @@ def test_disk_warning_restarts_the_container(kind: InstallationKind, language: s
     assert advice.startswith(start)
     assert "docker compose restart cloudgrpc" in advice
     assert advice.endswith(f"{PROGRAMS[kind]} serve --replace-disk '/disks/my disk'")
+
+
+@pytest.mark.parametrize("language", ["en", "fr"])
+def test_recovery_warnings_name_only_the_recover_command_if_there_is_one(kind: InstallationKind, language: str) -> None:
+    command = format_command("setup --recover" if kind is InstallationKind.SYSTEMD else "serve --recover")
+    is_manual = kind in {InstallationKind.BY_HAND, InstallationKind.CLUSTER}
+    databases = ("database_damaged", "database_empty", "database_behind")
+    for code in (*databases, "replaced", "restored", "timeline_abandoned", "timeline_abandoned.unreadable"):
+        advice = Locale(language).advice(AdminWarning.entries()[code](name="point", error="Unreadable."))
+        assert advice.endswith(command) != is_manual, advice
+        assert (" admin " in advice) == is_manual, advice
+    assert errors.DriveReplaced().advice.startswith("If the other server is in use, shut this one down.")
 
 
 def test_permission_commands_can_be_pasted(kind: InstallationKind, tmp_path: Path) -> None:

@@ -331,6 +331,7 @@ def _roll_back(server, office):
 
 def _upgrade_again(server, office, lost_files):
     server.upgrade()
+    server.wait(lambda: "timeline_abandoned" in server.read_status()["warning_codes"])
     server.run("admin recover-files --yes")
     office.bob.files |= {f"Recovered/{path}": content for path, content in lost_files.items()}
     office.transfer_project()

@@ -12,6 +12,7 @@ from cloudgrpc.actions.backups import spool
 from cloudgrpc.actions.backups.backups import PIECE_BYTES
 from cloudgrpc.actions.backups.timeline_comparison import TimelineComparison, load_snapshot
 from cloudgrpc.core.backups.node_backups import BackupManifest
+from cloudgrpc.errors import CloudError
 from cloudgrpc.meta.backups import abandoned_timelines, backup, change_log
 from cloudgrpc.meta.encryption import sealing
 
@@ -22,12 +23,18 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.backups.backup_store import BackupStore
     from cloudgrpc.actions.backups.timeline_comparison import TimelineDifference
     from cloudgrpc.actions.backups.timelines import Timelines
+    from cloudgrpc.meta.backups.journal import JournalRecords
+    from cloudgrpc.meta.backups.models import AbandonedTimeline
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.export.timeline_files import TimelineSnapshot
+
+# A timeline's position, its expiry and whether it has been replayed. If any of them changes, it's read again.
+ReviewKey = tuple[str, int | None, bool]
 
 
 @dataclass(frozen=True)
 class TimelineReport:
+    position: str
     difference: TimelineDifference
     expires_at: int | None
     # Whether `--use-nodes` would restore this timeline.
@@ -43,6 +50,25 @@ class OtherTimelines:
         self._timelines = timelines
         # A comparison needs temporary space for three databases, so only one report is made at a time.
         self._reporting = asyncio.Lock()
+        self.review_requested = asyncio.Event()
+        # The timelines that were fully read since startup. This isn't stored, because an earlier release may run in
+        # between, which doesn't warn about every timeline that has files.
+        self._read_keys: set[ReviewKey] = set()
+        # The nodes that were online at the last attempt to read each timeline.
+        self._asked_ids: dict[ReviewKey, set[str]] = {}
+
+    async def review(self) -> None:
+        """Update the warnings about timelines that haven't been read yet. Try again when another node responds."""
+        node_ids = set(self._timelines.compared_ids)
+        unread = [
+            row
+            for row in await self._db.read(abandoned_timelines.list_expiring)
+            if _get_review_key(row) not in self._read_keys
+        ]
+        if all(node_ids <= self._asked_ids.get(_get_review_key(row), set()) for row in unread):
+            return
+        self._asked_ids = {_get_review_key(row): node_ids for row in unread}
+        await self.report(await self._store.find())
 
     async def begin_comparison(self, listing: RestorePointListing) -> TimelineComparison:
         history = await self._db.read(lambda: change_log.get_history(change_log.get_state()))
@@ -57,16 +83,42 @@ class OtherTimelines:
             yield snapshot
 
     async def report(self, listing: RestorePointListing) -> list[TimelineReport]:
-        """Compare the database with each timeline that hasn't expired. Raises: LocalFile."""
+        """Compare the database with each timeline that hasn't expired, and update its warning. Raises: LocalFile."""
         comparison = await self.begin_comparison(listing)
-        if not comparison.others:
-            return []
-        await self._timelines.record(listing)
+        if comparison.others:
+            await self._timelines.record(listing)
+        async with self._reporting:
+            expiring = await self._db.read(abandoned_timelines.list_expiring)
+            try:
+                reports = await self._compare_all(comparison) if comparison.others else []
+            except CloudError:
+                await self._update_warnings(expiring, reports=[])
+                raise
+            await self._update_warnings(expiring, reports)
+        return reports
+
+    async def _update_warnings(self, expiring: list[AbandonedTimeline], reports: list[TimelineReport]) -> None:
+        """Warn about each timeline, unless it has been read to its end and has no file that the database lacks."""
+        fully_read = {report.position: report.difference for report in reports if not report.difference.is_partial}
+        for row in expiring:
+            difference = fully_read.get(row.position)
+            if difference:
+                self._read_keys.add(_get_review_key(row))
+            elif _get_review_key(row) in self._read_keys:
+                continue
+            may_have_files = difference is None or bool(difference.files_by_owner)
+            # `row` is from before the comparison, so this doesn't undo a file recovery that has finished meanwhile.
+            if may_have_files != row.is_reported:
+                change = abandoned_timelines.raise_warning if may_have_files else abandoned_timelines.clear_warning
+                await self._db.run(change, row.position)
+
+    async def _compare_all(self, comparison: TimelineComparison) -> list[TimelineReport]:
+        listing = comparison.listing
         recorded = await self._db.read(abandoned_timelines.list_newest_first)
         expired = await self._db.read(abandoned_timelines.list_expired_positions)
         alternative = await self._db.read(abandoned_timelines.find_alternative)
         reports = []
-        async with self._reporting, self.open_database() as ours:
+        async with self.open_database() as ours:
             for timeline in comparison.others:
                 row = abandoned_timelines.find_containing(timeline.point, recorded)
                 if row and row.position not in expired:
@@ -75,8 +127,15 @@ class OtherTimelines:
                     missing = timeline.list_missing_nodes(listing.answered)
                     end = listing.by_name.get(row.restore_name)
                     revokes_keys = end is not None and listing.may_lack_revocations(end)
-                    reports.append(TimelineReport(difference, row.expires_at, is_alternative, missing, revokes_keys))
+                    reports.append(
+                        TimelineReport(
+                            timeline.point.position, difference, row.expires_at, is_alternative, missing, revokes_keys
+                        )
+                    )
         return reports
+
+    async def read_records(self, timeline: BackupTimeline) -> JournalRecords:
+        return await self._store.read_last_records(timeline)
 
     async def read(self, name: str) -> AsyncIterator[bytes]:
         """Yield a restore point as a backup, for an export. Raises: NoBackupFound, BackupUnreadable, LocalFile."""
@@ -118,3 +177,7 @@ class OtherTimelines:
                 has_stranded_files=may_have_files,
             )
             await self._store.write_copies(self._store.bases, end.position, manifest, file, ranked)
+
+
+def _get_review_key(row: AbandonedTimeline) -> ReviewKey:
+    return row.position, row.expires_at, row.is_replayed

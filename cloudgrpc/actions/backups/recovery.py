@@ -191,6 +191,17 @@ class ClusterRecovery:
             deadline_s = self._deadlines_s.setdefault(state.restored_at, clock.monotonic() + timeout_s)
             return online_ids == set(nodes) or clock.monotonic() >= deadline_s
 
+    async def is_checking(self, progress: restore_mode.Reconciliation) -> bool:
+        """Return whether the checks after a restore are unfinished, and can still finish without the admin's help."""
+        if not progress.describe_pending() or not (progress.is_compared or progress.sells):
+            return False
+        try:
+            may_reconnect = not await self.replay()
+        except BackupUnreadable:
+            return False
+        online_ids = {node_id for node_id, node in (await self._nodes.view()).items() if node.is_online}
+        return may_reconnect or online_ids.issuperset(progress.nodes_waiting)
+
     async def _read_before_restore(
         self, listing: RestorePointListing, restored: RestorePoint | None
     ) -> list[JournalRecords]:

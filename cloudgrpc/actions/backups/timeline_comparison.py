@@ -10,6 +10,9 @@ from typing import TYPE_CHECKING
 from cloudgrpc.actions.backups import spool
 from cloudgrpc.actions.backups.backup_reader import run_in_thread
 from cloudgrpc.actions.backups.key_repair import BackupKeyRepair
+from cloudgrpc.core.backups.node_backups import get_serial
+from cloudgrpc.core.backups.timelines import find_split
+from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.errors import BackupUnreadable
 from cloudgrpc.meta.export.snapshot import open_snapshot
 from cloudgrpc.meta.export.timeline_files import TimelineSnapshot, iter_missing
@@ -49,22 +52,22 @@ class TimelineComparison:
         self._keyring = keyring
 
     async def compare(self, ours: TimelineSnapshot, timeline: BackupTimeline) -> TimelineDifference:
-        def count(theirs: TimelineSnapshot, shared: TimelineSnapshot | None) -> TimelineDifference:
-            by_owner = Counter(file.owner.email for file in iter_missing(theirs, ours, shared, self._keyring))
-            only_here = sum(1 for _ in iter_missing(ours, theirs, shared, self._keyring))
+        def count(theirs: TimelineSnapshot, shared: TimelineSnapshot | None, split_at: int) -> TimelineDifference:
+            by_owner = Counter(file.owner.email for file in iter_missing(theirs, ours, shared, self._keyring, split_at))
+            only_here = sum(1 for _ in iter_missing(ours, theirs, shared, self._keyring, split_at))
             return TimelineDifference(timeline.name, timeline.made_at, dict(by_owner), only_here, timeline.has_gap)
 
         try:
-            async with self.open_with_shared(timeline) as (theirs, shared):
-                return await run_in_thread(lambda: count(theirs, shared))
+            async with self.open_with_shared(timeline) as (theirs, shared, split_at):
+                return await run_in_thread(lambda: count(theirs, shared, split_at))
         except BackupUnreadable:
             return TimelineDifference(timeline.name, timeline.made_at, is_partial=True)
 
     @asynccontextmanager
     async def open_with_shared(
         self, timeline: BackupTimeline
-    ) -> AsyncIterator[tuple[TimelineSnapshot, TimelineSnapshot | None]]:
-        """Yield a timeline's end, and the last state it shares with ours. Raises: BackupUnreadable, LocalFile."""
+    ) -> AsyncIterator[tuple[TimelineSnapshot, TimelineSnapshot | None, int]]:
+        """Yield a timeline's end, and `iter_missing`'s `shared` and `split_at`. Raises: BackupUnreadable, LocalFile."""
         shared_points = [
             backup
             for backup in self.listing.by_name.values()
@@ -74,13 +77,18 @@ class TimelineComparison:
             await self.download(timeline, file)
             theirs = await load_snapshot(file, stack)
             shared = None
+            shared_position = ""
             if shared_points:
                 last = max(shared_points, key=lambda backup: backup.position)
                 # Without it, files that we have permanently deleted since the split count as missing too.
                 with suppress(BackupUnreadable):
                     await spool.receive(file, self._reader.read(last))
                     shared = await load_snapshot(file, stack)
-            yield theirs, shared
+                    shared_position = last.position
+            split = find_split(self.history, timeline.point.history)
+            # A name starts with its creation time, rounded down to seconds.
+            split_at = (int(get_serial(split), 16) + 1) * SECOND_US if split > shared_position else 0
+            yield theirs, shared, split_at
 
     async def download(self, timeline: BackupTimeline, file: BinaryIO) -> None:
         """Write a timeline's end to `file` as a backup, continuing past gaps. Raises: BackupUnreadable, LocalFile."""

@@ -108,7 +108,7 @@ class Timelines:
         # Why a timeline couldn't be replayed, by its position.
         self._replay_failures: dict[str, BackupUnreadable] = {}
         # The nodes that responded to the last comparison in `run_once` and have stayed online since.
-        self._compared_ids: set[str] = set()
+        self.compared_ids: set[str] = set()
         # The database's latest backup or log position name, as of the last call to `run_once`.
         self._last_name = ""
         self._replay_at_s = 0.0
@@ -154,16 +154,16 @@ class Timelines:
             return
         await self.wait_for_first_check()
         online = [node for node in (await self._nodes.view()).values() if node.is_online]
-        self._compared_ids &= {node.node_id for node in online}
+        self.compared_ids &= {node.node_id for node in online}
         responses = await asyncio.gather(
-            *(self.probe(node) for node in online if node.node_id not in self._compared_ids)
+            *(self.probe(node) for node in online if node.node_id not in self.compared_ids)
         )
         last_name = (await self._db.read(change_log.get_state)).last_name
         has_changed = any(responses) or last_name < self._last_name or self._is_comparison_due
         if online and (has_changed or clock.monotonic() >= self._replay_at_s):
             listing = await self.compare()
             await self.replay(listing)
-            self._compared_ids = set(listing.answered)
+            self.compared_ids = set(listing.answered)
         self._last_name = last_name
 
     async def compare(self) -> RestorePointListing:

@@ -37,7 +37,7 @@ REPORT_INTERVAL_S = 1.0
 
 @dataclass
 class DriveRecovery:
-    """The progress in one drive. `owner` is None if the account only exists on the abandoned timeline."""
+    """The progress in one drive. `owner` is None if the account is missing and can't be recreated."""
 
     email: str
     owner: actors.Actor | None
@@ -82,16 +82,25 @@ class FileRecovery:
             await self._timelines.replay(listing)
             comparison = await self._others.begin_comparison(listing)
             drives: dict[str, DriveRecovery] = {}
+            records = None
             next_report_s = clock.monotonic()
-            async with comparison.open_with_shared(timeline) as (theirs, shared), self._others.open_database() as ours:
-                files = iter_missing(theirs, ours, shared, sealing.keyring())
+            async with (
+                comparison.open_with_shared(timeline) as (theirs, shared, split_at),
+                self._others.open_database() as ours,
+            ):
+                files = iter_missing(theirs, ours, shared, sealing.keyring(), split_at)
                 while file := await run_in_thread(lambda: next(files, None)):
                     await self._mode.check()
                     account_id = file.owner.account_id
                     if account_id not in drives:
-                        drives[account_id] = DriveRecovery(
-                            file.owner.email, await self._db.read(actors.find, account_id)
-                        )
+                        owner = await self._db.read(actors.find, account_id)
+                        if owner is None:
+                            records = records or await self._others.read_records(timeline)
+                            revoked_at = theirs.get_revoked_at(account_id)
+                            owner = await self._db.run(
+                                recovered_files.recreate_account, account_id, records, revoked_at, operator
+                            )
+                        drives[account_id] = DriveRecovery(file.owner.email, owner)
                     await self._try_file(theirs, file, drives[account_id], operator)
                     if clock.monotonic() >= next_report_s:
                         next_report_s = clock.monotonic() + REPORT_INTERVAL_S

@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import argparse
 import sys
+import time
 from collections import Counter
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -35,6 +36,10 @@ PROGRESS = "progress"
 # still counts them all.
 MAX_LISTED_CHUNKS = {"note": 0, "missing": 10}
 LABEL_WIDTH = 14
+# How long `reconcile --open` waits. Listing a large disk is slow, but Campay either responds quickly or is down.
+NODE_CHECK_TIMEOUT_S = 3600
+PAYMENT_CHECK_TIMEOUT_S = 60
+CHECK_POLL_S = 2
 SECRETS_REMINDER = """The backup doesn't include secrets. Without master.key, files can't be read, and
 without cluster.key, nodes can't join. Keep one of these away from the server:
   a recovery code: {cloudgrpc:secrets code}
@@ -117,7 +122,7 @@ def _reconcile_parser() -> CommandParser:
     parser = CommandParser(prog, description, f"{prog}\n{prog} --open --yes\n{prog} --use-nodes")
     parser.set_defaults(handler=_reconcile)
     choice = parser.add_mutually_exclusive_group()
-    choice.add_argument("--open", action="store_true", help="allow writes again")
+    choice.add_argument("--open", action="store_true", help="wait for the checks, then allow writes again")
     choice.add_argument("--use-nodes", action="store_true", help="replace the database with the state on the nodes")
     parser.add_argument(
         "--lost",
@@ -295,6 +300,8 @@ def _reconcile(client: AdminClient, args: argparse.Namespace) -> None:
     if args.open:
         terminal.check_can_ask(args)
     reply = _get_progress(client, args)
+    if args.open and not args.force and reply.is_checking:
+        reply = _wait_for_checks(client)
     sides = _compare_sides(client) if reply.newer_state_at and not args.json else []
     warning = [] if args.json and args.yes else restored_access.build_warning_lines(client)
     if args.open and not reply.is_open:
@@ -333,6 +340,17 @@ def _get_progress(client: AdminClient, args: argparse.Namespace) -> pb.Reconcile
             for line in (*sides, switch):
                 common.print_status(line)
         raise
+
+
+def _wait_for_checks(client: AdminClient) -> pb.ReconcileClusterResponse:
+    print("Waiting for the checks to finish…", file=sys.stderr, flush=True)
+    started_s = time.monotonic()
+    while True:
+        time.sleep(CHECK_POLL_S)
+        reply = client.reconcile_cluster()
+        timeout_s = NODE_CHECK_TIMEOUT_S if reply.nodes_waiting else PAYMENT_CHECK_TIMEOUT_S
+        if not reply.is_checking or time.monotonic() - started_s > timeout_s:
+            return reply
 
 
 def _compare_sides(client: AdminClient) -> list[str]:

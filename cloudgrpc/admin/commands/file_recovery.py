@@ -6,6 +6,7 @@ import shlex
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common
+from cloudgrpc.core.monitoring.admin_warnings import TimelineAbandonedWarning
 from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import BackupUnreadable, Exit, UsageWrong
 from cloudgrpc.terminal import render, terminal
@@ -26,6 +27,7 @@ def build_parser(_subcommand: str) -> CommandParser:
     description = """
     Copy the files that only an abandoned timeline has to a new, private Recovered folder in each owner's drive, even
     if that exceeds their quota. The owners are notified. If you run the command again, only missing files are copied.
+    Accounts that were created on that timeline are recreated. Disabled accounts get their files, but stay disabled.
 
     Exits with code 1 if any files are left on the timeline.
     """
@@ -72,7 +74,13 @@ def _run(client: AdminClient, args: argparse.Namespace) -> int:
                 lines += _describe_result(timeline, drives)
                 is_unfinished |= timeline.is_partial or any(drive.files_left for drive in drives)
     if args.json:
-        render.print_json({"timelines": [_to_json(item, results.get(item.name, ())) for item in timelines]})
+        has_uncopied = any(
+            item.files_only_there or item.is_partial for item in listing.timelines if item.name not in results
+        )
+        # The warning also covers timelines that are only on offline nodes, or can't be decrypted.
+        has_warning = any(warning.kind == TimelineAbandonedWarning.code for warning in client.status().concerns)
+        details = [_to_json(item, results.get(item.name, ())) for item in timelines]
+        render.print_json({"is_complete": not (is_unfinished or has_uncopied or has_warning), "timelines": details})
     else:
         for line in lines:
             common.print_status(line)
@@ -106,7 +114,7 @@ def _describe_result(timeline: pb.TimelineInfo, drives: Sequence[pb.RecoveredDri
         if drive.files_recovered:
             yield f"  {drive.email}: {render.count(drive.files_recovered, 'file')} recovered"
         if drive.files_left:
-            reason = "This account only exists on that timeline."
+            reason = "The account was removed, or another account has its email address."
             if drive.error:
                 reason = f"{drive.error} Fix this and try again, or export them."
             yield f"  {drive.email}: {render.count(drive.files_left, 'file')} not recovered. {reason}"
@@ -127,10 +135,11 @@ def _export_command(timeline: pb.TimelineInfo) -> str:
 
 
 def _to_json(timeline: pb.TimelineInfo, drives: Sequence[pb.RecoveredDrive]) -> dict[str, object]:
-    keys = ("name", "made_at", "files_only_there", "files_only_here", "is_partial")
+    keys = ("name", "made_at", "files_only_there", "files_only_here", "is_partial", "is_alternative", "revokes_keys")
     drive_keys = ("email", "files_recovered", "files_left", "error")
     return {key: getattr(timeline, key) for key in keys} | {
         "expires_at": timeline.expires_at or None,
+        "files_by_owner": dict(timeline.files_by_owner),
         "nodes_missing": list(timeline.nodes_missing),
         "drives": [{key: getattr(drive, key) for key in drive_keys} for drive in drives],
     }

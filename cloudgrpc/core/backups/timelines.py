@@ -110,6 +110,12 @@ def extend_history(history: History, writer: str, name: str) -> History:
     return {ANY_WRITER: floor, **writers}
 
 
+def find_split(ours: History, theirs: History) -> str:
+    """Return the last name that both histories include, or ""."""
+    names = (LogPoint(name, writer, {}) for history in (ours, theirs) for writer, name in history.items())
+    return max((name.position for name in names if name.is_in(ours) and name.is_in(theirs)), default="")
+
+
 def find_heads(points: Iterable[LogPoint]) -> list[LogPoint]:
     """Return the points that no other point includes, latest first."""
     latest: list[LogPoint] = []

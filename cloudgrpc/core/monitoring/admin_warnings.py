@@ -120,7 +120,7 @@ class DatabaseEmpty(AdminWarning):
 class ReadOnlyAfterRestore(AdminWarning):
     code = "restored"
     words = "The server was restored from a backup on {restored_at:minute} and is read-only."
-    hint = "To allow changes again, run: {cloudgrpc:admin reconcile}"
+    hint = "{remedy:allow_changes}"
     restored_at: int
 
 
@@ -130,7 +130,7 @@ class DatabaseBehind(AdminWarning):
         "The server is read-only because the nodes have changes that are missing from its database, made up to "
         "{newer_at:minute}."
     )
-    hint = "To compare the two and choose which to continue with, run: {cloudgrpc:admin reconcile}"
+    hint = "{remedy:choose_state}"
     gravity = "critical"
     newer_at: int
 
@@ -141,7 +141,7 @@ class TimelineAbandonedWarning(AdminWarning):
         "Some changes made up to {made_at:minute} are missing from the database and will be deleted from the nodes on "
         "{expires_at:minute}. Payments and revocations aren't affected."
     )
-    hint = "[Their restore point is {name}. ]To bring back the files before then, run: {cloudgrpc:admin recover-files}"
+    hint = "{remedy:recover_files}"
     made_at: int
     expires_at: int
     name: str
@@ -154,13 +154,14 @@ class TimelineUnreadable(AdminWarning):
         "{expires_at:minute}. The payments and revocations in these changes can't be read."
     )
     hint = (
-        "{error} Bring all nodes online and check that the server has the latest recovery kit. Then run: "
-        "{cloudgrpc:admin recover-files}"
+        "{error} Bring all nodes online and check that the server has the latest recovery kit. {remedy:recover_files}"
     )
     gravity = "critical"
     made_at: int
     expires_at: int
     error: str
+    # Always empty, because there is no restore point for the advice to name.
+    name: str = ""
 
 
 class ServerMoveInProgress(AdminWarning):

@@ -118,6 +118,15 @@ def start_expiry(grace_us: int, hold_id: str) -> None:
     change.where(AbandonedTimeline.expires_at.is_null()).execute()
 
 
+def list_expiring() -> list[AbandonedTimeline]:
+    return [row for row in list_newest_first() if row.expires_at is not None and not has_expired(row)]
+
+
+def raise_warning(position: str) -> None:
+    is_expiring = AbandonedTimeline.expires_at.is_null(False)
+    AbandonedTimeline.update(is_reported=True).where(AbandonedTimeline.position == position, is_expiring).execute()
+
+
 def clear_warning(position: str) -> None:
     """Stop warning about a timeline whose files are back, unless its payments and revocations are still missing."""
     is_settled = AbandonedTimeline.is_replayed & AbandonedTimeline.expires_at.is_null(False)

@@ -117,7 +117,7 @@ class AbandonedTimeline(Table):
     # The time up to which the database has the timeline's payments and revocations, or 0 if unknown.
     replayed_until_at = BigIntegerField()
     is_replayed = BooleanField(default=False)
-    # Whether admins are warned about the timeline. False if they abandoned it by restoring an earlier point.
+    # Whether admins are warned about the timeline. Only a guess until `OtherTimelines` has read its files.
     is_reported = BooleanField()
     # Null while the server is read-only.
     expires_at = BigIntegerField(null=True)

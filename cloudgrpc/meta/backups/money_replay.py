@@ -245,18 +245,26 @@ def _ensure_customer_account(customer_id: str, records: JournalRecords) -> str:
     same_email_account = Account.get_or_none(Account.email == theirs["email"])
     if same_email_account:
         return str(same_email_account.account_id)
+    recreate_account(customer_id, records)
+    return customer_id
 
+
+def recreate_account(account_id: str, records: JournalRecords) -> None:
+    """Create an account that only the file has, with its restrictions but without its files or credentials."""
+    theirs = records.rows[Account][account_id]
     # Start with only the free storage, because replaying the account's payments adds the rest.
-    free_bytes = max(0, theirs["quota_bytes"] - _sum_purchased_bytes(customer_id, records))
-    accounts.create(theirs["email"], theirs["full_name"], free_bytes, customer_id)
+    free_bytes = max(0, theirs["quota_bytes"] - _sum_purchased_bytes(account_id, records))
+    accounts.create(
+        theirs["email"], theirs["full_name"], free_bytes, account_id, follows_disks=bool(theirs.get("follows_disks"))
+    )
     Account.update(
         created_at=theirs["created_at"],
         closes_at=theirs["closes_at"],
         disabled_at=theirs["disabled_at"],
         disabled_reason=theirs["disabled_reason"],
         are_links_suspended=theirs.get("are_links_suspended", False),
-    ).where(Account.account_id == customer_id).execute()
-    return customer_id
+        language=theirs.get("language", ""),
+    ).where(Account.account_id == account_id).execute()
 
 
 def _sum_purchased_bytes(account_id: str, records: JournalRecords) -> int:

@@ -1,4 +1,4 @@
-"""Create the folders and commit the uploads that bring back an abandoned timeline's files."""
+"""Create the accounts and folders, and commit the uploads that bring back an abandoned timeline's files."""
 
 from __future__ import annotations
 
@@ -8,18 +8,20 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.accounts.notifications import EssentialAnnouncement
+from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.core.files.paths import find_free_name
 from cloudgrpc.errors import NameTaken
-from cloudgrpc.meta.accounts import notifications
-from cloudgrpc.meta.accounts.accounts import check_enabled
+from cloudgrpc.meta.accounts import notifications, overcommit
 from cloudgrpc.meta.accounts.models import Account
+from cloudgrpc.meta.backups import money_replay, revocations
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import changes, tree
+from cloudgrpc.meta.files import actors, changes, tree
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.photos import hidden_filter
 from cloudgrpc.meta.transfers import upload_commit
 
 if TYPE_CHECKING:
+    from cloudgrpc.meta.backups.journal import JournalRecords
     from cloudgrpc.meta.export.timeline_files import PathPart, TimelineFile, VersionOrigin
     from cloudgrpc.meta.files.actors import Actor
     from cloudgrpc.meta.files.tree import DriveLimits
@@ -28,10 +30,27 @@ if TYPE_CHECKING:
 FOLDER_NAME = "Recovered"
 
 
+def recreate_account(account_id: str, records: JournalRecords, revoked_at: int, operator: str) -> Actor | None:
+    """Create an account that only the timeline has. Return None if it has been removed, or its address is taken.
+
+    `revoked_at` is the time of the account's last revocation on the timeline.
+    """
+    overcommit.lock_quotas()
+    theirs = records.rows[Account].get(account_id)
+    if theirs is None or revocations.get_recorded_at(RevocationKind.ACCOUNT, account_id) > revoked_at:
+        return None
+    if not Account.get_or_none(Account.account_id == account_id) and not Account.get_or_none(
+        Account.email == theirs["email"]
+    ):
+        money_replay.recreate_account(account_id, records)
+        events.record(kinds.AccountCreated(email=theirs["email"]), account_id=account_id, operator=operator)
+    return actors.find(account_id)
+
+
 def create_top_folder(owner: Actor, operator: str, limits: DriveLimits) -> str:
     """Create the folder, tell its owner, and return its ID. An existing folder may be shared, so it's never reused.
 
-    Raises: AccountDisabled, TooManyEntries.
+    Raises: TooManyEntries.
     """
 
     def is_taken(name: str) -> bool:
@@ -40,14 +59,14 @@ def create_top_folder(owner: Actor, operator: str, limits: DriveLimits) -> str:
     tree.lock([owner.account_id])
     tree.resolve_folder(owner, owner.root_id)
     account = Account.get_by_id(owner.account_id)
-    check_enabled(account.disabled_at, account.disabled_reason)
     name = find_free_name(FOLDER_NAME, is_taken) if is_taken(FOLDER_NAME) else FOLDER_NAME
     folder = changes.make_folder(owner, owner.root_id, name, limits)
     events.record(kinds.ImportStarted(name=name), account_id=owner.account_id, operator=operator)
     # An announcement rather than a new kind of notification, which 0.7.0 couldn't send after a rollback.
     texts = {language: _describe_folder(Locale(language), name) for language in {"en", "fr", account.language or "en"}}
     announcement = EssentialAnnouncement(text_en=texts.pop("en"), text_fr=texts.pop("fr"), translations=texts)
-    notifications.add(account.email, announcement)
+    if account.disabled_at is None:
+        notifications.add(account.email, announcement)
     return folder.folder_id
 
 
@@ -68,7 +87,7 @@ def commit(
     if Version.get_or_none(Version.version_id == version_id):
         # Another gateway has just recovered it.
         raise NameTaken(name=original.name)
-    result = upload_commit.commit_one(replace(stored_upload, version_id=version_id), keep)
+    result = upload_commit.commit_one(replace(stored_upload, version_id=version_id, allows_disabled_account=True), keep)
     # This outlives the copy, so that a file that its owner then deletes permanently doesn't count as missing again.
     events.record(kinds.FileRecovered(version_id=file.entry.version_id))
     current = Entry.get_or_none(Entry.entry_id == original.entry_id)

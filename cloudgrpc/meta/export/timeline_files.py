@@ -9,15 +9,16 @@ from __future__ import annotations
 
 import json
 from dataclasses import dataclass, replace
-from functools import cached_property
+from functools import cached_property, partial
 from typing import TYPE_CHECKING, ClassVar, NamedTuple
 
 from blake3 import blake3
 
 from cloudgrpc.core.accounts.smoke_test_account import is_smoke_test_address
 from cloudgrpc.core.encryption.sealing import SEALED_PREFIX
-from cloudgrpc.core.event_kinds import FileRecovered
+from cloudgrpc.core.event_kinds import AccountRemoved, FileRecovered
 from cloudgrpc.errors import KeyDamaged, MasterKeyMissing
+from cloudgrpc.meta.backups.revocation_replay import REMOVED_REASON
 from cloudgrpc.meta.export.snapshot import COLUMNS, ExportSnapshot, StoredEntry
 from cloudgrpc.meta.links import takedowns
 
@@ -27,6 +28,15 @@ if TYPE_CHECKING:
     from cloudgrpc.core.backups.backup_format import TableRows
     from cloudgrpc.core.encryption.sealing import ContentCipher, Keyring
     from cloudgrpc.meta.export.snapshot import SnapshotAccount
+
+# The entries that are in the trash or being permanently deleted, and since when.
+DELETED = """
+    WITH RECURSIVE deleted (entry_id, deleted_at) AS (
+        SELECT entry_id, IFNULL(trashed_at, purged_at) FROM entry
+            WHERE parent_id IS NULL AND IFNULL(trashed_at, purged_at) IS NOT NULL
+        UNION SELECT entry.entry_id, deleted_at FROM deleted JOIN entry ON entry.parent_id = deleted.entry_id)
+    SELECT entry_id, deleted_at FROM deleted
+"""
 
 
 class PathPart(NamedTuple):
@@ -73,21 +83,32 @@ class TimelineSnapshot(ExportSnapshot):
     """The files at one point of a timeline."""
 
     columns: ClassVar = {
-        "account": COLUMNS["account"],
-        "entry": f"{COLUMNS['entry']}, is_foreign",
+        "account": f"{COLUMNS['account']}, disabled_at, disabled_reason",
+        "entry": f"{COLUMNS['entry']}, is_foreign, trashed_at, purged_at",
         "version": f"{COLUMNS['version']}, mime_type, made_by, is_foreign",
         "extent": COLUMNS["extent"],
         "chunk": COLUMNS["chunk"],
         "copy": "chunk_id, state",
         "taken_down": "account_id, size_bytes, digest",
-        "revocation": "subject, kind",
-        "event": "kind, details",
+        "revocation": "subject, kind, recorded_at",
+        "event": "kind, details, account_id",
     }
 
     @cached_property
     def recovered_version_ids(self) -> set[str]:
         """The versions from other timelines that were recovered here, even if the copies have since been deleted."""
-        return {json.loads(details)["version_id"] for (details,) in self._db.execute("SELECT details FROM event")}
+        events = self._db.execute("SELECT details FROM event WHERE kind = ?", [FileRecovered.code])
+        return {json.loads(details)["version_id"] for (details,) in events}
+
+    @cached_property
+    def removed_emails(self) -> dict[str, str]:
+        """The email addresses of the accounts that were removed here, by account ID."""
+        events = self._db.execute("SELECT account_id, details FROM event WHERE kind = ?", [AccountRemoved.code])
+        return {account_id: json.loads(details).get("email", "") for account_id, details in events}
+
+    @cached_property
+    def deletion_times(self) -> dict[str, int]:
+        return dict(self._db.execute(DELETED))
 
     def iter_files(self, owner: SnapshotAccount) -> Iterator[TimelineFile]:
         pending: list[tuple[StoredEntry, ...]] = [()]
@@ -102,16 +123,25 @@ class TimelineSnapshot(ExportSnapshot):
     def has_version(self, version_id: str) -> bool:
         return self._exists("version WHERE version_id = ?", version_id)
 
-    def knows_file(self, file: TimelineFile) -> bool:
-        """Return whether this state has the file's version, or has recovered it."""
-        version_id = file.entry.version_id
-        is_recovered = version_id in self.recovered_version_ids or self.has_version(file.recovered_version_id)
-        return is_recovered or self.has_version(version_id)
+    def has_recovered(self, file: TimelineFile) -> bool:
+        return file.entry.version_id in self.recovered_version_ids or self.has_version(file.recovered_version_id)
+
+    def has_account(self, account_id: str) -> bool:
+        return self._exists("account WHERE account_id = ?", account_id)
+
+    def get_revoked_at(self, account_id: str) -> int:
+        """Return when an account was last disabled, enabled, readdressed, closed or removed, or 0."""
+        query = "SELECT IFNULL(MAX(recorded_at), 0) FROM revocation WHERE subject = ? AND kind = 'account'"
+        return int(self._db.execute(query, [account_id]).fetchone()[0])
 
     def knows_account(self, account_id: str) -> bool:
-        """Return whether an account exists or was removed."""
-        has_row = self._exists("account WHERE account_id = ?", account_id)
-        return has_row or self._exists("revocation WHERE subject = ? AND kind = 'account'", account_id)
+        """Return whether an account exists or may have been removed."""
+        return self.has_account(account_id) or bool(self.get_revoked_at(account_id))
+
+    def get_disabled_reason(self, account_id: str) -> str | None:
+        """Return why an account is disabled, or None if it's enabled."""
+        query = "SELECT disabled_reason FROM account WHERE account_id = ? AND disabled_at IS NOT NULL"
+        return next((reason for (reason,) in self._db.execute(query, [account_id])), None)
 
     def is_lost(self, version_id: str) -> bool:
         good_copy = "SELECT 1 FROM copy WHERE copy.chunk_id = extent.chunk_id AND state = 'good'"
@@ -137,7 +167,9 @@ class TimelineSnapshot(ExportSnapshot):
     def _insert(self, batch: TableRows) -> None:
         if batch.heading.table == "event":
             kind = batch.heading.columns.index("kind")
-            batch = replace(batch, rows=[row for row in batch.rows if row[kind] == FileRecovered.code])
+            batch = replace(
+                batch, rows=[row for row in batch.rows if row[kind] in {FileRecovered.code, AccountRemoved.code}]
+            )
         super()._insert(batch)
 
     def _exists(self, rows: str, value: str) -> bool:
@@ -145,23 +177,32 @@ class TimelineSnapshot(ExportSnapshot):
 
 
 def iter_missing(
-    source: TimelineSnapshot, target: TimelineSnapshot, shared: TimelineSnapshot | None, keyring: Keyring
+    source: TimelineSnapshot,
+    target: TimelineSnapshot,
+    shared: TimelineSnapshot | None,
+    keyring: Keyring,
+    split_at: int = 0,
 ) -> Iterator[TimelineFile]:
-    """Yield the live files that were saved on `source` after it split from `target`, and that `target` lacks.
+    """Yield the files that `target` lacks, and that were saved or restored on `source` after the two split.
 
-    `shared` is the last state of both timelines that is still on the nodes. Erased accounts, blocked files and files
-    whose verified content is live in the same drive are left out.
+    `shared` is the last state of both timelines that is still on the nodes. If they split later than that, `split_at`
+    says when. Erased accounts, blocked files and files whose verified content is live in the same drive are left out.
+    If an owner signed up on both timelines, their files have the ID of their account on `target`.
     """
-    known = [target, shared] if shared else [target]
+    is_new = partial(_is_new, target=target, shared=shared, split_at=split_at)
     target_owners = {owner.account_id: owner for owner in target.owners()}
+    newcomers = {owner.email: owner for owner in target_owners.values() if not source.knows_account(owner.account_id)}
     for owner in source.owners():
         # `serve` stores a test file at every start, which is also when timelines tend to split.
         if is_smoke_test_address(owner.email):
             continue
         target_owner = target_owners.get(owner.account_id)
-        if target_owner is None and any(state.knows_account(owner.account_id) for state in known):
+        if target_owner is None and _was_erased(owner, source, target, shared):
             continue
-        sizes = {file.entry.size_bytes for file in _iter_new(source, owner, known)}
+        # Signing up again mustn't unlock a disabled account's files.
+        if target_owner is None and source.get_disabled_reason(owner.account_id) is None:
+            target_owner = newcomers.get(owner.email)
+        sizes = {file.entry.size_bytes for file in filter(is_new, source.iter_files(owner))}
         if not sizes:
             continue
         live_digests = {
@@ -170,16 +211,42 @@ def iter_missing(
             if file.entry.size_bytes in sizes and not target.is_lost(file.entry.version_id)
         }
         live_digests.discard("")
-        for file in _iter_new(source, owner, known):
+        recipient = owner._replace(account_id=(target_owner or owner).account_id)
+        for original in filter(is_new, source.iter_files(owner)):
+            file = replace(original, owner=recipient)
             digest = file.get_verified_digest(keyring)
-            blocked_digests = [*source.list_blocked_digests(file), *target.list_blocked_digests(file)]
+            blocked_digests = [*source.list_blocked_digests(original), *target.list_blocked_digests(file)]
             if digest not in live_digests and not takedowns.matches(digest, blocked_digests):
                 yield file
 
 
-def _iter_new(
-    source: TimelineSnapshot, owner: SnapshotAccount, known: list[TimelineSnapshot]
-) -> Iterator[TimelineFile]:
-    for file in source.iter_files(owner):
-        if not any(state.knows_file(file) for state in known):
-            yield file
+def _is_new(file: TimelineFile, *, target: TimelineSnapshot, shared: TimelineSnapshot | None, split_at: int) -> bool:
+    """Return whether a file was saved, or restored from the trash, without `target` knowing."""
+    known = [target, shared] if shared else [target]
+    entry = file.entry
+    if any(state.has_recovered(file) for state in known):
+        return False
+    if not any(state.has_version(entry.version_id) for state in known):
+        return True
+    deleted_at = target.deletion_times.get(entry.entry_id)
+    if deleted_at is None and target.has_version(entry.version_id):
+        return False
+    # A deletion from before the split has been undone since. A later one is the owner's last word.
+    is_in_shared_trash = shared is not None and entry.entry_id in shared.deletion_times
+    return is_in_shared_trash or (deleted_at is not None and deleted_at < split_at)
+
+
+def _was_erased(
+    owner: SnapshotAccount, source: TimelineSnapshot, target: TimelineSnapshot, shared: TimelineSnapshot | None
+) -> bool:
+    """Return whether `target` lacks an account because it was removed, rather than created after the split."""
+    account_id = owner.account_id
+    once_existed = target.has_account(account_id) or (shared is not None and shared.has_account(account_id))
+    # Revocations are replayed across timelines, so one that `source` has too may only have disabled the account.
+    has_later_revocation = target.get_revoked_at(account_id) > source.get_revoked_at(account_id)
+    has_removal_event = any(
+        removed_id == account_id or (email == owner.email and removed_id not in source.removed_emails)
+        for removed_id, email in target.removed_emails.items()
+    )
+    is_removal_replayed = source.get_disabled_reason(account_id) == REMOVED_REASON
+    return once_existed or has_later_revocation or has_removal_event or is_removal_replayed

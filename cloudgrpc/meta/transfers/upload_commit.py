@@ -75,6 +75,8 @@ class StoredUpload:
     shared: Sequence[StoredChunk] = ()
     # "" for a random ID.
     version_id: str = ""
+    # Set when an admin brings back an account's own files.
+    allows_disabled_account: bool = False
 
 
 @dataclass(slots=True)
@@ -185,8 +187,8 @@ def commit_all(stored_uploads: Sequence[StoredUpload], keep: int) -> list[Upload
     find_key_holder = cache(access_key_auth.find_by_id)
     outcomes: dict[str, UploadResult | CloudError] = {}
     authorised = []
-    for upload_id in stored_by_id:
-        outcome = capture_result(_authorise_uploader, open_by_id.get(upload_id), find_key_holder)
+    for upload_id, stored_upload in stored_by_id.items():
+        outcome = capture_result(_authorise_uploader, open_by_id.get(upload_id), stored_upload, find_key_holder)
         if isinstance(outcome, CloudError):
             outcomes[upload_id] = outcome
         else:
@@ -237,14 +239,17 @@ def commit_one(stored_upload: StoredUpload, keep: int) -> UploadResult:
     return unwrap_single(commit_all([stored_upload], keep))
 
 
-def _authorise_uploader(upload: OpenUpload | None, find_key_holder: Callable[[str], Principal]) -> OpenUpload:
+def _authorise_uploader(
+    upload: OpenUpload | None, stored_upload: StoredUpload, find_key_holder: Callable[[str], Principal]
+) -> OpenUpload:
     """Check that the upload is open and its uploader is still authorised, and apply its access key's scope.
 
     `upload` is None if it's no longer open or its lease has expired.
     """
     if upload is None:
         raise UploadEnded
-    check_enabled(upload.disabled_at, upload.disabled_reason)
+    if not stored_upload.allows_disabled_account:
+        check_enabled(upload.disabled_at, upload.disabled_reason)
     if upload.key_id:
         holder = find_key_holder(upload.key_id)
         # A key that is restricted to one folder has that folder as its root.

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
 
 DONE_MESSAGE = """The database has been rolled back. Start the server, which will be read-only at first.
-To allow changes again, run: {cloudgrpc:admin reconcile --open}"""
+{remedy:allow_changes}"""
 
 
 def run(config: Config, args: argparse.Namespace) -> None:

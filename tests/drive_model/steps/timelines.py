@@ -87,6 +87,11 @@ def _restore_older_snapshot(history: ModelHistory, *, returns_to_nodes: bool) ->
     history.check(is_giving=False, is_full=True)
 
 
+def _has_expiring_timeline(history: ModelHistory) -> bool:
+    """Return whether the server has abandoned a timeline. There's no warning about one without files."""
+    return any(item.expires_at for item in history.drive.call_as_admin("ListNodeBackups", compare_files=True).timelines)
+
+
 def _list_log_pieces(history: ModelHistory) -> set[Path]:
     return {path for node_id in NODE_IDS for path in pieces(history.drive.cluster, node_id).values()}
 
@@ -183,7 +188,7 @@ def _revive_old_server(history: ModelHistory) -> None:
             drive.cluster.kill(absent)
             drive.boot_from(new_server)
     drive.start_nodes(*NODE_IDS)
-    drive.eventually(lambda: ABANDONED in drive.warning_codes(), "the old server's changes are reported")
+    drive.eventually(lambda: _has_expiring_timeline(history), "the old server's changes are found")
 
     history.append_to_log(", and the server is recovered again")
     drive.await_backup_and_log()
@@ -210,7 +215,7 @@ def _return_node_late(history: ModelHistory) -> None:
     drive.cluster.wait(lambda: late in drive.cluster.online(), what="the late box")
     drive.advance()
     drive.cluster.run_round("timelines")
-    require(ABANDONED in drive.warning_codes(), 1, "changes have disappeared without a warning")
+    require(_has_expiring_timeline(history), 1, "the late changes weren't found")
     history.check(is_giving=False, is_full=True)
 
 

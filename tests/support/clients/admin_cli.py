@@ -4,13 +4,17 @@ from __future__ import annotations
 
 import io
 import json
+import sys
 from contextlib import redirect_stderr, redirect_stdout
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc import cli
 from cloudgrpc.errors import Exit
+from support.clients.shell_user import ShellTerminal
 
 if TYPE_CHECKING:
+    from pathlib import Path
+
     from support.cluster import LocalCluster
 
 
@@ -49,3 +53,10 @@ def warning_codes(cluster: LocalCluster) -> set[str]:
     with redirect_stdout(io.StringIO()) as output:
         cli.run(admin_args(cluster, "--status", "--json"))
     return set(json.loads(output.getvalue())["warning_codes"])
+
+
+def start_in_terminal(cluster: LocalCluster, folder: Path, *words: object) -> ShellTerminal:
+    """Start a subcommand in a terminal, where it can ask for confirmation."""
+    target_args = ["--gateway", cluster.address, "--data-dir", str(cluster.data)]
+    command = [sys.executable, "-m", "cloudgrpc", "admin", *target_args, *map(str, words)]
+    return ShellTerminal(command, folder, {**cluster.environment(), "TERM": "xterm"})

@@ -169,6 +169,7 @@ class AdminDatabase:
             )
         elif request.action == "cancel":
             former_state = await self.server_move.cancel(admin, force=request.force)
+            self.other_timelines.review_requested.set()
             message = {
                 "open": "No move is in progress.",
                 "moving": "The move was cancelled, and this server is accepting changes again.",
@@ -220,6 +221,8 @@ class AdminDatabase:
         # Each server stores its generation number on the nodes, so that it can detect a takeover by another server.
         # Read the latest generation from them, and store the new one once this server is writable.
         await self.server_move.check_marks()
+        if request.open:
+            self.other_timelines.review_requested.set()
         return pb.ReconcileClusterResponse(
             success=True,
             message=_format_state_message(result, is_open=request.open),
@@ -237,6 +240,7 @@ class AdminDatabase:
             are_payments_unchecked=not result.is_compared,
             newer_state_at=format_rfc3339(result.newer_state_at),
             grace_s=self.restore_mode.grace_us // SECOND_US,
+            is_checking=not request.open and await self.recovery.is_checking(result),
         )
 
 

@@ -3435,6 +3435,7 @@ export interface ReconcileClusterResponse {
   arePaymentsUnchecked?: boolean;
   newerStateAt?: string;
   graceS?: string;
+  isChecking?: boolean;
 }
 
 export interface RestoreNewerStateRequest {
@@ -4082,7 +4083,13 @@ export interface Concerns {
   "restored": { node_id: string; restored_at: number };
   "database_behind": { node_id: string; newer_at: number };
   "timeline_abandoned": { node_id: string; made_at: number; expires_at: number; name: string };
-  "timeline_abandoned.unreadable": { node_id: string; made_at: number; expires_at: number; error: string };
+  "timeline_abandoned.unreadable": {
+    node_id: string;
+    made_at: number;
+    expires_at: number;
+    error: string;
+    name: string;
+  };
   "moving": { node_id: string };
   "replaced": { node_id: string };
   "former_name": { node_id: string };

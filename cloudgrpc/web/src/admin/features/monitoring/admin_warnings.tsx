@@ -1,6 +1,7 @@
 /** Warnings that need an admin's attention, each with its fix, in the order the gateway lists them. */
 import type { JSX } from "preact";
 import { translateCoded } from "../../../lib/catalogue.ts";
+import { deployment } from "../../../lib/commands.ts";
 import { duration } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
 import type { Concern, Concerns as Catalogue } from "../../../lib/rpc_types.ts";
@@ -73,7 +74,10 @@ function Warning({ coded: symptom, diagnosis, nodeId: node, gravity, title = "",
   if (code === "key_unsaved" && currentAdmin.value?.role === "own") return <RecoveryCodeItem />;
   const { chunks = {}, totalChunks } = cluster.value;
   const words = translateCoded("concern", coded) ?? title;
-  const hint = FIX_BUTTONS[code] ? "" : translateCoded("concern", coded, "hint") ?? advice;
+  // These buttons are only one step of a recovery, while `--recover` does them all.
+  const namesRecovery = ["restored", "database_behind"].includes(code) &&
+    ["systemd", "serve", "container"].includes(deployment.value.installation ?? "");
+  const hint = FIX_BUTTONS[code] && !namesRecovery ? "" : translateCoded("concern", coded, "hint") ?? advice;
   const time = duration(nodes.value.find((each) => each.nodeId === node)?.heartbeatAgeS ?? 0);
   const head = code === "offline" ? t("{node} has been offline for {time}", { node: node!, time }) : words;
   return (
