@@ -13,7 +13,7 @@ from cloudgrpc.core.monitoring import placeholders
 from cloudgrpc.core.units import format_day
 from cloudgrpc.deployment import format_command
 from cloudgrpc.doctor.findings import DoctorFinding, from_error, make_note, make_ok, make_problem
-from cloudgrpc.errors import CloudError
+from cloudgrpc.errors import CloudError, RecoveryCodeOutdated
 from cloudgrpc.network import rpc
 from cloudgrpc.terminal.language import tr, translate, translate_advice
 from cloudgrpc.text.reasons import describe_os_error
@@ -22,6 +22,7 @@ from cloudgrpc.trust.ca_bundle import find_issuer, parse_bundle
 from cloudgrpc.trust.certificate_authority import DAY_S, KEY_FILE
 from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
 from cloudgrpc.trust.identity import GATEWAY_IDENTITY, RESERVED_NODE_IDS, node_identity
+from cloudgrpc.trust.newer_codes import NewerCodes
 from cloudgrpc.trust.secret_files import list_statuses
 from cloudgrpc.trust.secrets import MASTER, SECRET_NAMES, is_generated, secrets_folder
 from cloudgrpc.trust.secrets_backup import read_saved_fingerprints
@@ -54,6 +55,7 @@ def check_secrets(config: Config) -> Iterator[DoctorFinding]:
     try:
         secrets = list_statuses(config)
         saved = read_saved_fingerprints(config)
+        newer_codes = NewerCodes(config).find()
     except CloudError as error:
         yield from_error(SECRETS, error)
         return
@@ -68,6 +70,8 @@ def check_secrets(config: Config) -> Iterator[DoctorFinding]:
         return
     listing = ", ".join(f"{secret.name} {'+'.join(secret.fingerprints)}" for secret in existing)
     yield make_ok(SECRETS, tr("{names} (not accessible to other users)", names=listing))
+    if newer_codes:
+        yield from_error(SECRETS, RecoveryCodeOutdated(node_id=newer_codes[0].node_id))
     master = {
         fingerprint for secret in existing if secret.name == SECRET_NAMES[MASTER] for fingerprint in secret.fingerprints
     }

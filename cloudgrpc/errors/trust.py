@@ -117,6 +117,17 @@ class RecoveryCodeWrong(BadInput):
     shown_in = Shown.CONSOLE | Shown.TERMINAL
 
 
+class RecoveryCodeOutdated(NotNow):
+    code = "recovery_code_outdated"
+    words = "{node_id} has a newer recovery code than the data folder, so a sheet that you replaced could work again."
+    hint = (
+        "To enter your current recovery sheet, run `{cloudgrpc:secrets confirm}`. Or create a new code: "
+        "{cloudgrpc:secrets code}"
+    )
+    shown_in = Shown.TERMINAL
+    node_id: str
+
+
 class RecoveryCodeExists(NotNow):
     code = "recovery_code_exists"
     words = "This server already has a recovery code. To replace it, run this on the server: {cloudgrpc:secrets code}"

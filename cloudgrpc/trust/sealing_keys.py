@@ -41,8 +41,8 @@ class SealingKeys:
         """Return the key for sealing new kits. A confirmed code is used until its replacement is confirmed."""
         return self.load_confirmed_key() or self._read(UNCONFIRMED_FILE)
 
-    def create_code(self, *, only_first: bool = False) -> str:
-        """Create a new recovery code, replacing any unconfirmed code.
+    def create_code(self, *, only_first: bool = False, newer_than: int = 0) -> str:
+        """Create a new recovery code, replacing any unconfirmed code. `newer_than` is the date of the nodes' code.
 
         Raises: RecoveryCodeExists if `only_first` is set and a code has been confirmed.
         """
@@ -51,7 +51,7 @@ class SealingKeys:
             if only_first and self.load_confirmed_key():
                 raise RecoveryCodeExists
             previous = self.load_current_key()
-            made_at = max(int(time.time()), previous.made_at + 1 if previous else 0)
+            made_at = max(int(time.time()), newer_than + 1, previous.made_at + 1 if previous else 0)
             private_files.write(self._folder / UNCONFIRMED_FILE, msgspec.json.encode(derive_sealing_key(code, made_at)))
         return code
 
@@ -68,6 +68,9 @@ class SealingKeys:
                 private_files.rename(self._folder / UNCONFIRMED_FILE, self._folder / CONFIRMED_FILE)
             elif not self._matches_code(CONFIRMED_FILE, code):
                 raise RecoveryCodeWrong
+
+    def is_awaiting_confirmation(self, code: str) -> bool:
+        return self._matches_code(UNCONFIRMED_FILE, code)
 
     def restore(self, content: bytes) -> None:
         """Restore the sealing key from a kit, unless this folder already has the key for a newer code."""

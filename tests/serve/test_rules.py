@@ -240,7 +240,7 @@ def test_first_code_is_refused_if_a_node_has_a_kit_for_an_unknown_code(tmp_path:
 
     async def create_after_heartbeat() -> None:
         kits = RecoveryKitDelivery(config, None, lambda: asyncio.sleep(0, result=False))
-        await kits.get_update(b"another gateway's kit", 1)
+        await kits.get_update("node1", b"another gateway's kit", 1)
         await FirstRecoveryCode(config, None, kits).create()
 
     with pytest.raises(errors.RecoveryCodeExists):

@@ -1,16 +1,21 @@
 """Tests that a running cluster stores its recovery kit on the nodes, sealed with the code the admin confirmed."""
 
+import asyncio
 import json
 import shutil
 import sys
 from contextlib import closing
 
+import msgspec
 import pexpect
 import pytest
 
+from cloudgrpc.actions.nodes.recovery_kit_delivery import RecoveryKitDelivery
 from cloudgrpc.errors import Exit
-from cloudgrpc.trust import sealed_recovery_kit
-from support.clients.admin_cli import admin_json
+from cloudgrpc.serve import settings
+from cloudgrpc.trust import recovery_kit_sealing, sealed_recovery_kit, secrets_backup
+from cloudgrpc.trust.sealing_keys import SealingKeys
+from support.clients.admin_cli import admin_json, warning_codes
 from support.recovery_sheet import CODE_PATTERN, GROUP_PROMPT, copy_code
 from support.servers.remote_nodes import read_node_kit, run_secrets, set_up_recovery_code, start_remote_node
 
@@ -90,6 +95,72 @@ def test_gateway_with_outdated_secrets_does_not_overwrite_newer_kit(make_cluster
         cluster.wait(cluster.online)
         pass_heartbeats(cluster)
         assert read_node_kit(cluster, "node1", code).get("secrets/master.key") == keys, kit
+
+
+def test_older_data_folder_does_not_bring_replaced_code_back(make_cluster, tmp_path):
+    cluster = make_cluster(nodes=1, movable=True)
+    secrets = cluster.data / "secrets"
+    lost = set_up_recovery_code(cluster)
+    spare_key = run_secrets(cluster.data, "add", "master").split()[0]
+    shutil.copytree(secrets, tmp_path / "image")
+    current = set_up_recovery_code(cluster)
+    run_secrets(cluster.data, "add", "master")
+    keys = (secrets / "master.key").read_bytes()
+    cluster.wait(lambda: read_node_kit(cluster, "node1", current)["secrets/master.key"] == keys)
+
+    def put_image_back():
+        cluster.stop_gateway()
+        shutil.rmtree(secrets)
+        shutil.copytree(tmp_path / "image", secrets)
+        cluster.start_gateway()
+
+    # The blank disk is the first to reach the gateway.
+    cluster.kill("node1")
+    put_image_back()
+    cluster.start_node("node2")
+    cluster.wait(lambda: "recovery_code_outdated" in warning_codes(cluster))
+    cluster.start_node("node1")
+    pass_heartbeats(cluster)
+    assert not read_node_kit(cluster, "node2", lost)
+    assert "node1 has a newer" in cluster.run("doctor", "--data-dir", str(cluster.data)).stdout
+    run_secrets(cluster.data, "use", "master", spare_key, exit_code=Exit.NOT_NOW)
+    run_secrets(cluster.data, "remove", "master", spare_key, "--yes", exit_code=Exit.NOT_NOW)
+    run_secrets(cluster.data, "confirm", typed=lost, exit_code=Exit.BAD_INPUT)
+
+    run_secrets(cluster.data, "confirm", typed=current)
+    cluster.wait(lambda: read_node_kit(cluster, "node2", current).get("secrets/master.key") == keys)
+    assert "recovery_code_outdated" not in warning_codes(cluster)
+
+    # The server remembers the newer code even after every kit with it is gone.
+    put_image_back()
+    cluster.wait(lambda: "recovery_code_outdated" in warning_codes(cluster))
+    cluster.stop_gateway()
+    for node_id in ("node1", "node2"):
+        (cluster.node_folder(node_id) / sealed_recovery_kit.FILE_NAME).unlink()
+    cluster.start_gateway()
+    pass_heartbeats(cluster, 14)
+    assert not read_node_kit(cluster, "node1", lost)
+    set_up_recovery_code(cluster)
+    assert "recovery_code_outdated" not in warning_codes(cluster)
+
+
+def test_newer_code_on_remote_node_warns_without_pausing_other_kits(tmp_path):
+    run_secrets(tmp_path, "add", "master")
+    config = settings.load(tmp_path)
+    keys = SealingKeys(tmp_path / "secrets")
+    lost, current = keys.create_code(), keys.create_code()
+    (tmp_path / "secrets/recovery.new.json").unlink()
+    keys.restore(msgspec.json.encode(recovery_kit_sealing.derive_sealing_key(lost, made_at=1)))
+    newer_key = recovery_kit_sealing.derive_sealing_key(current, made_at=2)
+    kit_id = recovery_kit_sealing.compute_kit_id(secrets_backup.build_kit(config, key=newer_key).files, newer_key)
+    kits = RecoveryKitDelivery(config, None, lambda: asyncio.sleep(0, result=False))
+
+    assert not asyncio.run(kits.get_update("remote", kit_id, newer_key.made_at))
+    assert asyncio.run(kits.get_update("blank", b"", 0))
+    run_secrets(tmp_path, "confirm", typed=lost, exit_code=Exit.BAD_INPUT)
+    assert [warning.node_id for warning in asyncio.run(kits.get_warnings())] == ["remote"]
+    run_secrets(tmp_path, "confirm", typed=current)
+    assert not asyncio.run(kits.get_warnings())
 
 
 def test_code_prompt_repeats_sheet_on_mistake_and_new_secret_offers_new_code(tmp_path):

@@ -38,6 +38,8 @@ class FirstRecoveryCode:
         # A new code, even an unconfirmed one, would overwrite the existing code's recovery kits.
         if self._kit_delivery.has_seen_kit and not await asyncio.to_thread(self._keys.load_current_key):
             raise RecoveryCodeExists
+        if await self._kit_delivery.get_warnings():
+            raise RecoveryCodeExists
         # Check that a recovery kit can be built, because the code is useless without one.
         await asyncio.to_thread(secrets_backup.build_kit, self._config, self._config_file)
         code = await asyncio.to_thread(self._keys.create_code, only_first=True)

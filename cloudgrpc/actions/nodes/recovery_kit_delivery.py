@@ -7,13 +7,18 @@ from __future__ import annotations
 
 import asyncio
 import logging
+from contextlib import suppress
 from dataclasses import dataclass
+from functools import partial
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.read_cache import ReadCache
+from cloudgrpc.actions.single_flight import SingleFlight
+from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, RecoveryCodeOutdatedWarning
 from cloudgrpc.errors import CloudError
 from cloudgrpc.system import clock
 from cloudgrpc.trust import recovery_kit_sealing, secrets_backup
+from cloudgrpc.trust.newer_codes import CodeReport, NewerCodes
 from cloudgrpc.trust.sealing_keys import SealingKeys
 from cloudgrpc.trust.secrets import secrets_folder
 
@@ -27,6 +32,8 @@ log = logging.getLogger(__name__)
 
 # How long secrets and settings are cached before they are read again.
 CACHE_TTL_S = 1.0
+# A failing disk may never respond, and mustn't make other nodes' heartbeats time out.
+DISK_TIMEOUT_S = 1.0
 MICROS = 1_000_000
 
 
@@ -48,24 +55,33 @@ class RecoveryKitDelivery:
         )
         self._recorded: secrets_backup.DeliveredRecoveryKit | None = None
         self._logged = ""
+        self._newer_codes = NewerCodes(config)
+        self._disk_reads: dict[str, SingleFlight[CodeReport | None]] = {}
         # True once a node has reported that it stores a recovery kit.
         self.has_seen_kit = False
 
-    async def get_update(self, kit_id: bytes, code_made_at: int) -> bytes:
+    async def get_warnings(self) -> list[AdminWarning]:
+        # `get_update` logs an unusable secrets folder, which mustn't hide the other warnings.
+        with suppress(CloudError):
+            reports = await asyncio.to_thread(self._newer_codes.list_recorded)
+            return [RecoveryCodeOutdatedWarning(node_id=report.node_id) for report in reports]
+        return []
+
+    async def get_update(self, node_id: str, kit_id: bytes, code_made_at: int) -> bytes:
         """Return the encrypted recovery kit that a node should store in place of `kit_id`, or b"" if none.
 
         Errors are logged rather than raised, so they don't fail the heartbeat.
         """
         self.has_seen_kit |= bool(kit_id)
         try:
-            return await self._get_update(kit_id, code_made_at)
+            return await self._get_update(node_id, kit_id, code_made_at)
         except CloudError as error:
             if str(error) != self._logged:
                 log.warning("couldn't update the encrypted recovery kit on the nodes: %s", error)
             self._logged = str(error)
             return b""
 
-    async def _get_update(self, kit_id: bytes, code_made_at: int) -> bytes:
+    async def _get_update(self, node_id: str, kit_id: bytes, code_made_at: int) -> bytes:
         kit = await self._current.get()
         if kit is None:
             return b""
@@ -74,15 +90,41 @@ class RecoveryKitDelivery:
                 await asyncio.to_thread(secrets_backup.record_delivery, self._config, kit.record)
                 self._recorded = kit.record
             return b""
+        newer = await self._find_newer_codes(kit.record.code_made_at)
         # Keep the node's kit if its recovery code is newer than this gateway's, or the old code would come back. If the
         # node's code is dated in the future, the date is wrong and doesn't protect the kit.
         if kit.record.code_made_at < code_made_at <= clock.wall_us() // MICROS:
+            if not any(report.node_id == node_id for report in newer):
+                await asyncio.to_thread(
+                    self._newer_codes.record, CodeReport(node_id, code_made_at, kit_id, is_local=False)
+                )
+            return b""
+        # Only our own disks pause the other nodes' kits. Otherwise a remote node could keep a new key from being saved.
+        if any(report.is_local for report in newer):
             return b""
         # Don't replace kits during a recovery. It may have been started from an outdated kit, in which case the node's
         # kit may contain the only copy of the current master key.
         if await self._is_read_only():
             return b""
         return kit.sealed
+
+    async def _find_newer_codes(self, code_made_at: int) -> list[CodeReport]:
+        """Read this machine's disks too, because a blank disk's node may send its heartbeat before the others."""
+        recorded = await asyncio.to_thread(self._newer_codes.read_record)
+        newer = [report for report in recorded if report.code_made_at > code_made_at]
+        node_ids = await asyncio.to_thread(self._newer_codes.list_local_node_ids)
+        unknown_ids = set(node_ids) - {report.node_id for report in newer if report.is_local}
+        for report in await asyncio.gather(*map(self._read_disk, unknown_ids)):
+            if report and report.code_made_at > code_made_at:
+                await asyncio.to_thread(self._newer_codes.record, report)
+                newer.append(report)
+        return newer
+
+    async def _read_disk(self, node_id: str) -> CodeReport | None:
+        read = partial(asyncio.to_thread, self._newer_codes.read_disk, node_id)
+        with suppress(TimeoutError):
+            return await self._disk_reads.setdefault(node_id, SingleFlight(read, DISK_TIMEOUT_S)).get_result()
+        return None
 
     def _load_current_kit(self) -> CurrentRecoveryKit | None:
         key = SealingKeys(secrets_folder(self._config)).load_current_key()

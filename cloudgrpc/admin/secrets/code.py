@@ -7,15 +7,17 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.secrets.backup import write_for_admin
 from cloudgrpc.deployment import format_command
-from cloudgrpc.errors import Exit, NameTaken, UsageWrong
+from cloudgrpc.errors import Exit, NameTaken, RecoveryCodeWrong, UsageWrong
 from cloudgrpc.terminal import recovery_kit, recovery_sheet, render, terminal
 from cloudgrpc.terminal.language import tr
 from cloudgrpc.trust import secrets_backup
+from cloudgrpc.trust.newer_codes import NewerCodes
 from cloudgrpc.trust.sealing_keys import SealingKeys
 from cloudgrpc.trust.secrets import MASTER, secret_path, secrets_folder
 
 if TYPE_CHECKING:
     import argparse
+    from pathlib import Path
 
     from cloudgrpc.config import Config
     from cloudgrpc.system.invocation import Invocation
@@ -37,7 +39,7 @@ def create(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
         return Exit.OK if create_interactively(config, invocation) else Exit.FAILED
 
     with invocation.as_service():
-        code = SealingKeys(secrets_folder(config)).create_code()
+        code = _create_code(config)
     if sheet:
         write_for_admin(sheet, recovery_sheet.text(code, config.web.public_url).encode(), invocation)
         _print_stderr(tr("Print {sheet}, then delete the file.", sheet=sheet))
@@ -48,13 +50,18 @@ def create(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
 
 
 def confirm(config: Config, _args: argparse.Namespace, role_args: argparse.Namespace) -> None:
-    recovery_kit.ask_code(lambda code: _confirm(config, role_args.invocation, code))
+    def check(code: str) -> None:
+        with role_args.invocation.as_service():
+            _adopt_newer_code(config, role_args.config, code)
+        _confirm(config, role_args.invocation, code)
+
+    recovery_kit.ask_code(check)
 
 
 def create_interactively(config: Config, invocation: Invocation) -> bool:
     """Create a recovery code and show it in the terminal. Return whether the admin confirmed it."""
     with invocation.as_service():
-        code = SealingKeys(secrets_folder(config)).create_code()
+        code = _create_code(config)
     if not recovery_sheet.confirm_copied(code, config.web.public_url):
         _remind_to_confirm()
         return False
@@ -79,6 +86,36 @@ def offer_replacement(config: Config, invocation: Invocation) -> None:
         and not create_interactively(config, invocation)
     ):
         raise UsageWrong(reason="the new recovery code wasn't confirmed, so no secret was added")
+
+
+def _create_code(config: Config) -> str:
+    newer_than = max((report.code_made_at for report in NewerCodes(config).find()), default=0)
+    return SealingKeys(secrets_folder(config)).create_code(newer_than=newer_than)
+
+
+def _adopt_newer_code(config: Config, config_file: Path | None, code: str) -> None:
+    """If a node has a newer code than the data folder, accept only that or a new one. Raises: RecoveryCodeWrong."""
+    newer_codes = NewerCodes(config)
+    reports = newer_codes.find()
+    for report in reports:
+        added_keys = newer_codes.adopt(report, code, config_file)
+        if added_keys:
+            print(
+                tr(
+                    "A newer master key was restored too. To use it, run: {cloudgrpc:secrets use master $key}",
+                    key=added_keys[0],
+                )
+            )
+        if added_keys is not None:
+            return
+    if reports and not SealingKeys(secrets_folder(config)).is_awaiting_confirmation(code):
+        raise RecoveryCodeWrong.with_message(
+            tr(
+                "This code doesn't match the newer recovery kit on {node}. If it's from your latest sheet, create a "
+                "new code: {cloudgrpc:secrets code}",
+                node=reports[0].node_id,
+            )
+        )
 
 
 def _confirm(config: Config, invocation: Invocation, code: str) -> None:

@@ -16,10 +16,20 @@ from cloudgrpc.admin.role import connect_to_gateway
 from cloudgrpc.admin.secrets.code import offer_replacement
 from cloudgrpc.core.encryption import rotation
 from cloudgrpc.deployment import format_command
-from cloudgrpc.errors import CloudError, LocalFile, NotOffered, NotSignedIn, SecretInUse, Unavailable, UsageWrong
+from cloudgrpc.errors import (
+    CloudError,
+    LocalFile,
+    NotOffered,
+    NotSignedIn,
+    RecoveryCodeOutdated,
+    SecretInUse,
+    Unavailable,
+    UsageWrong,
+)
 from cloudgrpc.terminal import render
 from cloudgrpc.text import text_files
 from cloudgrpc.text.reasons import describe_os_error
+from cloudgrpc.trust.newer_codes import NewerCodes
 from cloudgrpc.trust.secret_files import SecretFile
 
 if TYPE_CHECKING:
@@ -69,6 +79,8 @@ def use(config: Config, args: argparse.Namespace, _role_args: argparse.Namespace
     previous = file.fingerprints()[:1]
     # Fail early with SecretUnknown if the fingerprint is wrong, rather than after making the admin wait.
     rotation.find_fingerprint(file.fingerprints(), args.fingerprint)
+    if args.name == MASTER:
+        _check_kits_are_delivered(config)
     _wait_until_applied(file)
     if not file.use(args.fingerprint):
         _print_lines([f"{args.fingerprint} is already in use. Nothing was changed."])
@@ -112,6 +124,7 @@ def remove(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
     if rotation.find_fingerprint(fingerprints, args.fingerprint) == 0:
         raise SecretInUse(fingerprint=args.fingerprint, reason="it's currently in use")
     if args.name == MASTER:
+        _check_kits_are_delivered(config)
         # Until the change is applied, a process could still wrap a new account's key with the previous master key.
         _wait_until_applied(file)
         if not _release_master_key(config, args, role_args):
@@ -127,6 +140,13 @@ def remove(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
         _print_lines(
             ["To restore earlier metadata backups, you'll now need a recovery kit file that contains this secret."]
         )
+
+
+def _check_kits_are_delivered(config: Config) -> None:
+    """While the gateway writes no recovery kits, no sheet would unlock a new key. Raises: RecoveryCodeOutdated."""
+    for report in NewerCodes(config).find():
+        if report.is_local:
+            raise RecoveryCodeOutdated(node_id=report.node_id)
 
 
 def _release_master_key(config: Config, args: argparse.Namespace, role_args: argparse.Namespace) -> bool:

@@ -15,7 +15,7 @@ from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.nodes.certificate_expiry import CertificateOwner, ExpiringCertificate
 from cloudgrpc.core.nodes.problems import NodeProblem
 from cloudgrpc.core.payments.money import format_totals
-from cloudgrpc.errors import BackupAwaited, DriveReplaced
+from cloudgrpc.errors import BackupAwaited, DriveReplaced, RecoveryCodeOutdated
 
 
 class AdminWarning(Entry):
@@ -581,6 +581,13 @@ class MasterKeyNotBackedUp(AdminWarning):
         "(Run this on the server. The warning will clear once you've confirmed the recovery code and a node has stored "
         "the encrypted recovery kit.)"
     )
+
+
+class RecoveryCodeOutdatedWarning(AdminWarning):
+    code = "recovery_code_outdated"
+    words = RecoveryCodeOutdated.words
+    hint = RecoveryCodeOutdated.hint
+    node_id: str
 
 
 class ExportOverdue(MachineWarning):

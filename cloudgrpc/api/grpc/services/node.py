@@ -133,7 +133,7 @@ class NodeService(NodeServiceServicer):
         instruction = await self._upgrades.handle_report(request.node_id, _parse_upgrade_report(request.program))
         node = (await self._nodes.view()).get(request.node_id)
         kit = (
-            await self._kit_delivery.get_update(request.kit.kit_id, request.kit.code_made_at)
+            await self._kit_delivery.get_update(request.node_id, request.kit.kit_id, request.kit.code_made_at)
             if request.HasField("kit")
             else b""
         )

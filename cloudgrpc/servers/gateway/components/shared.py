@@ -104,6 +104,7 @@ class SharedComponents:
         # A function that returns whether a master key generated here still has no backup.
         self.is_key_unsaved = watch_unsaved(config, lambda: sealing.keyring().ids)
         self.recovery_kits = RecoveryKitDelivery(config, dependencies.config_file, self.restore_mode.is_paused)
+        registry.add(warnings=self.recovery_kits.get_warnings)
         # Empty if there is no web app.
         self.web_url = (
             get_web_app_url(config, dependencies.trust).rstrip("/") if config.web.port or config.web.public_url else ""

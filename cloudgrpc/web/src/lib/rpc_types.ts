@@ -4132,6 +4132,7 @@ export interface Concerns {
   "backup.missing": { node_id: string };
   "backup.old": { node_id: string; made_at: number };
   "key_unsaved": { node_id: string };
+  "recovery_code_outdated": { node_id: string };
   "placeholder_admin_key": { node_id: string };
   "placeholder_cluster_secret": { node_id: string };
   "placeholder_digest_key": { node_id: string };

@@ -1,0 +1,108 @@
+"""Remember which nodes have a newer recovery code than the data folder, as when an older folder is put back.
+
+The folder's own code may have been replaced because its sheet was lost. Reports are stored in
+`secrets/newer-codes.json`, because the disk that has the newer code may be the next to fail. A report stops counting
+once the folder has a code that's at least as new.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from cloudgrpc.core.encryption import rotation
+from cloudgrpc.trust import private_files, recovery_kit_sealing, sealed_recovery_kit, secrets_backup
+from cloudgrpc.trust.sealing_keys import SealingKeys
+from cloudgrpc.trust.secret_files import SecretFile
+from cloudgrpc.trust.secrets import MASTER, is_generated, secrets_folder
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from cloudgrpc.config import Config
+
+RECORD_FILE = "newer-codes.json"
+NODE_FOLDER_PREFIX = "node_storage_"
+
+
+class CodeReport(msgspec.Struct, frozen=True):
+    """The label of a node's sealed kit."""
+
+    node_id: str
+    code_made_at: int
+    kit_id: bytes
+    # Whether it was read from one of this machine's disks. Otherwise it's only the node's word.
+    is_local: bool
+
+
+class NewerCodes:
+    """Methods raise SettingsWrong or LocalFile if the secrets folder can't be used."""
+
+    def __init__(self, config: Config) -> None:
+        self._config = config
+        self._folder = secrets_folder(config)
+        self._keys = SealingKeys(self._folder)
+
+    def find(self) -> list[CodeReport]:
+        """Return the newer codes that were recorded, or are on this machine's disks."""
+        on_disks = filter(None, map(self.read_disk, self.list_local_node_ids()))
+        return self._select_newer([*self.read_record(), *on_disks])
+
+    def list_recorded(self) -> list[CodeReport]:
+        return self._select_newer(self.read_record())
+
+    def read_record(self) -> list[CodeReport]:
+        """Return the stored reports, including those that no longer count."""
+        content = private_files.read(self._folder / RECORD_FILE, is_secret=False)
+        try:
+            return msgspec.json.decode(content or b"[]", type=list[CodeReport])
+        except ValueError:
+            return []
+
+    def record(self, report: CodeReport) -> None:
+        with private_files.lock_folder(self._folder):
+            reports = self._select_newer([*self.read_record(), report])
+            private_files.write(self._folder / RECORD_FILE, msgspec.json.encode(reports))
+
+    def list_local_node_ids(self) -> list[str]:
+        folders = self._config.data_folder.glob(f"{NODE_FOLDER_PREFIX}*")
+        return [folder.name.removeprefix(NODE_FOLDER_PREFIX) for folder in folders]
+
+    def read_disk(self, node_id: str) -> CodeReport | None:
+        label = sealed_recovery_kit.parse_label(self._read_kit(node_id))
+        return CodeReport(node_id, label.code_made_at, label.kit_id, is_local=True) if label else None
+
+    def adopt(self, report: CodeReport, code: str, config_file: Path | None) -> list[str] | None:
+        """Switch to `code` if it's the reported one, or return None. Return the master keys that its kit added."""
+        key = recovery_kit_sealing.derive_sealing_key(code, report.code_made_at)
+        files = recovery_kit_sealing.unseal(self._read_kit(report.node_id), code)
+        if files is None or files.get(secrets_backup.SEALING_KEY_FILE) != msgspec.json.encode(key):
+            # Without the kit itself, its ID proves the code, provided that the secrets and settings are the same.
+            files = secrets_backup.build_kit(self._config, config_file, key).files
+            if recovery_kit_sealing.compute_kit_id(files, key) != report.kit_id:
+                return None
+        # Do this first, because the kit will be replaced, and may have the only copy of a later master key.
+        fingerprints = self._add_master_keys(files.get("secrets/master.key", b""))
+        self._keys.restore(msgspec.json.encode(key))
+        return fingerprints
+
+    def _add_master_keys(self, content: bytes) -> list[str]:
+        if not is_generated(self._config, MASTER):
+            return []
+        results = map(SecretFile(self._config, "master").add, rotation.parse_lines(content.decode()))
+        return [fingerprint for fingerprint, is_new in results if is_new]
+
+    def _read_kit(self, node_id: str) -> bytes:
+        folder = self._config.data_folder / f"{NODE_FOLDER_PREFIX}{node_id}"
+        try:
+            return sealed_recovery_kit.read(folder / sealed_recovery_kit.FILE_NAME)
+        except OSError:
+            return b""
+
+    def _select_newer(self, reports: list[CodeReport]) -> list[CodeReport]:
+        """Return one report for each node with a newer code. Without any code, there's no old one to bring back."""
+        key = self._keys.load_current_key() if reports else None
+        newer = [report for report in reports if key and report.code_made_at > key.made_at]
+        newer.sort(key=lambda report: (report.is_local, report.code_made_at))
+        return list({report.node_id: report for report in newer}.values())
