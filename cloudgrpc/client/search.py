@@ -52,6 +52,11 @@ def search(session: Session, folder: RemotePlace, request: pb.SearchFilesRequest
         yield [_locate(entry, folder) for entry in page.found]
 
 
+def find_damaged_ids(session: Session, folder: RemotePlace) -> set[str]:
+    pages = search(session, folder, pb.SearchFilesRequest(only_damaged=True))
+    return {place.entry_id for page in pages for place in page}
+
+
 def search_with_contents(session: Session, folder: RemotePlace, request: pb.SearchFilesRequest) -> WordResults:
     """Return the name matches for `request.words` sorted by path, followed by the content matches, best first.
 
@@ -91,6 +96,8 @@ def _iter_pages(
         # An older gateway would ignore these criteria, and list files that the user didn't ask for.
         if (request.words or request.category or request.older_than) and not page.supports_words:
             raise NotOffered(method="searching by words, category or end date")
+        if request.only_damaged and not all(found.file.is_damaged for found in page.found):
+            raise NotOffered(method="searching for damaged files")
         yield page
 
 

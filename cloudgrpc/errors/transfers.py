@@ -195,10 +195,10 @@ class DataLost(CloudError):
     words = "{name} can't be read because one of its chunks has no intact copy."
     status = Status.DATA_LOSS
     exit_code = Exit.DATA_LOSS
-    hint = "Contact the admin. They may be able to recover a copy from a node's quarantine folder."
+    hint = "If you have another copy, upload it to repair the file. If not, the admin may be able to recover it."
     customer_words = (
-        "“{name}” can't be opened because part of it is damaged or missing on the server. Keep any other copy you "
-        "have, and contact the admin, who may be able to recover it."
+        "“{name}” can't be opened because part of it is damaged or missing on the server. If you have another copy, "
+        "upload it to repair the file. If not, the admin may be able to recover it."
     )
     name: str
 

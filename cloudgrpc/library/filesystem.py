@@ -449,6 +449,7 @@ def _entry_to_info(entry: Entry) -> dict[str, Any]:
         "mtime": entry.modified_at,
         "version": entry.version,
         "checksum": entry.checksum,
+        "is_damaged": entry.is_damaged,
     }
 
 

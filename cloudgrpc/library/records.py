@@ -40,6 +40,8 @@ class Entry:
     permission: str
     # The size of a file, or the total size of all the files in a folder and its subfolders.
     total_bytes: int = 0
+    # Whether the server has lost part of the file. Upload it again to repair it, even though the checksum matches.
+    is_damaged: bool = False
 
 
 @dataclass(frozen=True)
@@ -229,6 +231,7 @@ def entry_of(place: RemotePlace) -> Entry:
         mode=attributes.mode if attributes.HasField("mode") else None,
         link_target=attributes.link_target,
         permission=place.permission,
+        is_damaged=file.is_damaged,
         total_bytes=place.folder.total_bytes if place.folder else file.file_size,
     )
 

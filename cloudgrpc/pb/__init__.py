@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 414c21f2dc1045cfe5be5d3ae067355eb899e9587f986e28d50a664a342b9592
+# sha256 of the proto: 183e1375ab6d1ceebad67862980e69c9bb5bab6f0fd6bba62fd7d8f8814990ba

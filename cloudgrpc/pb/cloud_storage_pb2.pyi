@@ -2727,7 +2727,7 @@ class ListFilesRequest(_message.Message):
     without_checksums: _builtins.bool
     """omit file checksums, which makes the listing several times faster"""
     is_brief: _builtins.bool
-    """Makes the listing even faster. File entries may then contain only file_id, filename, file_size,
+    """Makes the listing even faster. File entries may then contain only file_id, filename, file_size, is_damaged,
     attributes.link_target, and attributes.modified_ns (or modified_at if that isn't set).
     """
     natural_order: _builtins.bool
@@ -2846,6 +2846,7 @@ class FileEntry(_message.Message):
     MADE_BY_EMAIL_FIELD_NUMBER: _builtins.int
     MADE_BY_NAME_FIELD_NUMBER: _builtins.int
     MARKS_FIELD_NUMBER: _builtins.int
+    IS_DAMAGED_FIELD_NUMBER: _builtins.int
     file_id: _builtins.str
     filename: _builtins.str
     file_size: _builtins.int
@@ -2870,6 +2871,10 @@ class FileEntry(_message.Message):
     """the latest version's author, as in VersionEntry; set if requested in ListFiles, and with made_by_name in a FoundEntry"""
     made_by_name: _builtins.str
     """that author's name, if it isn't the caller"""
+    is_damaged: _builtins.bool
+    """True if the server has lost part of the content. Don't skip an upload because the checksum matches: uploading the
+    same content repairs the file. An offline node doesn't cause this.
+    """
     @_builtins.property
     def attributes(self) -> Global___FileAttributes:
         """the latest version's attributes"""
@@ -2906,10 +2911,11 @@ class FileEntry(_message.Message):
         made_by_email: _builtins.str = ...,
         made_by_name: _builtins.str = ...,
         marks: _abc.Iterable[_builtins.str] | None = ...,
+        is_damaged: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "media", b"media"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "checksum", b"checksum", "created_at", b"created_at", "file_id", b"file_id", "file_size", b"file_size", "filename", b"filename", "is_deleted", b"is_deleted", "is_favourite", b"is_favourite", "is_hidden", b"is_hidden", "is_shared", b"is_shared", "made_by_email", b"made_by_email", "made_by_name", b"made_by_name", "marks", b"marks", "media", b"media", "mime_type", b"mime_type", "modified_at", b"modified_at", "parent_folder_id", b"parent_folder_id", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "checksum", b"checksum", "created_at", b"created_at", "file_id", b"file_id", "file_size", b"file_size", "filename", b"filename", "is_damaged", b"is_damaged", "is_deleted", b"is_deleted", "is_favourite", b"is_favourite", "is_hidden", b"is_hidden", "is_shared", b"is_shared", "made_by_email", b"made_by_email", "made_by_name", b"made_by_name", "marks", b"marks", "media", b"media", "mime_type", b"mime_type", "modified_at", b"modified_at", "parent_folder_id", b"parent_folder_id", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -2979,6 +2985,7 @@ class FolderEntry(_message.Message):
     TOTAL_BYTES_FIELD_NUMBER: _builtins.int
     STAMP_FIELD_NUMBER: _builtins.int
     MARKS_FIELD_NUMBER: _builtins.int
+    MAY_HAVE_DAMAGED_FILES_FIELD_NUMBER: _builtins.int
     folder_id: _builtins.str
     folder_name: _builtins.str
     created_at: _builtins.str
@@ -3000,6 +3007,10 @@ class FolderEntry(_message.Message):
     """total size of the latest versions of all files, including subfolders and excluding the trash"""
     stamp: _builtins.str
     """change token covering the folder and its subfolders; only set by ResolvePath or with with_stamp"""
+    may_have_damaged_files: _builtins.bool
+    """Returned with `stamp`, which doesn't change when a file is damaged. If this is true and you reuse cached listings,
+    call SearchFiles with only_damaged.
+    """
     @_builtins.property
     def attributes(self) -> Global___FileAttributes: ...
     @_builtins.property
@@ -3024,10 +3035,11 @@ class FolderEntry(_message.Message):
         total_bytes: _builtins.int | None = ...,
         stamp: _builtins.str = ...,
         marks: _abc.Iterable[_builtins.str] | None = ...,
+        may_have_damaged_files: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_total_bytes", b"_total_bytes", "attributes", b"attributes", "total_bytes", b"total_bytes"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_total_bytes", b"_total_bytes", "attributes", b"attributes", "created_at", b"created_at", "file_count", b"file_count", "folder_count", b"folder_count", "folder_id", b"folder_id", "folder_name", b"folder_name", "is_deleted", b"is_deleted", "is_favourite", b"is_favourite", "is_hidden", b"is_hidden", "is_shared", b"is_shared", "marks", b"marks", "modified_at", b"modified_at", "parent_folder_id", b"parent_folder_id", "stamp", b"stamp", "total_bytes", b"total_bytes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_total_bytes", b"_total_bytes", "attributes", b"attributes", "created_at", b"created_at", "file_count", b"file_count", "folder_count", b"folder_count", "folder_id", b"folder_id", "folder_name", b"folder_name", "is_deleted", b"is_deleted", "is_favourite", b"is_favourite", "is_hidden", b"is_hidden", "is_shared", b"is_shared", "marks", b"marks", "may_have_damaged_files", b"may_have_damaged_files", "modified_at", b"modified_at", "parent_folder_id", b"parent_folder_id", "stamp", b"stamp", "total_bytes", b"total_bytes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__total_bytes: _TypeAlias = _typing.Literal["total_bytes"]  # noqa: Y015
     _WhichOneofArgType__total_bytes: _TypeAlias = _typing.Literal["_total_bytes", b"_total_bytes"]  # noqa: Y015
@@ -3798,6 +3810,7 @@ class SearchFilesRequest(_message.Message):
     IN_CONTENTS_FIELD_NUMBER: _builtins.int
     COUNT_HIDDEN_FIELD_NUMBER: _builtins.int
     ONLY_HIDDEN_FIELD_NUMBER: _builtins.int
+    ONLY_DAMAGED_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     folder_id: _builtins.str
     """"" for the root folder"""
@@ -3844,6 +3857,8 @@ class SearchFilesRequest(_message.Message):
     """
     only_hidden: _builtins.bool
     """with `words`: return only the matches that count_hidden counts"""
+    only_damaged: _builtins.bool
+    """only match files with is_damaged"""
     def __init__(
         self,
         *,
@@ -3864,10 +3879,11 @@ class SearchFilesRequest(_message.Message):
         in_contents: _builtins.bool = ...,
         count_hidden: _builtins.bool = ...,
         only_hidden: _builtins.bool = ...,
+        only_damaged: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["category", b"category", "count_hidden", b"count_hidden", "folder_id", b"folder_id", "in_contents", b"in_contents", "kind", b"kind", "larger_than", b"larger_than", "mime_type", b"mime_type", "name", b"name", "newer_than", b"newer_than", "older_than", b"older_than", "only_hidden", b"only_hidden", "page_size", b"page_size", "page_token", b"page_token", "session_token", b"session_token", "with_shares", b"with_shares", "without_hidden_photos", b"without_hidden_photos", "words", b"words"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["category", b"category", "count_hidden", b"count_hidden", "folder_id", b"folder_id", "in_contents", b"in_contents", "kind", b"kind", "larger_than", b"larger_than", "mime_type", b"mime_type", "name", b"name", "newer_than", b"newer_than", "older_than", b"older_than", "only_damaged", b"only_damaged", "only_hidden", b"only_hidden", "page_size", b"page_size", "page_token", b"page_token", "session_token", b"session_token", "with_shares", b"with_shares", "without_hidden_photos", b"without_hidden_photos", "words", b"words"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

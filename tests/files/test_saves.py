@@ -429,13 +429,14 @@ def test_identical_content_creates_new_version_only_via_rpc(document: SharedDocu
     document.check(data)
 
 
-def test_identical_content_replaces_damaged_version(document: SharedDocument) -> None:
+def test_identical_content_repairs_damaged_version(document: SharedDocument) -> None:
     (chunk_id,) = document.owner.cluster.chunks_of(document.file_id)
     with document.owner.cluster.transaction("rw") as cursor:
         cursor.execute(f"UPDATE copy SET state = 'bad' WHERE chunk_id = '{chunk_id}'")
     try:
         document.dav("PUT", document.path, 204, b"original")
-        document.check(b"original")
+        document.check()
+        assert chunk_id not in document.owner.cluster.chunks_of(document.file_id)
     finally:  # other tests expect the shared cluster to be healthy
         with document.owner.cluster.transaction("rw") as cursor:
             cursor.execute(f"UPDATE copy SET state = 'good' WHERE chunk_id = '{chunk_id}'")

@@ -47,6 +47,7 @@ class SearchTerms:
     words: str = ""
     with_shares: bool = False
     category: str = ""
+    only_damaged: bool = False
     older_than: str = ""
     in_contents: bool = False
     count_hidden: bool = False
@@ -209,4 +210,5 @@ def _build_filter(query: SearchTerms) -> SearchFilter:
         without_hidden_photos=query.without_hidden_photos,
         older_than=units.parse_timestamp_us(query.older_than, "older_than") if query.older_than else None,
         category=query.category,
+        only_damaged=query.only_damaged,
     )

@@ -1,4 +1,6 @@
-"""Check the metadata for inconsistencies, and compare it with the files on the nodes. The check is read-only.
+"""Check the metadata for inconsistencies, and compare it with the files on the nodes.
+
+It changes nothing, except that it records the losses it finds, so that clients send those files again.
 
 The nodes and the metadata both list chunk IDs in sorted order. The check reads all the lists in parallel, one ID range
 at a time, so its memory use doesn't grow with the number of chunks. Each difference is rechecked after a pause, because
@@ -11,19 +13,20 @@ import asyncio
 import bisect
 import logging
 from collections import Counter
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.backups.node_backups import exclude_pieces
-from cloudgrpc.core.replication.consistency import FindingLevel, find_under_replicated, find_unknown_files
-from cloudgrpc.errors import CloudError
-from cloudgrpc.meta.replication import consistency
+from cloudgrpc.core.replication.consistency import GOOD, FindingLevel, find_under_replicated, find_unknown_files
+from cloudgrpc.errors import ChunkMissing, CloudError
+from cloudgrpc.meta.replication import consistency, copies
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
     from cloudgrpc.actions.nodes.nodes import NodeClient, NodeRegistry
-    from cloudgrpc.core.replication.consistency import ChunkDiscrepancy, ChunkIdRange
+    from cloudgrpc.core.replication.consistency import ChunkDiscrepancy, ChunkIdRange, RecordedChunk
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.nodes.nodes import NodeState
 
@@ -187,8 +190,17 @@ class ConsistencyCheck:
         either = {node_id: (before.get(node_id, set()) | listed) & ids for node_id, listed in relisted.items()}
         both = {node_id: before.get(node_id, set()) & listed & ids for node_id, listed in relisted.items()}
         for mismatch in [*find_under_replicated(rows, either, wanted, elsewhere), *find_unknown_files(rows, both)]:
+            if mismatch.level is FindingLevel.LOST:
+                await self._record_loss(mismatch.chunk_id, rows.chunks[mismatch.chunk_id])
             async for finding in self._report_mismatch(mismatch, counts):
                 yield finding
+
+    async def _record_loss(self, chunk_id: str, recorded: RecordedChunk) -> None:
+        # The check must finish even if the database can't be written to.
+        with suppress(CloudError):
+            for node_id, state in recorded.copies.items():
+                if state == GOOD:
+                    await self._db.run(copies.mark_bad, chunk_id, node_id, ChunkMissing.code)
 
     async def _report_mismatch(
         self, mismatch: ChunkDiscrepancy, counts: Counter[str]

@@ -24,7 +24,7 @@ from cloudgrpc.core.transfers.checksums import MAX_EAGER_BYTES, Checksums, is_co
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, count_chunks
 from cloudgrpc.core.transfers.content import ContentDigest
 from cloudgrpc.errors import CloudError, Missing
-from cloudgrpc.meta.files import checksums, chunk_lists
+from cloudgrpc.meta.files import checksums, chunk_lists, healing
 from cloudgrpc.system import clock
 from cloudgrpc.system.shielding import run_shielded
 
@@ -172,5 +172,5 @@ class ContentChecksums:
                         add()
                     else:
                         await asyncio.to_thread(add)
-        await self._db.run(checksums.store_computed, version_id, content.digest, content.checksums)
+        await self._db.run(healing.store_computed_and_heal, version_id, content.digest, content.checksums)
         return content.checksums

@@ -66,7 +66,7 @@ def build_parser(subcommand: str) -> CommandParser:
 def _check_parser() -> CommandParser:
     prog = f"cloudgrpc admin {CHECK}"
     description = """
-    Compare the metadata with the chunks on the nodes, without changing anything.
+    Compare the metadata with the chunks on the nodes. Lost files are marked as damaged, and nothing else changes.
 
     Exit codes: 0 no problems, 3 copies are missing and repair will restore them, 4 data is lost, 1 the metadata is
     inconsistent or a node didn't respond.

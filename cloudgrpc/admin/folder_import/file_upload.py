@@ -47,9 +47,9 @@ def _prepare(plan: ImportPlan, source: Source) -> None:
     if not source.attributes.link_target:
         check_inside(plan.top.path, source.path, source.state)
     source.name = plan.get_target_name(source.path)
-    # Fail rather than add a version to an existing file: the owner may have uploaded one with this name since the plan
+    # Fail rather than add a version to an intact file: the owner may have uploaded one with this name since the plan
     # was made.
-    source.is_new = True
+    source.expected_version = plan.damaged_versions.get(source.path, 0)
 
 
 def _find_duplicates(checksums: Mapping[LocalEntry, str]) -> list[list[Path]]:

@@ -38,6 +38,8 @@ class ImportPlan:
     missing: list[LocalEntry] = field(default_factory=list)
     # Files that are already in the drive, with their checksums.
     present: dict[LocalEntry, str] = field(default_factory=dict)
+    # The missing files that are in the drive but damaged, with their version numbers.
+    damaged_versions: dict[Path, int] = field(default_factory=dict)
     # New names for the files and folders that have to be renamed.
     renamed: dict[Path, str] = field(default_factory=dict)
     # Paths of the destination folders that other people can see.
@@ -50,6 +52,11 @@ class ImportPlan:
     @property
     def missing_bytes(self) -> int:
         return sum(file.size for file in self.missing)
+
+    @property
+    def added_bytes(self) -> int:
+        """The quota that the import needs. A damaged file already counts towards it."""
+        return sum(file.size for file in self.missing if file.path not in self.damaged_versions)
 
     def get_target_name(self, path: Path) -> str:
         return self.renamed.get(path, path.name)
@@ -81,6 +88,9 @@ def _add_to_plan(plan: ImportPlan, parent: LocalFolder, entry: Local, name: str,
             entry.folder_id = remote.folder_id
             if remote.is_shared:
                 plan.shared.append(entry.drive_path)
+    elif isinstance(remote, pb.FileEntry) and remote.is_damaged:
+        plan.missing.append(entry)
+        plan.damaged_versions[entry.path] = remote.version
     elif isinstance(remote, pb.FileEntry):
         plan.present[entry] = remote.checksum
     else:

@@ -44,7 +44,7 @@ def measure(client: AdminClient, session: Session, plan: ImportPlan) -> ImportSp
     # Copies must be on different nodes, so treat each node as a separate zone.
     free = [(node.node_id, max(0, node.storage_capacity - node.storage_used)) for node in nodes]
     return ImportSpace(
-        needed_bytes=plan.missing_bytes,
+        needed_bytes=plan.added_bytes,
         quota_free_bytes=storage.available_bytes + sum(upload.file_size for upload in resumed),
         nodes_free_bytes=compute_uploadable_bytes(usage, copies) + stored_bytes,
         replicable_bytes=compute_zone_safe_bytes(free, copies) + stored_bytes,

@@ -25,7 +25,7 @@ from cloudgrpc.core.files.mime_types import guess_type
 from cloudgrpc.core.photos.media import MediaInfo
 from cloudgrpc.core.photos.raw_size import read_dimensions
 from cloudgrpc.core.webdav.conditions import make_etag
-from cloudgrpc.errors import DepthInfinite, InvalidField, Missing, PropertiesTooLarge
+from cloudgrpc.errors import DataLost, DepthInfinite, InvalidField, Missing, PropertiesTooLarge
 from cloudgrpc.meta.files.descriptions import File
 from cloudgrpc.meta.webdav.app_queries import WrittenEntry, get_entry_id
 from cloudgrpc.meta.webdav.checks import get_etags, get_modified_s
@@ -101,6 +101,9 @@ class DavMethods:
         opened = await self._resources.open(dav)
         if opened is None:
             return await self._get_folder(request, dav)
+        # Fail before the first byte, because some programs write straight over their own copy.
+        if opened.file.is_damaged and request.method == "GET" and "range" not in request.headers:
+            raise DataLost(name=opened.file.name)
         return await self._files.answer(request, opened, get_etags(opened.file, dav), get_modified_s(opened.file, dav))
 
     async def _get_folder(self, request: Request, dav: DavRequest) -> Response:

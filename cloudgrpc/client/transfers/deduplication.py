@@ -25,10 +25,10 @@ MIN_BYTES = 32 << 10
 class ClientDeduplication:
     """Finds and copies existing content on the server. Thread-safe."""
 
-    def __init__(self, session: Session, calls: Calls) -> None:
+    def __init__(self, session: Session, calls: Calls, *, is_on: bool) -> None:
         self._session = session
         self._calls = calls
-        self._is_on = os.environ.get(DEDUPLICATE_VARIABLE) != "0"
+        self._is_on = is_on and os.environ.get(DEDUPLICATE_VARIABLE) != "0"
 
     def find(self, files: Sequence[tuple[pb.FileMetadata, str]]) -> list[bool]:
         """Return, for each (file, checksum) pair, whether the drive already has that content.

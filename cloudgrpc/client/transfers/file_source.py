@@ -64,8 +64,8 @@ class Source:
         self.path = path
         # The name to upload the file under.
         self.name = path.name
-        # If set, the upload fails instead of adding a version to an existing file with the same name.
-        self.is_new = False
+        # The version that the remote file must have: 0 if it must not exist, or None for any version.
+        self.expected_version: int | None = None
         self._on_grown = on_grown
         self.state = os.fstat(handle)
         self.attributes = attributes_from_stat(self.state)
@@ -91,7 +91,7 @@ class Source:
             file_size=self.size,
             mime_type=mime_type(self.name),
             parent_folder_id=folder_id,
-            expected_version=0 if self.is_new else None,
+            expected_version=self.expected_version,
             request_id=uuid.uuid4().hex,
             attributes=attributes_to_proto(self.attributes),
         )

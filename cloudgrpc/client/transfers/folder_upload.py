@@ -189,7 +189,7 @@ class TreeUpload:
     def _keep_existing(self, file: LocalEntry) -> bool:
         """If the remote file already matches, update its modification time and mode and return True."""
         existing = self._existing_files.get(file.folder, {}).get(name_key(file.path.name))
-        if existing is None:
+        if existing is None or existing.is_damaged:
             return False
         # If the user named a symlink explicitly, use the file that it points to.
         path = file.path if file.attributes.link_target or file.folder.parent else file.path.resolve()

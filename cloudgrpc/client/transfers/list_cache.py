@@ -6,11 +6,13 @@ A folder's change token changes whenever anything below it does. Losing or corru
 from __future__ import annotations
 
 from contextlib import suppress
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 from google.protobuf.message import DecodeError
 
 from cloudgrpc.client.places import build_children
+from cloudgrpc.client.search import find_damaged_ids
 from cloudgrpc.client.transfers.cache_file import CacheFile
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -41,7 +43,10 @@ class ListCache:
         """
         change_token = self._folder.stamp if folder is self._top else (folder.folder or pb.FolderEntry()).stamp
         with suppress(KeyError, DecodeError):
-            entries = build_children(folder, pb.ListFilesResponse.FromString(self._known[change_token]))
+            cached = pb.ListFilesResponse.FromString(self._known[change_token])
+            for file in cached.files:
+                file.is_damaged = file.file_id in self._damaged_ids
+            entries = build_children(folder, cached)
             self._used[change_token] = self._known[change_token]
             return entries
         self._has_listed = True
@@ -70,6 +75,11 @@ class ListCache:
     def save(self) -> None:
         """Save the listings that were used, and discard the rest."""
         self._file.save(self._used)
+
+    @cached_property
+    def _damaged_ids(self) -> set[str]:
+        """The files that are damaged now. Change tokens don't cover this."""
+        return find_damaged_ids(self._places.session, self._top) if self._folder.may_have_damaged_files else set()
 
     def _fetch_folder(self) -> pb.FolderEntry:
         return self._places.with_details(self._top).folder or pb.FolderEntry()

@@ -54,7 +54,7 @@ class ContentReuse:
                 self._move(origin, file)
             elif step.action is SyncAction.COPY:
                 remote = self._copy(origin, file, step.origin or step.item)
-            if remote.checksum == origin.checksum:
+            if remote.checksum == origin.checksum and not remote.is_damaged:
                 update_in_drive(self._session, remote, file.attributes)
                 return True
         self.to_send.append(step.item)

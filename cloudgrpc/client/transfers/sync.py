@@ -239,14 +239,15 @@ def _plan_upload(
         replace(item, kind=SyncItemKind.OTHER) if protected and is_within(item.key, protected) else item
         for item in sync.drive.items
     ]
-    plan = compare(sync.source.items, target, differing_keys, is_deleting=is_deleting)
+    damaged_keys = {key for key, place in sync.drive.places.items() if place.file and place.file.is_damaged}
+    plan = compare(sync.source.items, target, differing_keys | damaged_keys, is_deleting=is_deleting)
     steps = [step for step in plan.steps if not _differs_only_by_umask(sync, step)]
     # Report as skipped (LEAVE) the local names that differ from another only in their Unicode form.
     steps += [SyncStep(SyncAction.LEAVE, item) for item in sync.local.duplicate_names]
     steps += protected.values()
     steps = reuse_existing_files(
         steps,
-        sync.drive.items,
+        [item for item in sync.drive.items if item.key not in damaged_keys],
         new_file_checksums,
         # Uploading small files in a batch is faster than making a copy request for each one.
         min_copy_bytes=SMALL_FILE_BYTES,

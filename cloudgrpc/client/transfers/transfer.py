@@ -56,6 +56,7 @@ class Transfers:
         on_grown: OnGrown | None = None,
         owns_process: bool = True,
         flush: bool = False,
+        deduplicate: bool = True,
         prepare: Callable[[Source], None] = lambda _: None,
     ) -> None:
         """Set up transfers without sending any requests.
@@ -68,6 +69,8 @@ class Transfers:
         `owns_process`: pass False when running inside another program, to leave its memory allocator alone.
 
         `flush`: flush every download to disk. Otherwise only small files are flushed.
+
+        `deduplicate`: pass False to send content even if the server says that it already has it.
 
         `prepare`: called with each opened file before it's uploaded. It may rename the file, or reject it by raising a
         CloudError.
@@ -82,7 +85,7 @@ class Transfers:
         self._on_grown = on_grown
         self._prepare = prepare
         self._sender = Sender(session, self._calls)
-        self._deduplication = ClientDeduplication(session, self._calls)
+        self._deduplication = ClientDeduplication(session, self._calls, is_on=deduplicate)
         # Uploads that are running or were interrupted.
         self._uploads: set[ResumableUpload] = set()
         self._downloads: set[FileDownload] = set()

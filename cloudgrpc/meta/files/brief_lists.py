@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.files import descriptions, folder_lists
+from cloudgrpc.meta.files import damage, descriptions, folder_lists
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.text.collation import sort_key
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Principal
 
 # The columns returned by `_prepare_files_query`.
-BriefFile = tuple[str, str, int, int, int | None, str, int]
+BriefFile = tuple[str, str, int, int, int | None, str, int, int | None]
 
 
 @dataclass(frozen=True)
@@ -87,7 +87,7 @@ def _prepare_files_query(is_natural: bool) -> prepared.PreparedQuery[[str, str, 
         query = Entry.select(
             Entry.entry_id, Entry.name, Version.size_bytes, Entry.modified_at, descriptions.MODIFIED_NS
         )
-        query = query.select_extend(Version.link_target, Version.is_foreign)
+        query = query.select_extend(Version.link_target, Version.is_foreign, damage.is_lost_or_null())
         query = query.join(Version, on=(Entry.version_id == Version.version_id))
         return query.where(Entry.parent == folder_id, Entry.kind == "file", order > key).order_by(order).limit(limit)
 

@@ -17,7 +17,7 @@ from cloudgrpc.core.sharing.consent import ACCEPTED, WAITING
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now, rerun_in_thread_if
-from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.files import damage, tree
 from cloudgrpc.meta.files.models import Entry, EntryChange, Version
 from cloudgrpc.meta.models import Cluster
 from cloudgrpc.meta.sharing.models import Share, ShareName, is_unexpired
@@ -72,6 +72,7 @@ def get_for_folder(principal: Principal, folder_id: str) -> str:
     """Return a change token that covers a folder's path, its permission and everything under it.
 
     The root folder's token also covers the accepted shares and the newest pending share, but not their contents.
+    Damage is only covered for the files directly in the folder.
 
     Raises: Missing.
     """
@@ -84,8 +85,11 @@ def get_for_folder(principal: Principal, folder_id: str) -> str:
         ]
     )
     pending = [] if folder.depth else _get_newest_pending(principal.email)
+    stamp, fingerprint, may_have_losses = _read_token_state(folder.entry_id) or (0, "", False)
+    rerun_in_thread_if(lambda: bool(may_have_losses))
+    damaged_ids = sorted(damage.list_damaged_children(folder.entry_id)) if may_have_losses else []
     return hash_state(
-        folder.entry_id, _read_token_state(folder.entry_id), folder.path, folder.permission, *shares, *pending
+        folder.entry_id, (stamp, fingerprint), folder.path, folder.permission, *shares, *pending, *damaged_ids
     )
 
 
@@ -176,6 +180,6 @@ def _read_fingerprint() -> Any:
     return FINGERPRINT
 
 
-@prepared.row(tuple[int, str])
+@prepared.row(tuple[int, str, int])
 def _read_token_state(entry_id: str) -> Any:
-    return Entry.select(Entry.stamp, FINGERPRINT).where(Entry.entry_id == entry_id)
+    return Entry.select(Entry.stamp, FINGERPRINT, damage.may_have_losses()).where(Entry.entry_id == entry_id)

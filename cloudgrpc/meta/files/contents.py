@@ -10,15 +10,11 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
-from peewee import fn
-
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import digests, tree
+from cloudgrpc.meta.files import damage, digests, tree
 from cloudgrpc.meta.files.ancestry import Ancestry
-from cloudgrpc.meta.files.models import IS_CONTENT, Entry, Extent, Version
-from cloudgrpc.meta.nodes.models import Node
-from cloudgrpc.meta.replication.models import Copy
+from cloudgrpc.meta.files.models import Entry, Version
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -123,13 +119,6 @@ def _nanosecond_range(second: int) -> tuple[int, int]:
     return max(second * SECOND_NS, -(1 << 63)), min((second + 1) * SECOND_NS, 1 << 63) - 1
 
 
-def _lacks_good_copy(copies: Any) -> Any:
-    """Return a condition that is true if any chunk of the version has no good copy among `copies`."""
-    good = copies.where(Copy.chunk == Extent.chunk, Copy.state == "good")
-    content = Extent.select(Extent.position).where(Extent.version == Version.version_id, IS_CONTENT)
-    return fn.EXISTS(content.where(~fn.EXISTS(good)))
-
-
 def _versions_query(account_id: str) -> Any:
     """Return a query for an account's versions, with the fields of `CandidateVersion`."""
     return (
@@ -144,8 +133,8 @@ def _versions_query(account_id: str) -> Any:
             Version.claimed_by,
             Version.checksums,
             (Entry.version_id == Version.version_id).alias("is_newest"),
-            _lacks_good_copy(Copy.select(Copy.node)).alias("is_lost"),
-            _lacks_good_copy(Copy.select(Copy.node).join(Node).where(Node.is_online)).alias("is_unreachable"),
+            damage.is_lost().alias("is_lost"),
+            damage.is_unreachable().alias("is_unreachable"),
         )
         .join(Entry)
         # The concatenation stops the database from using the account index, which would read the whole drive.

@@ -16,7 +16,7 @@ from cloudgrpc.core.transfers import chunking
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import authors, change_tokens, digests, favourites, marks
+from cloudgrpc.meta.files import authors, change_tokens, damage, digests, favourites, marks
 from cloudgrpc.meta.files.models import IS_CONTENT, Entry, Extent, Version
 from cloudgrpc.meta.links.models import Link
 from cloudgrpc.meta.photos import media
@@ -77,6 +77,7 @@ class File:
     owner_id: str = ""
     # Only set in lists; see `marks.find`.
     marks: tuple[str, ...] = ()
+    is_damaged: bool = False
 
 
 @dataclass(frozen=True)
@@ -100,6 +101,7 @@ class Folder:
     # The change token, which changes whenever anything in the folder does, at any depth.
     stamp: str = ""
     marks: tuple[str, ...] = ()
+    may_have_damaged_files: bool = False
 
 
 class ListedEntryRow(media.MediaColumns):
@@ -128,6 +130,8 @@ class ListedEntryRow(media.MediaColumns):
     made_by: str
     is_foreign: bool
     owner_id: str
+    # None if the whole server is known to have no losses, even for a folder.
+    is_lost: bool | None
     # These four columns are only present with `with_digests`.
     digest: NotRequired[str]
     claimed_by: NotRequired[str]
@@ -184,6 +188,7 @@ def version_query(version: peewee.Expression, join: str = JOIN.INNER, *, with_di
             Version.made_by,
             fn.COALESCE(Version.is_foreign, Entry.is_foreign).alias("is_foreign"),
             Entry.account.alias("owner_id"),
+            damage.is_lost_or_null().alias("is_lost"),
             *media.COLUMNS,
             *(digest_columns if with_digests else ()),
         )
@@ -284,6 +289,7 @@ def to_file(
         is_favourite=row.get("is_favourite", False),
         is_hidden=bool(row["is_hidden"]) and _is_owner(row, principal),
         version_id=row["version_id"],
+        is_damaged=bool(row["is_lost"]),
         chunk_count=chunk_count,
         seal=cipher,
         attributes=_to_attributes(row, principal),
@@ -319,6 +325,7 @@ def to_folder(
         stamp=change_tokens.hash_state(
             row["fingerprint"], row["entry_id"], row["stamp"], principal and principal.account_id
         ),
+        may_have_damaged_files=row["is_lost"] is not None,
         file_count=counts.get((row["entry_id"], "file"), 0),
         folder_count=counts.get((row["entry_id"], "folder"), 0),
         is_trashed=row["trashed_at"] is not None,

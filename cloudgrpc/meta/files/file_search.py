@@ -11,7 +11,7 @@ from cloudgrpc.core.files import categories
 from cloudgrpc.core.paging import count_fitting
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import prefer_indexes, rows
-from cloudgrpc.meta.files import descriptions, favourites, files, marks, tree
+from cloudgrpc.meta.files import damage, descriptions, favourites, files, marks, tree
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.provenance import is_owners_own
@@ -49,6 +49,7 @@ class SearchFilter:
     older_than: int | None = None  # microseconds since 1970
     # A key of `categories.EXTENSIONS`.
     category: str = ""
+    only_damaged: bool = False
 
     def matches_name(self, name: str) -> bool:
         """Check the criteria that `build_condition` can only approximate."""
@@ -289,6 +290,8 @@ def build_condition(search_filter: SearchFilter) -> Any:
         condition &= fn.LOWER(fn.SUBSTR(Version.mime_type, 1, len(search_filter.mime_type))) == search_filter.mime_type
     if search_filter.larger_than is not None:
         condition &= Version.size_bytes > search_filter.larger_than
+    if search_filter.only_damaged:
+        condition &= damage.is_lost_or_null()
     if search_filter.category:
         condition &= may_have_extension(categories.EXTENSIONS[search_filter.category])
     return condition & search_filter.build_date_condition(

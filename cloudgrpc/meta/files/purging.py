@@ -75,6 +75,15 @@ def release_previews(version_id: str, is_chosen: Any = ~IS_CONTENT) -> None:
 
     Pass the condition `is_chosen` to delete only some of them. The caller must hold the lock on the version's drive.
     """
+    _release_version_extents(version_id, is_chosen)
+
+
+def release_content(version_id: str) -> None:
+    """Delete a version's content extents. The caller must hold the drive lock, and give the version new ones."""
+    _release_version_extents(version_id, IS_CONTENT)
+
+
+def _release_version_extents(version_id: str, is_chosen: Any) -> None:
     extents = list(_select_extents().where(Extent.version == version_id, is_chosen).tuples())
     _release_extents(extents, partial(_delete_extents, extents))
 

@@ -13,8 +13,6 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
-from peewee import fn
-
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.files import saves as rules
 from cloudgrpc.core.files.folder_history import FolderHistoryChange
@@ -30,6 +28,7 @@ from cloudgrpc.meta.files import (
     auto_free,
     changes,
     copying,
+    damage,
     digests,
     entry_updates,
     favourites,
@@ -40,9 +39,8 @@ from cloudgrpc.meta.files import (
     versions,
 )
 from cloudgrpc.meta.files.entry_updates import AbsorbFile, RevertVersion, TakePlace
-from cloudgrpc.meta.files.models import IS_CONTENT, Entry, Extent, Version
+from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.models import DATABASE
-from cloudgrpc.meta.replication.models import Copy
 from cloudgrpc.meta.sharing import moved_out
 from cloudgrpc.meta.webdav import properties
 
@@ -401,9 +399,7 @@ def _is_unchanged(principal: Principal, owner_id: str, newest: Version, earlier:
     if not digests.have_same_content(newest, earlier, sealing.get_wrapped_key(owner_id), principal):
         return False
     # Users re-upload a file to replace a damaged version, so that mustn't count as a repeat.
-    good = Copy.select(Copy.chunk).where((Copy.chunk == Extent.chunk) & (Copy.state == "good"))
-    is_damaged = Extent.select().where((Extent.version == earlier.version_id) & IS_CONTENT & ~fn.EXISTS(good)).exists()
-    return not is_damaged
+    return not damage.is_version_lost(earlier.version_id)
 
 
 def _list_newest_versions(file_id: str) -> list[Version]:

@@ -14,7 +14,7 @@ from cloudgrpc.core.files.temporary_names import is_temporary, parse_backup_name
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import digests, tree
+from cloudgrpc.meta.files import damage, digests, tree
 from cloudgrpc.meta.files.models import Entry, ScratchFile, Version
 from cloudgrpc.meta.links.models import AlbumMember, Link
 from cloudgrpc.meta.sharing.models import Share
@@ -82,7 +82,7 @@ def is_leftover(principal: Principal, file: AccessibleEntry, documents: Sequence
         Entry.name_key == name_key(parse_backup_name(file.name))
     )
     same_size = Version.select(Version, Entry.account).join(Entry).where(Version.size_bytes == version.size_bytes)
-    candidates = same_size.where(is_sibling & is_original).limit(MAX_COMPARED_VERSIONS)
+    candidates = same_size.where(is_sibling & is_original, ~damage.is_lost()).limit(MAX_COMPARED_VERSIONS)
     return any(_is_copy(version, file.owner_id, candidate, principal) for candidate in candidates)
 
 

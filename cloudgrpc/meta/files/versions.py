@@ -22,7 +22,17 @@ from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import audiences, authors, auto_free, digests, entry_updates, holds, preconditions, tree
+from cloudgrpc.meta.files import (
+    audiences,
+    authors,
+    auto_free,
+    damage,
+    digests,
+    entry_updates,
+    holds,
+    preconditions,
+    tree,
+)
 from cloudgrpc.meta.files.changes import check_version, delete_versions, lock_entry, record
 from cloudgrpc.meta.files.entry_updates import RewindVersion, SetVersion, VersionCause
 from cloudgrpc.meta.files.models import Entry, Version
@@ -135,7 +145,8 @@ def restore(principal: Principal, file_id: str, number: int, expected_version: i
     check_version(file.version_id, file.name, expected_version)
     version = _get_visible_version(principal, file, number)
     newest = Version.get_by_id(file.version_id)
-    if _has_same_content(newest, version, sealing.get_wrapped_key(file.owner_id), principal):
+    is_same = _has_same_content(newest, version, sealing.get_wrapped_key(file.owner_id), principal)
+    if is_same and (damage.is_version_lost(version.version_id) or not damage.is_version_lost(newest.version_id)):
         return int(newest.number)
     # A file is limited to `keep` versions, so the new one may push out old ones. The quota check takes the freed bytes
     # into account.

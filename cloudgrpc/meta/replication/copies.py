@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from peewee import SQL, fn
+from peewee import fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.replication.placement import count_target_copies
@@ -18,7 +18,7 @@ from cloudgrpc.meta.files.chunk_lists import ChunkReplica
 from cloudgrpc.meta.nodes.models import Node
 from cloudgrpc.meta.prepared import fetch_records
 from cloudgrpc.meta.replication import audit, spread
-from cloudgrpc.meta.replication.models import Chunk, Copy, Stray
+from cloudgrpc.meta.replication.models import IS_BAD, Chunk, Copy, Stray
 from cloudgrpc.meta.replication.tallies import ALL, END, IdSpan, count_staying_nodes
 from cloudgrpc.meta.transfers.models import Receipt
 
@@ -28,9 +28,6 @@ if TYPE_CHECKING:
     from cloudgrpc.core.replication.repair import CopyOrder
     from cloudgrpc.core.replication.spread import ChunkGroup, CopyDeficit, CopyDistribution, ReplicaNode
     from cloudgrpc.meta.replication.spread import ChunkLocations
-
-# This must match the condition of the partial index on bad copies exactly, or SQLite won't use the index.
-IS_BAD = Copy.state == SQL("'bad'")
 
 
 @dataclass(frozen=True)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from peewee import (
+    SQL,
     BigIntegerField,
     BooleanField,
     Check,
@@ -57,6 +58,10 @@ class Copy(Table):
             # The migration creates this as a partial index that excludes good copies.
             (("state", "node"), False),
         )
+
+
+# This must match the condition of the partial index on bad copies exactly, or SQLite won't use the index.
+IS_BAD = Copy.state == SQL("'bad'")
 
 
 class Stray(Table):

@@ -88,6 +88,7 @@ def _build_find_parser() -> CommandParser:
         help="only items modified since a date or within a period: 2026-11-01, '2026-11-01 18:00', 30m, 12h or 7d",
     )
     parser.add_argument("--older", metavar="WHEN", help="only items last modified before a date or period")
+    parser.add_argument("--damaged", action="store_true", help="only damaged files; upload them again to repair them")
     parser.add_argument("--json", action="store_true", help="print as JSON")
     return parser
 
@@ -161,6 +162,7 @@ class FindCommands:
         request = build_request(name, args.type or "", args.larger, args.newer, now)
         if args.older:
             request.older_than = dates.start(args.older, now)
+        request.only_damaged = args.damaged
         searched = self._places().folder(folder)
         request.words = " ".join([*args.terms, *map(quote_phrase, args.contents)])
         request.with_shares = bool(args.terms or args.contents) and searched.path == "/"

@@ -124,6 +124,8 @@ def _iter_file_lines(file: pb.FileEntry) -> Iterator[tuple[str, str]]:
     yield "Kind", f"symbolic link to {file.attributes.link_target}" if file.attributes.link_target else "file"
     exact = f" ({file.file_size:,} bytes)" if file.file_size >= 1024 else ""
     yield "Size", f"{format_size(file.file_size)}{exact}"
+    if file.is_damaged:
+        yield "Damaged", "the server has lost part of this file; upload it again to repair it"
     yield "Type", file.mime_type
     yield "Version", str(file.version)
     yield "ID", file.file_id

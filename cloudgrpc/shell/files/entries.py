@@ -34,6 +34,7 @@ def to_json(place: RemotePlace) -> dict[str, object]:
     link_target  null unless the item is a symbolic link
     is_shared    whether the item is shared with other users
     is_deleted   whether the item is in the trash
+    is_damaged   whether the server has lost part of the file; upload it again to repair it
     permission   the user's access level: "own", "write" or "read"
     """
     # Fall back to empty messages. Their string fields are empty, which `or None` turns into null.
@@ -61,6 +62,7 @@ def to_json(place: RemotePlace) -> dict[str, object]:
         "link_target": link_target(place) or None,
         "is_shared": entry.is_shared,
         "is_deleted": place.is_deleted,
+        "is_damaged": file.is_damaged,
         "permission": place.permission,
     }
 
@@ -140,7 +142,8 @@ def format_shared_cell(place: RemotePlace) -> str:
 def format_name_cell(place: RemotePlace, name: str) -> str:
     """Return the "Name" cell. `name` is the text to display for the item, such as its path."""
     arrow = f" -> {render.printable(link_target(place))}" if link_target(place) else ""
-    return render.path_words(name, place.is_folder) + arrow + ("  (in the trash)" if place.is_deleted else "")
+    damaged = "  (damaged)" if place.file and place.file.is_damaged else ""
+    return render.path_words(name, place.is_folder) + arrow + damaged + ("  (in the trash)" if place.is_deleted else "")
 
 
 def name_style(place: RemotePlace) -> str:

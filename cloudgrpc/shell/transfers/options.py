@@ -23,8 +23,14 @@ class TransferOptions(Struct, frozen=True):
     pattern_files: Sequence[str] = ()
     flush: bool = False
 
-    def transfers(self, session: Session) -> Transfers:
-        return Transfers(session, limit_bytes_s=self.limit_bytes_s, on_grown=warn_file_grew, flush=self.flush)
+    def transfers(self, session: Session, *, deduplicate: bool = True) -> Transfers:
+        return Transfers(
+            session,
+            limit_bytes_s=self.limit_bytes_s,
+            on_grown=warn_file_grew,
+            flush=self.flush,
+            deduplicate=deduplicate,
+        )
 
     def load_excludes(self) -> ExcludePatterns:
         """Load the exclude patterns. Raises: LocalFile, UsageWrong."""

@@ -73,7 +73,7 @@ class UploadCommand:
         self._options = options
         self._transfer_options = transfer_options
         self._excludes = transfer_options.load_excludes()
-        self._transfers = transfer_options.transfers(session)
+        self._transfers = transfer_options.transfers(session, deduplicate=not options.is_forced)
 
     def upload(self, words: Sequence[str], to: str | None) -> None:
         """Upload files and folders. If a file fails, continue with the remaining files.
@@ -213,7 +213,8 @@ class UploadCommand:
         is_expected = expected in {None, version}
         # With --resume, the unexpected version may have been created by the interrupted command.
         may_skip = (is_expected or self._options.is_resuming) and not self._options.is_forced
-        if existing and may_skip and existing.file_size == source.size and not existing.attributes.link_target:
+        is_intact_file = existing and not (existing.is_damaged or existing.attributes.link_target)
+        if existing and may_skip and is_intact_file and existing.file_size == source.size:
             with show_progress("Comparing", source.size) as meter:
                 if source.whole_checksum(meter.moved) == existing.checksum:
                     return existing

@@ -18,6 +18,7 @@ from cloudgrpc.api.http.static_files import STATIC, StaticFiles
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.browser_tab import NO_FOLDER_HANDLES
 from support.clients.file_transfers import CHUNK, MIB, content, new_user
+from support.faults.lost_files import lose_files, run_check
 from support.media_files import CAMERA_GRAIN, is_upright, jpeg
 from support.servers.tcp_proxy import TcpProxy
 
@@ -300,3 +301,23 @@ def test_regular_upload_reuses_known_content_and_records_photos_for_backup(phone
     phone.press("Back up this phone", "menuitem")
     choose_files(phone, camera)
     expect_text(phone, "1 élément ignoré : vous l’avez supprimé")
+
+
+def test_damaged_photos_are_marked_and_repaired_by_upload_or_backup(visit, phone, user, camera):
+    photos = {name: os.urandom(50_000) for name in ("beach.jpg", "market.jpg", "wedding.jpg")}
+    folder = user.mkdir("Camera", user.mkdir("Photos"))
+    for name, data in photos.items():
+        write_photo(camera, name, data)
+        user.upload(name, data, folder=folder)
+    lose_files(user, "/Photos/Camera/beach.jpg", "/Photos/Camera/wedding.jpg")
+
+    tab = visit(user, "/files/Photos/Camera")
+    expect(tab.row("beach.jpg")).to_contain_text("Damaged")
+    tab.give(camera / "beach.jpg")
+    expect(tab.row("beach.jpg")).not_to_contain_text("Damaged")
+
+    choose_files(phone, camera)
+    phone.press("Back up")
+    expect_text(phone, "1 élément ajouté.")
+    assert download_folder(user) == photos
+    assert run_check(user) == 0

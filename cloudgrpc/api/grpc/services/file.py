@@ -267,6 +267,7 @@ class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
             words=request.words,
             with_shares=request.with_shares,
             category=request.category,
+            only_damaged=request.only_damaged,
             older_than=request.older_than,
             in_contents=request.in_contents,
             count_hidden=request.count_hidden,

@@ -81,6 +81,7 @@ def serialize_file_entry(file: File, *, with_author: bool = False) -> pb.FileEnt
         modified_at=format_rfc3339(file.modified_at),
         is_shared=file.is_shared,
         marks=file.marks,
+        is_damaged=file.is_damaged,
         is_favourite=file.is_favourite,
         is_hidden=file.is_hidden,
         is_deleted=file.is_trashed,
@@ -118,6 +119,7 @@ def serialize_folder_entry(folder: Folder, *, with_stamp: bool = False) -> pb.Fo
         folder_count=folder.folder_count,
         total_bytes=folder.size_bytes,
         stamp=folder.stamp if with_stamp else "",
+        may_have_damaged_files=with_stamp and folder.may_have_damaged_files,
         is_deleted=folder.is_trashed,
         modified_at=format_rfc3339(folder.modified_at),
         is_shared=folder.is_shared,
@@ -139,12 +141,14 @@ def build_brief_list(page: BriefPage, next_token: str, change_token: str) -> pb.
         success=True, folders=folders, next_page_token=next_token, stamp=change_token, rename_count=page.rename_count
     )
     add = response.files.add
-    for entry_id, name, size_bytes, modified_at, modified_ns, link_target, is_foreign in page.files:
+    for entry_id, name, size_bytes, modified_at, modified_ns, link_target, is_foreign, is_lost in page.files:
         file = add(file_id=entry_id, filename=name, file_size=size_bytes)
         if modified_ns is None:
             file.modified_at = format_rfc3339(modified_at)
         else:
             file.attributes.modified_ns = modified_ns
+        if is_lost:
+            file.is_damaged = True
         if link_target:
             file.attributes.link_target = link_target
             file.attributes.is_foreign = bool(is_foreign)

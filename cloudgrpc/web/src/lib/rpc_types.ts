@@ -504,6 +504,7 @@ export interface FileEntry {
   madeByEmail?: string;
   madeByName?: string;
   marks?: string[];
+  isDamaged?: boolean;
 }
 
 export interface MediaInfo {
@@ -531,6 +532,7 @@ export interface FolderEntry {
   totalBytes?: string;
   stamp?: string;
   marks?: string[];
+  mayHaveDamagedFiles?: boolean;
 }
 
 export interface SharedFileEntry {
@@ -624,6 +626,7 @@ export interface SearchFilesRequest {
   inContents?: boolean;
   countHidden?: boolean;
   onlyHidden?: boolean;
+  onlyDamaged?: boolean;
 }
 
 export interface SearchFilesResponse {

@@ -16,6 +16,7 @@ export interface ExistingItem {
   madeByName?: string | undefined;
   storedAt?: string | undefined;
   marks?: string[] | undefined;
+  isDamaged?: boolean | undefined;
 }
 
 /** Server operations for looking up names and creating folders. */
@@ -58,6 +59,7 @@ function collectItems(
       madeByName,
       modifiedAt: storedAt,
       marks,
+      isDamaged,
     } of files
   ) {
     found.set(normalizeName(filename), {
@@ -69,6 +71,7 @@ function collectItems(
       madeByName,
       storedAt,
       marks,
+      isDamaged,
     });
   }
   for (const { folderId = "", folderName = "" } of folders) {

@@ -56,6 +56,7 @@ export interface Entry {
   isShared: boolean;
   /** How the entry itself is shared: "members", "public" or "file_request". Only set in lists. */
   marks?: string[] | undefined;
+  isDamaged?: boolean | undefined;
   isFavourite: boolean;
   /** Whether the owner has hidden the entry from Photos. */
   isHidden?: boolean | undefined;
@@ -101,6 +102,7 @@ export function toEntry(found: FileEntry & FolderEntry, parent: Parent): Entry {
     isShared: found.isShared ?? false,
     marks: found.marks,
     isFavourite: found.isFavourite ?? false,
+    isDamaged: found.isDamaged,
     isHidden: found.isHidden,
     media: found.media && toMedia(found.media),
     parentId: found.parentFolderId ?? "",

@@ -5,6 +5,7 @@ import { account } from "../../lib/session.ts";
 import { withLater } from "../../ui/lazy.tsx";
 import type { ConflictChoices, ExistingItem } from "../files/index.ts";
 import { findStoredSizes, flagPossibleDuplicates } from "./contents/deduplication.ts";
+import { runInWorker } from "./contents/worker_client.ts";
 import { notifyChanged } from "./list.ts";
 import { dirname, reserveName } from "./names.ts";
 import { loadRecords, saveRecords, TAB_ID, type UploadRecord } from "./resuming/saved_uploads.ts";
@@ -33,11 +34,13 @@ export async function prepareUploads(batch: Batch, uploads: Upload[], emptyFolde
     // expect to be asked.
     const { stored, tab } = known.get(upload.fingerprint) ?? {};
     const existing = taken.get(upload.path);
+    if (existing?.isDamaged) return true;
     const isDone = stored && tab !== TAB_ID && stored.fileId === existing?.id && stored.version === existing.version;
     if (isDone) Object.assign(upload, { stored, state: "done" });
     return !isDone;
   });
-  const clashing = open.filter(({ path }) => taken.has(path));
+  const repairs = await prepareRepairs(open, taken);
+  const clashing = open.filter((upload) => taken.has(upload.path) && !repairs.has(upload));
   const choices = clashing.length ? await askAboutConflicts(batch, clashing, taken, open.length) : undefined;
   const left = clashing.length && !choices ? open : await resolveConflicts(batch, clashing, taken, choices);
   const gone = new Set(left);
@@ -51,6 +54,20 @@ export async function prepareUploads(batch: Batch, uploads: Upload[], emptyFolde
     await Promise.all(emptyFolders.map((path) => withRetries(() => batch.folders.idOf(path))));
   }
   return left;
+}
+
+/** Return the uploads that have the same content as the damaged file with their name. They repair it without asking. */
+async function prepareRepairs(uploads: Upload[], taken: Map<string, ExistingItem>): Promise<Set<Upload>> {
+  const repairs = new Set<Upload>();
+  for (const upload of uploads) {
+    const existing = taken.get(upload.path);
+    if (!existing?.isDamaged) continue;
+    const checksum = await runInWorker("checksum", upload.file).catch(() => undefined);
+    if (!checksum || checksum !== existing.checksum) continue;
+    upload.expectedVersion = existing.version;
+    repairs.add(upload);
+  }
+  return repairs;
 }
 
 async function prepareNewVersion(upload: Upload, replaces: NonNullable<Target["replaces"]>): Promise<Upload[]> {

@@ -1,4 +1,4 @@
-/** The marks that show how an item is shared. They differ by shape, not only by colour. */
+/** The marks that show how an item is shared, or that it's damaged. They differ by shape, not only by colour. */
 import type { JSX } from "preact";
 import { t } from "../../../lib/language.ts";
 import { Icon } from "../../../ui/parts.tsx";
@@ -15,10 +15,11 @@ export function PublicMark(): JSX.Element {
   );
 }
 
-export function Marks({ entry: { id, marks = [], parent } }: { entry: Entry }): JSX.Element {
+export function Marks({ entry: { id, marks = [], parent, isDamaged } }: { entry: Entry }): JSX.Element {
   const isPublic = marks.includes("public") || !!listing.value.audience?.publicLinks;
   return (
     <>
+      {isDamaged && <span class="mark damaged">{t("Damaged")}</span>}
       {marks.includes("members") && <Mark icon="people" name={t("shared")} />}
       {marks.includes("file_request") && <Mark icon="inbox" name={t("File request")} />}
       {isPublic && parent.permission !== "read" && <PublicMark />}
