@@ -37,7 +37,7 @@ def remember(configured: Config) -> None:
     if read_record(configured) in hosts:
         return
     record = configured.data_folder / RECORD_FILENAME
-    current = _get_current_address()
+    current = get_current_address()
     # The gateway must be able to start even on a full disk. The next call will try again.
     with suppress(OSError):
         record.unlink(missing_ok=True)
@@ -58,10 +58,11 @@ def with_current_address(configured: Config) -> Config:
     previous = read_record(configured)
     if previous not in _list_configured_hosts(configured) or is_own_address(previous):
         return configured
-    current = _get_current_address()
-    if not current:
-        return configured
+    current = get_current_address()
+    return with_replaced_host(configured, previous, current) if current else configured
 
+
+def with_replaced_host(configured: Config, previous: str, current: str) -> Config:
     def replace_host(url: str) -> str:
         return url.replace(previous, current, 1) if urlsplit(url).hostname == previous else url
 
@@ -76,7 +77,7 @@ def with_current_address(configured: Config) -> Config:
 
 async def wait_for_change(configured: Config, running: Config) -> None:
     """Wait until the address in the running settings is out of date. An unplugged cable doesn't count."""
-    while with_current_address(configured) == running or not _get_current_address():
+    while with_current_address(configured) == running or not get_current_address():
         remember(configured)
         await asyncio.sleep(POLL_INTERVAL_S)
     log.warning(
@@ -90,7 +91,7 @@ def get_warnings(running: Config) -> list[AdminWarning]:
     previous = read_record(running)
     if not previous or previous in _list_configured_hosts(running):
         return []
-    current = _get_current_address()
+    current = get_current_address()
     return [ServerAddressChanged(former=previous, present=current)] if current else []
 
 
@@ -107,7 +108,7 @@ def is_local_url(url: str) -> bool:
     return url.startswith("http:") and (urlsplit(url).hostname or "").endswith(".local")
 
 
-def _get_current_address() -> str:
+def get_current_address() -> str:
     """Return the machine's address if it's on a home network, or "" otherwise."""
     # A container only sees its address on Docker's network, which no one else can reach.
     if deployment.is_container():

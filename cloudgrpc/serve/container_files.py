@@ -37,6 +37,7 @@ OWN_NAMES = (
     "before-upgrade",
     "cloudgrpc-*.whl",
     "damaged-database-*",
+    "damaged-files-*",
     "database-damaged",
     "database-tables.txt",
     "home-address",

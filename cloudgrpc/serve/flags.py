@@ -76,8 +76,8 @@ config.toml. Press Ctrl-C to stop the server.
         const=OWN_DISKS,
         type=Path,
         help=tr(
-            "recover a lost server using its disks and recovery code, or using KIT (a recovery kit or recovery.sealed "
-            "file); also replaces a damaged database"
+            "recover a lost, damaged or outdated server from its disks, or using KIT (a recovery kit or "
+            "recovery.sealed file)"
         ),
     )
     tasks.add_argument(

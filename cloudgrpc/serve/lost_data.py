@@ -10,24 +10,32 @@ from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import CloudError, ServeFailed
 from cloudgrpc.meta.db import SQLITE_FILE
 from cloudgrpc.serve import disks, last_folder, settings
-from cloudgrpc.serve.state import read_state
+from cloudgrpc.serve.state import describe_damaged_file, read_state
+from cloudgrpc.setup import recovery_damage
+from cloudgrpc.setup.recovery_damage import has_keys
 from cloudgrpc.terminal.language import tr
-from cloudgrpc.trust.secrets import MASTER, is_generated, secrets_folder
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config
     from cloudgrpc.serve.state import ServerState
 
 
-def has_keys(config: Config) -> bool:
-    has_master_key = (secrets_folder(config) / "master.key").exists() or not is_generated(config, MASTER)
-    return has_master_key or (not config.encryption.at_rest and (secrets_folder(config) / "digest.key").exists())
-
-
 def has_database(config: Config) -> bool:
     path = config.data_folder / SQLITE_FILE
     # A file system repair can leave an empty file, which SQLite would treat as a new database.
     return bool(config.database.host) or (path.exists() and path.stat().st_size > 0)
+
+
+def find_damaged_files(state: ServerState, data_folder: Path) -> dict[str, Path]:
+    """Return the damaged keys and settings. Before the first start, an empty config.toml is the admin's own."""
+    return recovery_damage.find_files(data_folder, data_folder) if state.has_run else {}
+
+
+def describe_damage(state: ServerState, data_folder: Path) -> str:
+    """Return which damaged file keeps the server from starting, and what to do about it, or ""."""
+    if state.is_damaged:
+        return state.problem
+    return next(map(describe_damaged_file, find_damaged_files(state, data_folder).values()), "")
 
 
 def describe_loss(state: ServerState, data_folder: Path) -> str:

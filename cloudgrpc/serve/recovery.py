@@ -1,116 +1,229 @@
-"""`serve --recover`: restore a lost data folder or a damaged database from the disks and the recovery code.
+"""`serve --recover`: repair the data folder until the server can start, and then run `recovery_flow`.
 
-This command restores the keys and marks the state as recovering. The server then starts the gateway and the nodes it
-found, and this command restores the database through them. The questions are asked here, because the server may have no
-terminal.
+If the database has to be restored, this command marks the state as recovering. The server then starts the gateway and
+the nodes it found. The questions are asked here, because the server may have no terminal.
 """
 
 from __future__ import annotations
 
+import sys
 from contextlib import nullcontext
+from dataclasses import replace
+from functools import cache, partial
+from pathlib import Path
 from typing import TYPE_CHECKING
+from urllib.parse import urlsplit
 
-from cloudgrpc.deployment import format_command
-from cloudgrpc.errors import CloudError, ServeFailed
-from cloudgrpc.serve import damaged_database, disks, lost_data, settings
+from cloudgrpc.chunks.folder_reader import FolderReader
+from cloudgrpc.config.settings import is_home_url
+from cloudgrpc.deployment import STATE_FILE
+from cloudgrpc.errors import CloudError, Exit, ServeFailed
+from cloudgrpc.network import home_address
+from cloudgrpc.serve import disks, lost_data, settings
 from cloudgrpc.serve.health import open_admin_client
 from cloudgrpc.serve.options import report
 from cloudgrpc.serve.server import Server
-from cloudgrpc.serve.state import RECOVERY_LOCK, RUNNING_LOCK, KnownDisk, edit_state, read_state
+from cloudgrpc.serve.state import RECOVERY_LOCK, RUNNING_LOCK, STORE_PREFIX, KnownDisk, edit_state, read_state
 from cloudgrpc.servers import unmoved_sqlite
-from cloudgrpc.setup import machine, recovery
+from cloudgrpc.setup import address, machine, recovery, recovery_address, recovery_damage, recovery_flow
 from cloudgrpc.setup.disk_choice import choose_own_folders
 from cloudgrpc.setup.flags import OWN_DISKS
 from cloudgrpc.setup.recovery_kit_secrets import read_secrets
+from cloudgrpc.setup.settings_file import SettingsFile
 from cloudgrpc.system import locks
 from cloudgrpc.terminal import recovery_kit, terminal
 from cloudgrpc.terminal.language import tr
+from cloudgrpc.text import text_files
 from cloudgrpc.trust import private_files, secrets_backup
 
 if TYPE_CHECKING:
     import argparse
-    from pathlib import Path
 
+    from cloudgrpc.config import Config
     from cloudgrpc.serve.options import ServeOptions
+    from cloudgrpc.serve.state import ServerState
 
 NODES_TIMEOUT_S = 120.0
 
 
-def recover(options: ServeOptions, args: argparse.Namespace) -> None:
-    """Recover the server, or continue a recovery that was interrupted. Raises: ServeFailed, SetupFailed."""
+def recover(options: ServeOptions, args: argparse.Namespace) -> int:
+    """Recover the server or continue a recovery, and return the exit code. Raises: ServeFailed, SetupFailed."""
     folder = options.data_folder
-    _begin(options, args.recover)
+    was_repaired = _repair(options, args.recover, is_asking=terminal.can_ask() and not args.yes)
+    is_restoring = read_state(folder).is_recovering
     is_running = locks.is_locked(folder / RUNNING_LOCK)
-    server = Server(options, {"CLOUDGRPC_LOGGING_LEVEL": "error"})
+    server_options = options if is_restoring else _without_changes(options)
+    server = Server(server_options, {"CLOUDGRPC_LOGGING_LEVEL": "error"}, is_temporary=True)
     with locks.lock_file(folder / RECOVERY_LOCK), nullcontext() if is_running else server.running():
-        state = read_state(folder)
-        local_ids = {disk.node_id for disk in state.disks if disks.is_present(disk, state)}
-
-        def have_nodes_joined() -> bool:
-            server.check()
-            if not locks.is_locked(folder / RUNNING_LOCK):
-                raise ServeFailed(reason=tr("the server has stopped; check its log"))
-            return not read_state(folder).move_database_to and local_ids <= _list_node_ids(folder)
-
-        # A join code from the empty database would be invalid after the restore.
-        machine.wait_for(tr("Waiting for the nodes…"), have_nodes_joined, NODES_TIMEOUT_S)
-        if read_state(folder).move_database_to:
-            raise ServeFailed(reason=tr("the server couldn't move the damaged database; check its log"))
-        lost_ids = (args.lost or "").replace(",", " ").split()
-        is_asking = terminal.can_ask() and not args.yes
-        recovery.restore_server(None, recovery.MissingNodes(lost_ids, local_ids, is_asking=is_asking))
-        if recovery.get_status().get("mode") != "open":
-            raise ServeFailed(
-                reason=tr(
-                    "the server is still read-only; run this command in a terminal, or name the lost nodes with --lost"
-                )
-            )
-        _finish(folder)
-    for owner in settings.load(folder).alerts.emails[:1]:
-        report(tr("To get a new sign-in link, run:  {command}", command=format_command("admin", "sign-in-link", owner)))
-    if not is_running:
-        report(tr("The recovery is complete. You can now start the server."))
+        missing = recovery.MissingNodes.from_flags(args, _wait_for_local_nodes(server, folder))
+        result = recovery_flow.run(missing, is_confirmed=is_restoring)
+        if result.is_open and is_restoring:
+            _finish(folder)
+        if result.is_complete and not (was_repaired or result.has_changed):
+            print(_describe_working_server(folder), file=sys.stderr)
+            return Exit.NOT_NOW
+        if result.is_complete:
+            report(tr("The recovery is complete."))
+        if result.is_open and not is_running:
+            report(tr("To start the server, run:  {cloudgrpc:serve}"))
+        if result.has_changed:
+            _show_sign_in(folder, is_asking=missing.is_asking)
+    # Scripts start the server after a restore that exits with 0, even if some files are left.
+    if not (result.is_open and is_restoring):
+        result.check()
+    return Exit.OK
 
 
-def _begin(options: ServeOptions, kit_path: Path) -> None:
-    """Restore the keys and settings if they're missing, and mark the state as recovering."""
+def _describe_working_server(folder: Path) -> str:
+    return tr(
+        "Nothing was changed, because {folder} contains a working server. To recover a different one, use an empty "
+        "data folder.",
+        folder=folder,
+    )
+
+
+def _repair(options: ServeOptions, kit_path: Path, *, is_asking: bool) -> bool:
+    """Replace whatever keeps the server from starting, and return whether there was anything."""
     folder = options.data_folder
     state = read_state(folder)
+    if state.is_damaged:
+        state.folders = [disk.folder for disk in _list_linked_disks(folder)]
     state.folders = [str(disk) for disk in options.folders] or state.folders
+    stores = disks.find_stores(disks.list_folders(state, folder))
+    confirm = partial(recovery_flow.confirm, is_asking=is_asking)
+
+    @cache
+    def open_kit() -> dict[str, bytes]:
+        if kit_path is OWN_DISKS:
+            return recovery_kit.open_newest(stores or [*options.folders, folder])
+        return recovery_kit.open_kit(kit_path)
+
+    if damaged_files := lost_data.find_damaged_files(state, folder):
+        confirm(recovery_damage.describe_file_repair(damaged_files.values()))
+        recovery_damage.check_kit(damaged_files, open_kit(), folder)
+        recovery_damage.replace_files(damaged_files, open_kit(), folder)
+
     config = settings.load(folder, tolerated=[])
-    has_keys = lost_data.has_keys(config) and bool(state.cluster_id or state.is_recovering)
-    is_damaged = bool(state.move_database_to) or damaged_database.is_damaged(config)
-    if has_keys and lost_data.has_database(config) and not (state.is_recovering or is_damaged):
-        raise ServeFailed(
-            reason=tr(
-                "{folder} already contains a working server; to recover a different one, use an empty data folder",
-                folder=folder,
-            )
-        )
-    places = disks.list_folders(state, folder)
-    if not has_keys:
-        report(recovery.describe_takeover())
-    stores = disks.find_stores(places)
+    has_keys = recovery_damage.has_keys(config) and state.has_run
     if has_keys:
-        kit = secrets_backup.build_kit(config).files
-    elif kit_path is OWN_DISKS:
-        kit = recovery_kit.open_newest(stores or [*options.folders, folder])
-    else:
-        kit = recovery_kit.open_kit(kit_path)
+        # A typo in the settings could make the database look lost, so report it first.
+        settings.load(folder, tolerated=[] if state.is_recovering else None)
+    plan = _plan_restore(config, state, has_keys=has_keys)
+    state.is_recovering |= bool(plan)
+    if state.is_damaged:
+        plan.append(recovery_damage.describe_file_repair([folder / STATE_FILE]))
+    if not plan:
+        return bool(damaged_files)
+    confirm("\n".join(plan))
+
+    kit = secrets_backup.build_kit(config).files if has_keys else open_kit()
     own_stores = choose_own_folders(stores, read_secrets(kit), note=report)
     if not has_keys:
-        for name in secrets_backup.SETTINGS_FILES:
-            if name in kit and not (folder / name).exists():
-                private_files.write(folder / name, kit[name])
+        _restore_settings(kit, options)
         secrets_backup.restore(config, kit, folder / "restored.kit")
-    unmoved_sqlite.mark_replaced(folder)
-    with edit_state(folder) as saved:
-        saved.folders = state.folders
-        disks.adopt(saved, own_stores, folder)
-        saved.is_recovering = True
-        if is_damaged and not state.move_database_to:
-            saved.move_database_to = damaged_database.choose_folder_name()
-            report(tr("The damaged database will be kept in {folder}.", folder=folder / saved.move_database_to))
+    _save_state(state, own_stores, folder)
+    return True
+
+
+def _plan_restore(config: Config, state: ServerState, *, has_keys: bool) -> list[str]:
+    """Return the reasons to restore the server, if any. If the database is damaged, request its move in `state`."""
+    plan = []
+    if not has_keys:
+        plan += [tr("The data folder will be restored from the disks."), recovery.describe_takeover()]
+    elif state.is_recovering:
+        plan.append(tr("An earlier recovery didn't finish, and will be continued."))
+    elif not lost_data.has_database(config):
+        plan.append(recovery_flow.describe_lost_database())
+    if state.move_database_to:
+        # The server may carry out the earlier request at any moment, so it mustn't be saved again.
+        state.move_database_to = ""
+    elif recovery_damage.is_database_damaged(config):
+        state.move_database_to = recovery_damage.choose_folder_name("database")
+        plan.append(recovery_damage.describe_database_repair(config.data_folder / state.move_database_to))
+    return plan
+
+
+def _restore_settings(kit: dict[str, bytes], options: ServeOptions) -> None:
+    """Write the kit's settings with this machine's address, unless the admin has written their own."""
+    dotenv = options.data_folder / ".env"
+    if dotenv.name in kit and not dotenv.exists():
+        private_files.write(dotenv, kit[dotenv.name])
+    path = options.data_folder / settings.FILE_NAME
+    if path.name in kit and not machine.read(path):
+        restored = SettingsFile(text_files.decode(kit[path.name]), machine.read(dotenv), path)
+        # A container can only learn its machine's address from the URL.
+        chosen_host = urlsplit(options.url).hostname if is_home_url(options.url) else ""
+        recovery_address.replace_lost_address(restored, chosen_host or home_address.get_current_address())
+        settings.save(restored)
+
+
+def _save_state(planned: ServerState, own_stores: list[Path], folder: Path) -> None:
+    """Save the disks and the planned restore, which a waiting server then acts on. Raises: ServeFailed."""
+    if planned.is_recovering:
+        unmoved_sqlite.mark_replaced(folder)
+    with edit_state(folder) as state:
+        state.folders = planned.folders
+        state.is_recovering = planned.is_recovering
+        state.move_database_to = state.move_database_to or planned.move_database_to
+        disks.adopt(state, own_stores, folder)
+        if state.is_damaged:
+            _rebuild_state(state, folder)
+
+
+def _rebuild_state(state: ServerState, folder: Path) -> None:
+    """Complete a state that only has the disks that are mounted. Raises: ServeFailed."""
+    if not state.disks:
+        raise ServeFailed(reason=tr("none of this server's disks were found; mount them first"))
+    # Otherwise the empty folder of a disk that isn't mounted would get a new node.
+    mounted_ids = {disk.node_id for disk in state.disks}
+    state.disks += [disk for disk in _list_linked_disks(folder) if disk.node_id not in mounted_ids]
+    state.address = settings.format_address(settings.load(folder, tolerated=[]).web.public_url)
+    recovery_damage.keep_copy(folder / STATE_FILE, folder)
+    state.is_damaged = False
+
+
+def _list_linked_disks(folder: Path) -> list[KnownDisk]:
+    """Return the disks that `disks.link` has left a symlink for in the data folder."""
+    links = [path for path in sorted(folder.glob(f"{STORE_PREFIX}*")) if path.is_symlink()]
+    return [KnownDisk(link.name.removeprefix(STORE_PREFIX), str(link.readlink().parent), "1.0") for link in links]
+
+
+def _without_changes(options: ServeOptions) -> ServeOptions:
+    """Return options that leave a healthy server as it is. A disk is only added if it has this server's files."""
+    state = read_state(options.data_folder)
+    stores = disks.find_stores(options.folders)
+    own_folders = [store.parent for store in stores if FolderReader(store).cluster_id() == state.cluster_id]
+    folders = list(dict.fromkeys([*map(Path, state.folders), *own_folders]))
+    return replace(options, url="", owner="", folders=folders, export_to="", assignments=[])
+
+
+def _wait_for_local_nodes(server: Server, folder: Path) -> set[str]:
+    """Wait for the gateway and the nodes of the mounted disks, and return their IDs. Raises: ServeFailed."""
+
+    def list_local_ids() -> set[str]:
+        state = read_state(folder)
+        return {disk.node_id for disk in state.disks if disks.is_present(disk, state)}
+
+    def have_nodes_joined() -> bool:
+        server.check()
+        if not locks.is_locked(folder / RUNNING_LOCK):
+            raise ServeFailed(reason=tr("the server has stopped; check its log"))
+        return not read_state(folder).move_database_to and list_local_ids() <= _list_node_ids(folder)
+
+    # A join code from the empty database would be invalid after the restore.
+    machine.wait_for(tr("Waiting for the nodes…"), have_nodes_joined, NODES_TIMEOUT_S)
+    if read_state(folder).move_database_to:
+        raise ServeFailed(reason=tr("the server couldn't move the damaged database; check its log"))
+    return list_local_ids()
+
+
+def _show_sign_in(folder: Path, *, is_asking: bool) -> None:
+    config = home_address.with_current_address(settings.load(folder))
+    host = address.get_host(config)
+    # The address may still be right, because a container or a virtual machine is reached through its host.
+    if address.is_stale_ip(host):
+        report(tr("If this machine's address is no longer {host}, change --url or CLOUDGRPC_URL.", host=host))
+    recovery_flow.show_sign_in_links(config, is_asking=is_asking)
 
 
 def _finish(folder: Path) -> None:

@@ -74,9 +74,8 @@ def _run_task(args: argparse.Namespace, data_folder: Path) -> int:
         _check_options(options)
     _prepare_data_folder(data_folder)
     if args.recover:
-        recovery.recover(options, args)
-    else:
-        _serve(options)
+        return recovery.recover(options, args)
+    _serve(options)
     return Exit.OK
 
 
@@ -87,7 +86,7 @@ def _check_intended_folder(options: ServeOptions) -> None:
     from cloudgrpc.serve.state import read_state
 
     state = read_state(options.data_folder)
-    if last_folder.find_other(options.data_folder) and not (state.cluster_id or state.is_recovering):
+    if last_folder.find_other(options.data_folder) and not state.has_run:
         report(last_folder.describe(options.data_folder))
         lost_data.check_disks_are_unclaimed(options.folders or [*map(Path, state.folders)], options.data_folder)
 
@@ -101,7 +100,9 @@ def _check_options(options: ServeOptions) -> None:
     check_persistent(options.data_folder)
     state = read_state(options.data_folder)
     state.folders += map(str, options.folders)
-    if not lost_data.describe_loss(state, options.data_folder):
+    if not (
+        lost_data.describe_damage(state, options.data_folder) or lost_data.describe_loss(state, options.data_folder)
+    ):
         settings.choose_url_and_owner(options, settings.load(options.data_folder, tolerated=[]))
 
 

@@ -27,7 +27,7 @@ from cloudgrpc.servers.supervisor import (
     POLL_INTERVAL_S,
     Supervisor,
 )
-from cloudgrpc.setup import local_nodes, machine
+from cloudgrpc.setup import local_nodes, machine, recovery_damage
 from cloudgrpc.system import locks
 from cloudgrpc.terminal import language
 from cloudgrpc.terminal.language import tr, translate
@@ -49,9 +49,13 @@ QUIET_S = 30.0
 
 
 class Server:
-    """Runs the gateway and its nodes. `environment` contains extra environment variables for them."""
+    """Runs the gateway and its nodes. `environment` contains extra environment variables for them.
 
-    def __init__(self, options: ServeOptions, environment: Mapping[str, str]) -> None:
+    A server that `is_temporary` only runs during `--recover`, so it doesn't test, export or announce anything.
+    """
+
+    def __init__(self, options: ServeOptions, environment: Mapping[str, str], *, is_temporary: bool = False) -> None:
+        self._is_temporary = is_temporary
         self._options = options
         self._folder = options.data_folder
         self._environment = {**environment, **language.child_environment()}
@@ -88,6 +92,7 @@ class Server:
 
     def _run(self) -> None:
         try:
+            self._wait_for_repair()
             self._wait_for_recovery()
             config = self._start()
             last_folder.remember(self._folder)
@@ -95,6 +100,14 @@ class Server:
             self._maintain(config)
         except Exception as error:  # noqa: BLE001 - `check` raises it in the main thread
             self._error = error
+
+    def _wait_for_repair(self) -> None:
+        """Wait until no file is damaged. Starting with empty settings would replace their copy on the disks."""
+        while message := lost_data.describe_damage(read_state(self._folder), self._folder):
+            self._save_problem(message)
+            self._report_once(message)
+            time.sleep(UPDATE_INTERVAL_S)
+        self._save_problem(tr("The server is starting."))
 
     def _wait_for_recovery(self) -> None:
         """Wait for `--recover` if the disks contain files that this data folder can't open. New keys wouldn't help."""
@@ -120,7 +133,7 @@ class Server:
                 config = self._configure()
                 self._start_gateway(config)
             except (ServeFailed, SetupFailed):
-                if not damaged_database.is_damaged(settings.load(self._folder, tolerated=[])):
+                if not recovery_damage.is_database_damaged(settings.load(self._folder, tolerated=[])):
                     raise
             else:
                 return config
@@ -192,7 +205,7 @@ class Server:
                         # `--recover` reports its own progress.
                         self._problem_since = time.monotonic()
                     self._set_problem(_describe_unfinished_recovery())
-                elif not nodes.are_joining:
+                elif not (nodes.are_joining or self._is_temporary):
                     # An export only reads, and matters most when the server can't store files.
                     self._export.update()
                     file_test.update(nodes.change_count + self._gateway_start_count)

@@ -58,7 +58,7 @@ def build(options: ServeOptions, state: ServerState) -> SettingsFile:
     before = settings.load([])
     url, owner = choose_url_and_owner(options, before)
     settings.put("alerts", emails=[owner, *before.alerts.emails[1:]])
-    address = f"{url} (container)" if deployment.is_container() else url
+    address = format_address(url)
     if address != state.address:
         _put_address(settings, url)
         state.address = address
@@ -73,6 +73,11 @@ def build(options: ServeOptions, state: ServerState) -> SettingsFile:
             server_defaults.put_family(settings)
     settings.load()
     return settings
+
+
+def format_address(url: str) -> str:
+    """Return the value of `ServerState.address` for a URL."""
+    return f"{url} (container)" if deployment.is_container() else url
 
 
 def save(settings: SettingsFile) -> None:

@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from cloudgrpc.deployment import STATE_FILE
-from cloudgrpc.errors import LocalFile
+from cloudgrpc.deployment import STATE_FILE, format_command
 from cloudgrpc.system import locks
+from cloudgrpc.terminal.language import tr
 from cloudgrpc.trust import private_files
 
 if TYPE_CHECKING:
@@ -60,6 +60,21 @@ class ServerState(msgspec.Struct):
     move_database_to: str = ""
     # Why the server can't store and read files, or "" if its last test passed.
     problem: str = ""
+    # True if the file can't be decoded. Nothing is saved until `--recover` has rebuilt the state.
+    is_damaged: bool = False
+
+    @property
+    def has_run(self) -> bool:
+        """Whether the data folder has belonged to a server with disks."""
+        return bool(self.cluster_id) or self.is_recovering or self.is_damaged
+
+
+def describe_damaged_file(path: Path) -> str:
+    return tr(
+        "{path} is damaged. To restore it from the disks, run:  {command}",
+        path=path,
+        command=format_command("serve", "--recover"),
+    )
 
 
 def read_state(data_folder: Path) -> ServerState:
@@ -67,8 +82,8 @@ def read_state(data_folder: Path) -> ServerState:
     content = private_files.read(data_folder / STATE_FILE, is_secret=False)
     try:
         return ServerState() if content is None else msgspec.json.decode(content, type=ServerState)
-    except ValueError as error:
-        raise LocalFile(path=data_folder / STATE_FILE, reason=error) from error
+    except ValueError:
+        return ServerState(is_damaged=True, problem=describe_damaged_file(data_folder / STATE_FILE))
 
 
 @contextmanager
@@ -78,5 +93,5 @@ def edit_state(data_folder: Path) -> Iterator[ServerState]:
         state = read_state(data_folder)
         before = msgspec.json.encode(state)
         yield state
-        if (after := msgspec.json.encode(state)) != before:
+        if (after := msgspec.json.encode(state)) != before and not state.is_damaged:
             private_files.write(data_folder / STATE_FILE, msgspec.json.format(after) + b"\n")

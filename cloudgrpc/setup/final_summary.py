@@ -51,8 +51,6 @@ def show(config: Config, outcome: SetupOutcome) -> None:
     _show_results(outcome)
     if config.campay.mode and (outcome.is_first_run or _has_changed(config, outcome, "campay", "web")):
         print(tr("Add this webhook URL in Campay:  {url}/webhooks/campay", url=config.web.public_url))
-    if outcome.is_recovery and not config.mail.is_enabled:
-        print(tr("To get a new sign-in link, run:  {command}", command=_sign_in_command(config)))
     if not listing:
         print(tr("Warning: couldn't list the storage nodes. To find out why, run:  {cloudgrpc:doctor}"))
     elif not statuses:

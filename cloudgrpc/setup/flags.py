@@ -162,8 +162,8 @@ and never replaces a secret.
         const=OWN_DISKS,
         type=Path,
         help=tr(
-            "recover a lost server using its disks and recovery code, or using KIT (a recovery kit or recovery.sealed "
-            "file)"
+            "recover a lost, damaged or outdated server from its disks, or using KIT (a recovery kit or "
+            "recovery.sealed file)"
         ),
     )
     drive.add_argument(

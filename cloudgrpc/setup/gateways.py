@@ -68,15 +68,20 @@ def restart_one_by_one(config: Config, *inputs: Path) -> None:
     getting requests from the proxy yet just causes a warning.
     """
     machine.start(FIRST_UNIT, *inputs, machine.UNITS / FIRST_UNIT)
-    if not machine.wait_for(tr("Waiting for the gateway…"), recovery.get_status, START_TIMEOUT_S):
-        raise SetupFailed(
-            reason=tr("the gateway isn't responding; for details, run: sudo journalctl -u cloudgrpc-gateway")
-        )
+    wait_until_responding()
     if list_additional_services(config):
         _wait_in_service(config, 1)
     for number, service in enumerate(list_additional_services(config), start=2):
         machine.start(service, *inputs, machine.UNITS / TEMPLATE_UNIT)
         _wait_in_service(config, number)
+
+
+def wait_until_responding() -> None:
+    """Wait for the first gateway. Raises: SetupFailed."""
+    if not machine.wait_for(tr("Waiting for the gateway…"), recovery.get_status, START_TIMEOUT_S):
+        raise SetupFailed(
+            reason=tr("the gateway isn't responding; for details, run: sudo journalctl -u cloudgrpc-gateway")
+        )
 
 
 def list_services() -> list[str]:

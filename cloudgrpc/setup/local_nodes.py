@@ -84,13 +84,15 @@ def are_unfinished(config: Config) -> bool:
 
 def working_ids() -> list[str]:
     """Return the IDs of the local nodes that are running and whose disks are readable."""
-    running_ids = [
-        node_id for node_id, values in read_installed().items() if find_listening_program(int(values["PORT"]))
-    ]
+    installed = read_installed()
+    return [node_id for node_id in list_present_ids() if find_listening_program(int(installed[node_id]["PORT"]))]
+
+
+def list_present_ids() -> list[str]:
+    """Return the IDs of the local nodes whose disks are readable."""
+    node_ids = list(read_installed())
     with as_user():
-        return [
-            node_id for node_id in running_ids if FolderReader(node.DATA / f"{node.STORE_PREFIX}{node_id}").identity()
-        ]
+        return [node_id for node_id in node_ids if FolderReader(node.DATA / f"{node.STORE_PREFIX}{node_id}").identity()]
 
 
 def list_folders_if_all_working() -> list[Path]:

@@ -1,4 +1,4 @@
-"""Recover a lost server from its recovery kit and the backups on its nodes."""
+"""Restore a server's secrets and database, and make it writable. `recovery_flow` decides which steps are needed."""
 
 from __future__ import annotations
 
@@ -18,7 +18,8 @@ from cloudgrpc.terminal.language import tr, translate
 from cloudgrpc.trust import secrets_backup
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    import argparse
+    from collections.abc import Iterable, Sequence
 
 # The IDs that `setup` gives to nodes on the server's own disks.
 LOCAL_NODE_ID = re.compile(r"local\d+")
@@ -41,6 +42,15 @@ class MissingNodes:
         self.lost_ids = set(lost_ids)
         self.is_asking = is_asking
         self._local_ids = set(local_ids)
+
+    @classmethod
+    def from_flags(cls, args: argparse.Namespace, local_ids: Iterable[str]) -> MissingNodes:
+        lost_ids = (args.lost or "").replace(",", " ").split()
+        return cls(lost_ids, local_ids, is_asking=terminal.can_ask() and not args.yes)
+
+    @property
+    def lost_flags(self) -> list[str]:
+        return [f"--lost={node_id}" for node_id in sorted(self.lost_ids)]
 
     def can_connect(self, node_ids: Iterable[str]) -> bool:
         """Return whether any of these nodes may still connect, and so is worth waiting for.
@@ -70,6 +80,17 @@ class MissingNodes:
             self.lost_ids.add(node_id)
         return True
 
+    def check_lost(self, node_ids: Sequence[str], made_at: str) -> None:
+        """Like `confirm_lost`, but stop the recovery if a node isn't lost. Raises: SetupFailed."""
+        if not self.confirm_lost(node_ids, made_at):
+            raise SetupFailed(
+                reason=tr(
+                    "there may be newer files on {nodes}; connect and mount the missing disks or, if they're "
+                    "permanently lost, add --lost {nodes}",
+                    nodes=",".join(node_ids),
+                )
+            )
+
 
 def describe_takeover() -> str:
     return tr(
@@ -80,7 +101,7 @@ def describe_takeover() -> str:
 
 def get_status() -> dict[str, Any]:
     """Return the status of this machine's gateway, or {} if it does not answer."""
-    return dict(_run_admin("--status"))
+    return dict(run_admin("--status"))
 
 
 def restore_secrets(kit: dict[str, bytes]) -> None:
@@ -95,31 +116,29 @@ def restore_secrets(kit: dict[str, bytes]) -> None:
         copy.unlink()
 
 
-def restore_server(move_backup: str | None, missing: MissingNodes) -> None:
-    """Restore the latest backup, or the final backup of a move, and make the server writable.
-
-    Steps that are already done are skipped. The backups are stored on the nodes, so the nodes have to connect first.
-    `move_backup` is the name of the final backup that `cloudgrpc move` made on the old server, or None if the server
-    was lost. Raises: SetupFailed.
-
-    `machine.run_cli` and `_run_admin` run `cloudgrpc` commands as the service user.
-    """
-    if not machine.wait_for(tr("Waiting for the nodes…"), lambda: _run_admin("--nodes"), CONNECT_TIMEOUT_S):
+def wait_for_any_node() -> None:
+    """Wait for a node, because the backups are stored on them. Raises: SetupFailed."""
+    if not machine.wait_for(tr("Waiting for the nodes…"), lambda: run_admin("--nodes"), CONNECT_TIMEOUT_S):
         raise SetupFailed(
             reason=tr(
                 "no nodes connected; check that the domain points to this server and that the port for nodes is open"
             )
         )
-    is_empty = DatabaseEmpty.code in get_status()["warning_codes"]
-    if is_empty and move_backup:
+
+
+def finish_move(move_backup: str, missing: MissingNodes) -> None:
+    """Restore the final backup that `cloudgrpc move` made on the old server, and make this one writable.
+
+    Steps that are already done are skipped. Raises: SetupFailed.
+    """
+    wait_for_any_node()
+    if DatabaseEmpty.code in get_status()["warning_codes"]:
         machine.wait_for(
             tr("Waiting for a node that has the final backup…"),
             lambda: _get_backup_time(move_backup),
             CONNECT_TIMEOUT_S,
         )
         machine.run_cli("admin", "move", "--from", move_backup, "--yes")
-    elif is_empty:
-        _restore_latest(missing)
     if (mode := get_status()["mode"]) == "moving":
         print(
             tr(
@@ -128,42 +147,35 @@ def restore_server(move_backup: str | None, missing: MissingNodes) -> None:
             )
         )
     elif mode == "restored":
-        _allow_writes(move_backup, missing)
+        allow_writes(move_backup, missing)
 
 
-def _restore_latest(missing: MissingNodes) -> None:
+def restore_latest(missing: MissingNodes) -> None:
     waiting = tr("Waiting for all nodes, because any of them could have the latest backup…")
-    machine.wait_for(waiting, partial(_is_latest_known, missing), NODES_TIMEOUT_S)
-    listing = _run_admin("backups")
+    machine.wait_for(waiting, partial(is_latest_known, missing), NODES_TIMEOUT_S)
+    listing = run_admin("backups")
     backups = listing.get("backups", ())
     for backup in backups:
         if backup["gap_until"]:
             print(node_backups.format_gap(backup["made_at"], backup["gap_until"]))
     for node_id in listing.get("nodes_suspect", ()):
         print(translate(BackupForged(node_id=node_id)))
-    if backups and not missing.confirm_lost(listing["nodes_missing"], backups[0]["made_at"]):
-        raise SetupFailed(
-            reason=tr(
-                "there may be newer files on {nodes}; connect and mount the missing disks or, if they're permanently "
-                "lost, add --lost {nodes}",
-                nodes=",".join(listing["nodes_missing"]),
-            )
-        )
-    lost_flags = [f"--lost={node_id}" for node_id in sorted(missing.lost_ids)]
+    if backups:
+        missing.check_lost(listing["nodes_missing"], backups[0]["made_at"])
     with machine.show_status(tr("Restoring the latest backup…")):
-        headline, *details = machine.run_cli("admin", "backups", "--restore", "newest", "--yes", *lost_flags).split(
-            "\n"
-        )
+        output = machine.run_cli("admin", "backups", "--restore", "newest", "--yes", *missing.lost_flags)
+    headline, *details = output.split("\n")
     revocations = [line for line in details if line.startswith(restored_access.REVOCATIONS_LABEL)]
     print(headline, *revocations, sep="\n", flush=True)
 
 
-def _allow_writes(move_backup: str | None, missing: MissingNodes) -> None:
+def allow_writes(move_backup: str | None, missing: MissingNodes, *, are_later_files_kept: bool = False) -> None:
     """Make the restored, read-only server writable once its nodes have been compared with the backup.
 
     `move_backup` is the name of the backup for a planned move, or None if the server was lost. `later_chunks` counts
     the chunks of files stored after the backup. Allowing writes loses those files, so an admin has to confirm it;
-    otherwise the server stays read-only. Raises: SetupFailed.
+    otherwise the server stays read-only. `are_later_files_kept` means they're on a timeline that the admin has just
+    chosen to leave, and will be offered next. Raises: SetupFailed.
     """
     # A restore marks every node as offline, and the comparison only waits for online nodes.
     machine.wait_for(
@@ -172,7 +184,7 @@ def _allow_writes(move_backup: str | None, missing: MissingNodes) -> None:
         NODES_TIMEOUT_S,
     )
     machine.wait_for(tr("Comparing the nodes with the backup…"), _is_compared, COMPARE_TIMEOUT_S)
-    report = _run_admin("reconcile")
+    report = run_admin("reconcile")
     if move_backup and _get_backup_time(move_backup) != report.get("backup_made_at"):
         raise SetupFailed(
             reason=tr(
@@ -181,7 +193,7 @@ def _allow_writes(move_backup: str | None, missing: MissingNodes) -> None:
             )
         )
     made_at = render.local_time(report.get("backup_made_at") or "")
-    if would_lose_files := not move_backup and report.get("later_chunks"):
+    if would_lose_files := not (move_backup or are_later_files_kept) and report.get("later_chunks"):
         print(
             tr(
                 "Some files were stored after the backup made on {time}. If you allow changes on this server, those "
@@ -200,7 +212,7 @@ def _allow_writes(move_backup: str | None, missing: MissingNodes) -> None:
     # Nothing is missing after a move, so there's no need to wait for any node or payment.
     force = ["--force"] if move_backup or (may_open and _is_blocked_by_lost_nodes(report, missing)) else []
     if may_open and machine.wait_for(
-        tr("Waiting for the server to accept changes…"), lambda: _run_admin("reconcile", "--open", "--yes", *force), 30
+        tr("Waiting for the server to accept changes…"), lambda: run_admin("reconcile", "--open", "--yes", *force), 30
     ):
         if move_backup:
             print(tr("The move to this server is complete."))
@@ -212,7 +224,7 @@ def _allow_writes(move_backup: str | None, missing: MissingNodes) -> None:
                     time=made_at,
                 )
             )
-        if _run_admin("--payments", "--attention").get("payments"):
+        if run_admin("--payments", "--attention").get("payments"):
             print(tr("Some payments need your decision. To review them, run: {cloudgrpc:admin --payments --attention}"))
     else:
         print(
@@ -234,7 +246,7 @@ def _is_blocked_by_lost_nodes(report: dict[str, Any], missing: MissingNodes) -> 
     def is_rest_checked() -> bool:
         # The caller will use --force to stop waiting for the lost nodes. That also skips reconciling the payments, so
         # wait until they and the other nodes have been checked.
-        progress = _run_admin("reconcile")
+        progress = run_admin("reconcile")
         return (
             bool(progress) and not progress["payments_unchecked"] and {*progress["nodes_waiting"]} <= missing.lost_ids
         )
@@ -243,23 +255,21 @@ def _is_blocked_by_lost_nodes(report: dict[str, Any], missing: MissingNodes) -> 
 
 
 def _get_backup_time(name: str) -> str:
-    return next(
-        (backup["made_at"] for backup in _run_admin("backups").get("backups", ()) if backup["name"] == name), ""
-    )
+    return next((backup["made_at"] for backup in run_admin("backups").get("backups", ()) if backup["name"] == name), "")
 
 
-def _is_latest_known(missing: MissingNodes) -> bool:
-    listing = _run_admin("backups")
+def is_latest_known(missing: MissingNodes) -> bool:
+    listing = run_admin("backups")
     return bool(listing and listing["backups"] and not missing.can_connect(listing["nodes_missing"]))
 
 
 def _is_compared() -> bool:
-    return set(_run_admin("reconcile").get("nodes_waiting", ())) <= _list_offline_node_ids()
+    return set(run_admin("reconcile").get("nodes_waiting", ())) <= _list_offline_node_ids()
 
 
 def _list_offline_node_ids() -> set[str]:
-    return {node["node_id"] for node in _run_admin("--nodes") if node["status"] == "offline"}
+    return {node["node_id"] for node in run_admin("--nodes") if node["status"] == "offline"}
 
 
-def _run_admin(*words: str) -> Any:
+def run_admin(*words: str) -> Any:
     return json.loads(machine.try_run_cli("admin", *words, "--json") or "{}")

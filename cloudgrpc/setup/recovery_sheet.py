@@ -31,7 +31,7 @@ def offer_code(config: Config, *, is_asking: bool) -> None:
     if not is_asking or has_code(config):
         return
     if (
-        create_interactively(_with_service_data_folder(config), Invocation(as_service=as_user))
+        create_interactively(with_service_data_folder(config), Invocation(as_service=as_user))
         and local_nodes.read_installed()
     ):
         message = tr("Saving the encrypted recovery kit to the disks…")
@@ -52,22 +52,26 @@ def open_kit(path: Path) -> dict[str, bytes]:
     """Return the lost server's keys and settings from the --recover path. A sealed kit needs the recovery code."""
     if path is not OWN_DISKS:
         return recovery_kit.open_kit(path)
-    folders = [*(mount.point for mount in disks.list_candidate_mounts()), COPIED_CHUNKS_FOLDER]
-    stores = [store for folder in folders for store in folder.glob(f"{node.STORE_PREFIX}*")]
     # Only search through other files if no disk has a node folder at its top level.
-    return recovery_kit.open_newest(stores or [*MOUNT_FOLDERS, COPIED_CHUNKS_FOLDER, HOME])
+    return recovery_kit.open_newest(find_stores() or [*MOUNT_FOLDERS, COPIED_CHUNKS_FOLDER, HOME])
+
+
+def find_stores() -> list[Path]:
+    """Return the node folders at the top level of the mounted disks."""
+    folders = [*(mount.point for mount in disks.list_candidate_mounts()), COPIED_CHUNKS_FOLDER]
+    return [store for folder in folders for store in folder.glob(f"{node.STORE_PREFIX}*")]
 
 
 def is_key_saved(config: Config) -> bool:
     with as_user():
-        return bool(secrets_backup.read_saved_fingerprints(_with_service_data_folder(config)))
+        return bool(secrets_backup.read_saved_fingerprints(with_service_data_folder(config)))
 
 
 def has_code(config: Config) -> bool:
     with as_user():
-        return SealingKeys(secrets_folder(_with_service_data_folder(config))).load_confirmed_key() is not None
+        return SealingKeys(secrets_folder(with_service_data_folder(config))).load_confirmed_key() is not None
 
 
-def _with_service_data_folder(config: Config) -> Config:
+def with_service_data_folder(config: Config) -> Config:
     """Return the settings with an absolute data folder, because `setup` runs in a different working folder."""
     return replace(config, data=replace(config.data, folder=str(HOME / config.data.folder)))

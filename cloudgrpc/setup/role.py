@@ -6,8 +6,10 @@ import os
 from typing import TYPE_CHECKING
 
 from cloudgrpc.deployment import format_command
+from cloudgrpc.doctor.checks_setup import UNFINISHED_MARKERS
 from cloudgrpc.errors import LocalFile, UsageWrong
-from cloudgrpc.setup import handover, machine, node, server_setup, takeover, uninstall, upgrade
+from cloudgrpc.setup import handover, machine, node, recovery_in_place, server_setup, takeover, uninstall, upgrade
+from cloudgrpc.setup.flags import OWN_DISKS
 from cloudgrpc.terminal import language, terminal
 from cloudgrpc.terminal.language import tr
 from cloudgrpc.text.reasons import describe_os_error
@@ -18,6 +20,7 @@ if TYPE_CHECKING:
 COMMON_FLAGS = frozenset(
     {"role", "module", "parser", "further", "invocation", "part", "yes", "dry_run", "set", "language"}
 )
+RECOVERY_FLAGS = COMMON_FLAGS | {"recover", "lost"}
 NODE_FLAGS = frozenset({"join", "folder", "capacity", "upgrades"})
 
 
@@ -49,5 +52,25 @@ def run(_load: object, args: argparse.Namespace) -> int | None:
 
 def _set_up(args: argparse.Namespace) -> None:
     takeover.check()
-    if handover.upgrade_before_setup(args):
+    if args.recover and not args.moved and recovery_in_place.is_installed():
+        _recover_installed_server(args)
+    elif handover.upgrade_before_setup(args):
         (node if args.part else server_setup).set_up(args)
+
+
+def _recover_installed_server(args: argparse.Namespace) -> None:
+    """Recover without running the whole of `setup`, unless there are keys, disks or settings to install."""
+    # An upgrade can't read a damaged data folder, so the repair comes first.
+    was_repaired = recovery_in_place.repair(args)
+    if (was_repaired and args.dry_run) or not handover.upgrade_before_setup(args):
+        return
+    has_new_settings = args.set or any(vars(args)[flag] is not None for flag in vars(args).keys() - RECOVERY_FLAGS)
+    has_unused_kit = args.recover is not OWN_DISKS and not was_repaired
+    if args.dry_run or has_new_settings or has_unused_kit or not recovery_in_place.has_keys_and_disks():
+        server_setup.set_up(args)
+        return
+    recovery_in_place.recover(args, was_repaired=was_repaired)
+    if UNFINISHED_MARKERS["setup"].exists():
+        # An earlier run failed or was interrupted, so the proxy may not be running yet.
+        vars(args).update(recover=None, lost=None, yes=True)
+        server_setup.set_up(args)

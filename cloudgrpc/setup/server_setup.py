@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.doctor.checks_public import diagnose_web_app
 from cloudgrpc.errors import SetupFailed, UsageWrong
+from cloudgrpc.network import home_address
 from cloudgrpc.servers import unmoved_sqlite
 from cloudgrpc.servers.gateway.proxy_readiness import IN_SERVICE_PATH
 from cloudgrpc.setup import (
@@ -27,6 +28,8 @@ from cloudgrpc.setup import (
     node,
     optional_programs,
     recovery,
+    recovery_address,
+    recovery_flow,
     recovery_sheet,
     server_defaults,
     settings_file,
@@ -116,10 +119,8 @@ def set_up(args: argparse.Namespace) -> None:
     gateways.restart_one_by_one(config, settings_file.PATH, DOTENV)
     if args.recover:
         local_nodes.start(config, new_nodes, only_earlier=True)
-        lost_ids = (args.lost or "").replace(",", " ").split()
-        missing = recovery.MissingNodes(lost_ids, local_nodes.working_ids(), is_asking=not args.yes)
         # A restore needs an empty gateway, so run it before the web app goes live and the first customer arrives.
-        recovery.restore_server(args.moved, missing)
+        _restore(args, outcome)
     local_nodes.start(config, new_nodes)
     nightly_export.start(config)
     if args.sells or any(line.startswith("[site] sells") for line in settings.changes()):
@@ -136,6 +137,16 @@ def set_up(args: argparse.Namespace) -> None:
         _finish_public(config, outcome, had_nginx=had_nginx)
     else:
         _finish_plain(config, outcome)
+    if args.recover:
+        recovery_flow.show_sign_in_links(config, is_asking=not args.yes)
+
+
+def _restore(args: argparse.Namespace, outcome: final_summary.SetupOutcome) -> None:
+    missing = recovery.MissingNodes.from_flags(args, local_nodes.working_ids())
+    if args.moved:
+        recovery.finish_move(args.moved, missing)
+    elif recovery_flow.run(missing, is_confirmed=True).is_complete:
+        outcome.results.append(tr("The recovery is complete."))
 
 
 def _build_plan(
@@ -225,6 +236,8 @@ def _collect_settings(
         machine.read(path) or text_files.decode(kit.get(path.name, b"")) for path in (settings_file.PATH, DOTENV)
     )
     settings = SettingsFile(text, dotenv)
+    if args.recover:
+        recovery_address.replace_lost_address(settings, home_address.get_current_address())
     settings.put_assignments(args.set)
     address.update_machine_address(settings)
     settings.put_missing("gateway", behind_proxy=True)

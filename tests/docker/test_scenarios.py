@@ -15,6 +15,7 @@ from playwright.sync_api import expect
 from cloudgrpc.meta import schema_steps
 from support import printed_pages
 from support.clients.browser_tab import BrowserTab, launch_browser
+from support.dialogue import run_dialogue
 from support.executable import RELEASE_0_6_0
 from support.faults.namespaces import HOME_ADDRESS
 from support.media_files import DOUALA, jpeg
@@ -74,6 +75,7 @@ def test_home_server_survives_restart_rollback_and_losing_its_data(engine, tmp_p
     assert not list(project.folder.glob("data/secrets/*.key"))
     project.cloudgrpc("serve --recover --yes", code)
     project.wait(lambda: project.succeeds("serve --check"))
+    put_back_older_damaged_data_folder(project, code)
     project.upload("after-recovery")
     project.check_files()
     project.request(photo.name, f"-o {tmp_path}/downloaded")
@@ -253,6 +255,21 @@ def upgrade_and_go_back(project, clone):
     project.check_files()
 
 
+def put_back_older_damaged_data_folder(project, code):
+    project.sh("docker compose stop; cp -a data snapshot; docker compose up -d --wait")
+    for name in ("after-snapshot", "after-snapshot-too"):
+        project.upload(name)
+        project.cloudgrpc("admin backups --now")
+    project.sh("docker compose stop; rm -r data; mv snapshot data; truncate -s 0 data/secrets/master.key")
+    project.sh("docker compose up -d")
+    project.wait(lambda: "master.key is damaged" in project.logs())
+    command = ["sh", "-c", "docker compose exec cloudgrpc cloudgrpc serve --recover"]
+    steps = [("Continue?", "y"), ("recovery sheet", code), ("Continue from the disks?", "y")]
+    output = run_dialogue(command, steps, cwd=project.folder, env=project.engine.environment)
+    assert f"{HOME_URL}/signin#" in output
+    project.wait(lambda: project.succeeds("serve --check"))
+
+
 def replace_second_disk(project):
     engine = project.engine
     mount_point = engine.disks.pop()
@@ -306,6 +323,7 @@ def test_seller_upgrades_from_0_6_0_files_and_recovers_last_uploads_with_code(en
     engine.boot()
     project.sh("docker compose down && docker volume rm cloudgrpc_gateway cloudgrpc_postgres")
     recover_seller(project, code)
+    put_back_older_damaged_data_folder(project, code)
     project.upload("after-recovery")
     project.check_files()
 

@@ -57,6 +57,9 @@ class ServeInstallation(Installation):
         self.wait(lambda: not server.run("admin", "reconcile", "--open", "--yes", exit_code=None).returncode)
         server.wait_for(RUNNING)
 
+    def recover_files(self):
+        assert "The recovery is complete" in self._server.recover([("Bring back the files?", "y")])
+
     def lose_and_recover(self, code):
         server = self._server
         children = server.children()

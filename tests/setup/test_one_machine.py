@@ -173,3 +173,31 @@ def test_home_server_moves_with_its_disks_and_then_enables_tunnel(booted_world):
     forged = "-H 'X-Forwarded-For: 203.0.113.7'"
     customer.sh(f"{curl} {forged} -X DELETE {base_url}/dav/again")
     assert "203.0.113.7" not in new.sh("cloudgrpc admin --events --json")
+
+    recover_in_place(new, curl)
+    customer.sh(
+        f"{curl} {base_url}/dav/photo | cmp - photo; {curl} {base_url}/dav/newer; {curl} -T photo {base_url}/dav/last"
+    )
+
+
+def recover_in_place(server, curl):
+    """Run `setup --recover` on a healthy server, an older snapshot, and a data folder that a power cut has damaged."""
+    data = "/var/lib/cloudgrpc/cloudgrpc-data"
+    stop, start = "systemctl stop cloudgrpc-gateway", "systemctl start cloudgrpc-gateway"
+    code = json.loads(server.sh("cloudgrpc secrets code --json 2>/dev/null"))["code"]
+    server.sh("cloudgrpc secrets confirm", code)
+    wait(server, lambda: server.sh(f"find {DISKS[0]} -name recovery.sealed"))
+    assert "nothing to recover" in run_setup(server, "--recover", [])
+
+    server.sh(f"{stop}; mkdir snapshot; cp -a {data}/metadata.sqlite3* snapshot; {start}")
+    for name in ("new", "newer"):
+        server.sh(f"echo {name} > {name}; {curl} -T {name} http://{server.host.address}/dav/{name}")
+        server.sh("cloudgrpc admin backups --now")
+    server.sh(f"{stop}; rm {data}/metadata.sqlite3*; cp -a snapshot/* {data}; {start}")
+    assert "signin#" in run_setup(server, "--recover", [(r"Continue from the disks\?", "y")])
+
+    server.sh(f"{stop}; cd {data}; truncate -s 0 secrets/master.key ../config.toml")
+    server.sh(f"dd if=/dev/zero of={data}/metadata.sqlite3 bs=4096 count=4 conv=notrunc")
+    steps = [(r"Continue\?", "y"), ("recovery sheet", code), (r"Continue\?", "y")]
+    assert "The recovery is complete" in run_setup(server, "--recover", steps)
+    assert not server.sh(f"find {data}/secrets {data}/damaged-database-* {data}/metadata* -user root")

@@ -68,6 +68,10 @@ class Installation(ABC):
     def export(self, code):
         """Export from the server and then from a disk. Yield the SHA-256 digests of each export's files, by path."""
 
+    def recover_files(self):
+        """Bring back the files that the rollback left on the nodes."""
+        self.run("admin recover-files --yes")
+
     def admin(self, line):
         return json.loads(self.run(f"admin {line} --json"))
 
@@ -332,7 +336,7 @@ def _roll_back(server, office):
 def _upgrade_again(server, office, lost_files):
     server.upgrade()
     server.wait(lambda: "timeline_abandoned" in server.read_status()["warning_codes"])
-    server.run("admin recover-files --yes")
+    server.recover_files()
     office.bob.files |= {f"Recovered/{path}": content for path, content in lost_files.items()}
     office.transfer_project()
     office.check(__version__)

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 import psutil
 import requests
 
+from support.dialogue import run_dialogue
 from support.processes.environment import clean_environment
 from support.program import HOST, free_port, free_ports
 from support.waiting import wait_until
@@ -110,6 +111,11 @@ class ServedServer:
         assert exit_code in {None, result.returncode}, result.stdout + result.stderr + self.output
         return result
 
+    def recover(self, steps: list[tuple[str, str]], *words: str, exit_code: int | None = 0) -> str:
+        """Run `serve --recover` in a terminal, answer its questions, and return its output."""
+        command = self._command("serve", "--recover", *words)
+        return run_dialogue(command, steps, exit_code, cwd=self.folder, env=self.environment)
+
     def paste(self, line: str, answer: str = "") -> None:
         """Type a line into a terminal in another folder, and answer its question. Its output must be short."""
         # Unlike the tests, a user's shell lets scripts/run.py import its neighbours.
@@ -132,7 +138,7 @@ class ServedServer:
             session.post(f"{self.url}/admin/api/SignIn", json={"adminKey": key}).raise_for_status()
             return session.post(f"{self.url}/admin/api/{method}", json=request)
 
-    def sign_in(self, link: str) -> str:
+    def sign_in(self, link: str, key_name: str = "laptop") -> str:
         """Open a sign-in link as the web app does, and return a new access key for WebDAV."""
         with _open_session(self.url) as session:
 
@@ -143,7 +149,7 @@ class ServedServer:
 
             verified = call("AuthService/VerifyOTP", email=OWNER, otp=link)
             call("AuthService/Login", email=OWNER, verificationToken=verified["verificationToken"])
-            return str(call("AuthService/AddAccessKey", options={"name": "laptop"})["key"])
+            return str(call("AuthService/AddAccessKey", options={"name": key_name})["key"])
 
     def request_file(self, method: str, name: str, key: str, content: bytes | None = None) -> requests.Response:
         with _open_session(self.url) as session:

@@ -1,0 +1,34 @@
+"""Replace a lost machine's IP address in the settings from its recovery kit."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+from urllib.parse import urlsplit
+
+from cloudgrpc.network import home_address
+from cloudgrpc.setup import address
+from cloudgrpc.terminal.language import tr
+
+if TYPE_CHECKING:
+    from cloudgrpc.setup.settings_file import SettingsFile
+
+
+def replace_lost_address(settings: SettingsFile, current: str) -> None:
+    """Put `current`, this machine's home network address or "", in place of each one that the machine lacks."""
+    config = settings.load([])
+    # An HTTPS address belongs to a proxy, which may be on another machine.
+    urls = [url for url in (config.web.public_url, *config.web.other_urls) if url.startswith("http:")]
+    hosts = {urlsplit(url).hostname or "" for url in urls}
+    if not current or current in hosts:
+        return
+    for lost in sorted(filter(address.is_stale_ip, hosts)):
+        print(
+            tr(
+                "This machine's address has changed from {former_address} to {address}.",
+                former_address=lost,
+                address=current,
+            )
+        )
+        config = home_address.with_replaced_host(config, lost, current)
+        settings.put("web", public_url=config.web.public_url, other_urls=list(config.web.other_urls))
+        settings.put("cluster", gateway_host=config.cluster.gateway_host)

@@ -1,0 +1,141 @@
+"""Put one server through each disaster in turn, and get every file back with `serve --recover` alone."""
+
+from __future__ import annotations
+
+import json
+import re
+import shutil
+
+import pytest
+
+from cloudgrpc.errors import Exit
+from support.dialogue import CTRL_C
+from support.servers.served import PATIENCE_S, RUNNING, served_server
+from support.waiting import wait_until
+
+pytestmark = [pytest.mark.slow, pytest.mark.on_disk, pytest.mark.timeout(1800)]
+
+LINK = r"http://\S+/signin#\S+(?=\s)"
+COMPLETE = "The recovery is complete"
+CONTINUE = ("Continue?", "y")
+MENU = "Your choice"
+
+
+class Household:
+    """A running server with a recovery code. `files` has the content that each path must have."""
+
+    def __init__(self, server):
+        self.server = server
+        self.files = {}
+        server.start()
+        self.key = server.sign_in(server.wait_for(LINK))
+        self.code = json.loads(server.run("secrets", "code", "--json").stdout)["code"]
+        server.run("secrets", "confirm", typed=self.code)
+        wait_until(lambda: any(server.disks[0].glob("*/recovery.sealed")), "the sealed kit", PATIENCE_S)
+        self.upload("first")
+
+    def upload(self, name, expected_folder=""):
+        assert self.server.request_file("PUT", name, self.key, name.encode()).ok
+        self.server.run("admin", "backups", "--now")
+        self.files[expected_folder + name] = name.encode()
+
+    def check_files(self):
+        assert {path: self.server.request_file("GET", path, self.key).content for path in self.files} == self.files
+
+    def copy_data_folder(self, name):
+        self.server.stop()
+        return shutil.copytree(self.server.data, self.server.folder / name, symlinks=True)
+
+    def put_back(self, copy):
+        self.server.stop()
+        shutil.rmtree(self.server.data)
+        shutil.copytree(copy, self.server.data, symlinks=True)
+
+    def check_script_cannot_decide(self):
+        assert "in a terminal" in self.server.run("serve", "--recover", "--yes", exit_code=Exit.NOT_NOW).stdout
+
+
+def leave_healthy_server_alone_and_repair_damaged_files(home):
+    server = home.server
+    server.stop()
+    paths = [server.data / name for name in ("config.toml", "secrets/master.key")]
+    contents = [path.read_bytes() for path in paths]
+    (spare := server.folder / "spare").mkdir()
+    output = server.recover([], f"--disk={spare}", "--url=https://other.example.org", exit_code=Exit.NOT_NOW)
+    assert "working server" in output
+    assert [path.read_bytes() for path in paths] == contents
+    assert str(spare) not in (server.data / "serve.json").read_text()
+
+    paths[0].write_bytes(bytes(len(contents[0])))
+    paths[1].write_bytes(b"")
+    (server.data / "serve.json").write_bytes(b"")
+    server.start(until="is damaged.*--recover")
+    assert "--recover" in server.run("serve", "--check", exit_code=Exit.FAILED).stdout
+    server.recover([("Continue?", "n")], exit_code=Exit.NOT_NOW)
+    assert not paths[1].read_bytes()
+    output = server.recover([CONTINUE, ("recovery sheet", home.code), CONTINUE])
+    assert COMPLETE in output
+    assert "restored to its state" not in output, "the database was healthy"
+    server.wait_for(RUNNING)
+    assert [path.read_bytes() for path in paths] == contents
+
+
+def put_back_older_snapshot(home):
+    server = home.server
+    snapshot = home.copy_data_folder("snapshot")
+    server.start()
+    server.run("admin", "sign-in-link", "lea")
+    home.upload("monday")
+    home.upload("tuesday")
+    home.put_back(snapshot)
+    home.check_script_cannot_decide()
+    output = server.recover([("Continue from the disks?", "y")])
+    assert "Files only on the disks: 2" in output
+    assert COMPLETE in output
+    server.start()
+    owner_link, _lea_link = re.findall(LINK, output)
+    server.sign_in(owner_link, "phone")
+
+
+def lose_machine_for_practice_and_take_disks_back(home):
+    server = home.server
+    real = home.copy_data_folder("real")
+    shutil.rmtree(server.data)
+    server.recover(
+        [CONTINUE, ("recovery sheet", home.code), ("Comparing", CTRL_C)], f"--disk={server.disks[0]}", exit_code=None
+    )
+    assert COMPLETE in server.recover([CONTINUE])
+    server.start()
+    home.check_files()
+    home.upload("practice", "Recovered/")
+
+    home.put_back(real)
+    server.start(until="is storing files")
+    home.check_script_cannot_decide()
+    assert "shut this one down" in server.recover([(MENU, "")], exit_code=Exit.NOT_NOW)
+    assert server.admin("--status")["mode"] != "open"
+    assert COMPLETE not in server.recover([(MENU, "2"), ("Bring back", "n")], exit_code=Exit.NOT_NOW)
+    # The server is now open with files left on the disks, as it is after a rollback.
+    assert COMPLETE in server.recover([("Bring back", "y")])
+
+
+def put_back_snapshot_from_before_those_recoveries(home):
+    home.put_back(home.server.folder / "snapshot")
+    home.server.start(until="is storing files")
+    assert COMPLETE in home.server.recover([(MENU, "3"), ("Continue from the disks?", "n"), (MENU, "2")])
+
+
+def test_recover_brings_back_every_file_after_each_disaster(tmp_path):
+    with served_server(tmp_path, [tmp_path / "disk"]) as server:
+        home = Household(server)
+        for disaster in (
+            leave_healthy_server_alone_and_repair_damaged_files,
+            put_back_older_snapshot,
+            lose_machine_for_practice_and_take_disks_back,
+            put_back_snapshot_from_before_those_recoveries,
+        ):
+            disaster(home)
+            home.check_files()
+        home.upload("last")
+        server.stop()
+        assert "Traceback" not in server.whole_log
