@@ -156,9 +156,7 @@ def run(argv: Sequence[str]) -> int:
         # How the command was started. The defaults describe a run without sudo.
         args.invocation = Invocation()
         _enter_deployment(args)
-        if args.role in service_user.ADMIN_ROLES:
-            # When run as root on a machine installed by `setup`, restart the process as the service user.
-            service_user.rerun_as_user(args, argv)
+        service_user.act_as_owner(args, argv, partial(_find_data_folder, args))
         if args.role in UTILITY_MODULES:
             # Utilities such as `doctor` must work without valid settings, so they get a loader instead.
             return importlib.import_module(args.module).run(partial(_load_config, args), args) or Exit.OK
@@ -209,6 +207,18 @@ def _enter_deployment(args: argparse.Namespace) -> None:
 
         # The default data folder depends on the working directory, so the user may be in the wrong one.
         last_folder.report_if_elsewhere()
+
+
+def _find_data_folder(args: argparse.Namespace) -> Path | None:
+    """Return the command's data folder, or None if it depends on settings that can't be read."""
+    if served_folder := deployment.get_serve_folder():
+        return served_folder
+    try:
+        if chosen := args.data_dir or os.environ.get("CLOUDGRPC_DATA_FOLDER"):
+            return Path(resolve_setting_path(chosen)).absolute()
+        return _load_config(args, tolerated=[]).data_folder.absolute()
+    except (CloudError, OSError):
+        return None
 
 
 def _resume_gc() -> None:

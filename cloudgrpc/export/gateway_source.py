@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from contextlib import ExitStack, chdir, contextmanager, nullcontext
+from contextlib import ExitStack, chdir, contextmanager
 from datetime import datetime
 from typing import TYPE_CHECKING
 
@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
     from cloudgrpc.export.source import ChunkResult
     from cloudgrpc.meta.export.snapshot import ExportSnapshot, SnapshotAccount
+    from cloudgrpc.system.invocation import Invocation
 
 
 class GatewaySource:
@@ -40,13 +41,15 @@ class GatewaySource:
     `is_installed` means that root is exporting the installation managed by `setup`.
     """
 
-    def __init__(self, load: Callable[[], Config], *, is_installed: bool, restore_point: str = "") -> None:
+    def __init__(
+        self, load: Callable[[], Config], *, invocation: Invocation, is_installed: bool, restore_point: str = ""
+    ) -> None:
         self.warnings: list[str] = []
         self.gaps: list[ChangeLogGap] = []
         self.nodes_missing: list[str] = []
         self.other_timelines: list[TimelineDifference] = []
         self._restore_point = restore_point
-        self._as_gateway = _as_service_user if is_installed else nullcontext
+        self._as_gateway = _as_service_user if is_installed else invocation.as_service
         with self._as_gateway():
             config = load()
             secrets = keys.from_machine(config)

@@ -60,7 +60,9 @@ def run(load: Callable[[], Config], args: argparse.Namespace) -> int:
 
 def _export_from_gateway(load: Callable[[], Config], folder: Path, args: argparse.Namespace) -> ExportResult | None:
     is_installed = service_user.is_for_installed_server(args)
-    with closing(GatewaySource(load, is_installed=is_installed, restore_point=args.restore_point)) as source:
+    with closing(
+        GatewaySource(load, invocation=args.invocation, is_installed=is_installed, restore_point=args.restore_point)
+    ) as source:
         outcome = _export(source, folder, args)
         if outcome and outcome.has_own_files and not (args.user or args.restore_point):
             source.record_success(folder)
@@ -71,7 +73,11 @@ def _export_from_disks(load: Callable[[], Config], folder: Path, args: argparse.
     node_folders = node_disks.find_folders(args.sources, warn=lambda line: _print_lines(args, [line]))
     _print_lines(args, [tr("Reading {path}", path=path) for path in node_folders])
     uses_data_folder = not args.kit and (args.data_dir or args.config)
-    secrets = keys.from_machine(load()) if uses_data_folder else keys.from_recovery_kit(args.kit, node_folders)
+    if uses_data_folder:
+        with args.invocation.as_service():
+            secrets = keys.from_machine(load())
+    else:
+        secrets = keys.from_recovery_kit(args.kit, node_folders)
     disks = node_disks.NodeDisks(node_folders, secrets, _choose_scratch_folder(), args.restore_point)
     outcome = _export(disks, folder, args)
     if uses_data_folder:

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.deployment import CONTAINER_DATA, CONTAINER_DISKS, CONTAINER_EXPORT
 from cloudgrpc.errors import ServeFailed, SettingsWrong
+from cloudgrpc.system import users
 from cloudgrpc.terminal.language import tr
 
 if TYPE_CHECKING:
@@ -57,9 +58,7 @@ def _set_real_user(owner: Owner) -> None:
     user_id, group_id = owner
     try:
         # Keep the groups from Docker's `group_add`.
-        os.setgroups([group for group in os.getgroups() if group])
-        os.setgid(group_id)
-        os.setreuid(user_id, 0)
+        users.set_real_user(user_id, group_id, [group for group in os.getgroups() if group])
     except OSError as error:
         raise ServeFailed(
             reason=tr(
@@ -70,8 +69,7 @@ def _set_real_user(owner: Owner) -> None:
 
 
 def _give_up_root() -> None:
-    if sys.platform != "win32":
-        os.setuid(os.getuid())
+    users.give_up_root()
     os.environ["HOME"] = str(CONTAINER_DATA)
 
 

@@ -1,4 +1,4 @@
-"""Define where `setup` installs things, and run the program as the service user."""
+"""Define where `setup` installs things, and run the program as the user who owns the server."""
 
 from __future__ import annotations
 
@@ -6,18 +6,21 @@ import builtins
 import importlib
 import os
 import sys
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc import deployment
+from cloudgrpc.errors import UsageWrong
+from cloudgrpc.system import users
 from cloudgrpc.system.invocation import Invocation
 from cloudgrpc.terminal import language
 from cloudgrpc.terminal.language import tr
 
 if TYPE_CHECKING:
     import argparse
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Callable, Iterator, Sequence
 
 USER = "cloudgrpc"
 HOME = Path("/var/lib/cloudgrpc")
@@ -30,6 +33,7 @@ RECORDS = deployment.SETUP_RECORDS
 UPGRADES_VARIABLE = "NODE_UPGRADES"
 
 ADMIN_ROLES = frozenset({"admin", "certs", "secrets", "doctor"})
+DATA_FOLDER_ROLES = ADMIN_ROLES | {"serve", "export", "gateway", "node", "demo-cluster"}
 HOME_VARIABLES = ("HOME", "XDG_STATE_HOME", "XDG_CONFIG_HOME", "XDG_CACHE_HOME")
 
 # Subcommands that use files specified by the admin, which may only be accessible to root (on a USB disk, for example).
@@ -44,7 +48,7 @@ def build_process_options() -> dict[str, Any]:
 
 
 @contextmanager
-def as_user() -> Iterator[None]:
+def as_user(home: Path | None = None) -> Iterator[None]:
     """Switch root's effective user and group to the service user, the owner of `HOME`, during the block.
 
     The service user can replace any path in `HOME` with a symlink, so root mustn't follow those paths with its own
@@ -52,16 +56,17 @@ def as_user() -> Iterator[None]:
     `HOME` doesn't exist.
 
     The home folder is switched too, because the service user can't enter root's home, and `~` must mean the same as it
-    does for the services.
+    does for the services. For a server that `setup` didn't install, pass its data folder as `home`.
     """
-    if sys.platform == "win32" or os.geteuid() or not HOME.is_dir():
+    home = home or HOME
+    if sys.platform == "win32" or os.geteuid() or not home.is_dir():
         yield
         return
     language.preload()
     saved_variables = {name: os.environ.pop(name) for name in HOME_VARIABLES if name in os.environ}
-    os.environ["HOME"] = str(HOME)
-    os.setegid(HOME.stat().st_gid)
-    os.seteuid(HOME.stat().st_uid)
+    os.environ["HOME"] = str(home)
+    os.setegid(home.stat().st_gid)
+    os.seteuid(home.stat().st_uid)
     try:
         with _import_as_root():
             yield
@@ -110,42 +115,110 @@ def _is_for_this_machine(args: argparse.Namespace) -> bool:
     return not is_elsewhere and os.access(RECORDS, os.F_OK) and os.access(PROGRAM, os.F_OK)
 
 
-def rerun_as_user(args: argparse.Namespace, argv: Sequence[str]) -> None:
-    """Rerun the command as the service user, if root ran it on a machine managed by `setup`.
+def act_as_owner(args: argparse.Namespace, argv: Sequence[str], find_data_folder: Callable[[], Path | None]) -> None:
+    """Rerun the command as the server's user if root ran it, so that it leaves no root-owned files behind.
 
-    This lets `sudo cloudgrpc admin` find the server's settings and secrets without leaving root-owned files behind. On
-    success, this never returns. It does nothing if the command specifies its own settings, data folder or gateway.
-    Commands in `ROOT_SUBCOMMANDS` continue as root instead, with an `args.invocation` that switches the user.
+    On a machine managed by `setup`, that's the service user, unless the command specifies its own settings, data folder
+    or gateway. Otherwise, it's the data folder's owner. After a rerun, this never returns. Commands that use the
+    admin's own files continue as root instead, with an `args.invocation` that switches the user.
+
+    Raises: UsageWrong.
     """
-    if sys.platform == "win32":
+    if sys.platform == "win32" or args.role not in DATA_FOLDER_ROLES:
         return
-    if _is_for_this_machine(args) and not os.access(HOME, os.R_OK):
+    is_installed = args.role in ADMIN_ROLES and _is_for_this_machine(args)
+    if is_installed and not os.access(HOME, os.R_OK):
         _suggest_sudo()
-    if not is_for_installed_server(args):
+    if os.geteuid() or deployment.is_container():
         return
-    if (args.role, *vars(args).get("words", ())[:1]) in ROOT_SUBCOMMANDS:
-        args.invocation = _enter_home()
+    stays_root = args.role == "export" or (args.role, *vars(args).get("words", ())[:1]) in ROOT_SUBCOMMANDS
+    if is_installed:
+        if stays_root:
+            args.invocation = _enter_home()
+        else:
+            _rerun_installed(argv)
+        return
+    # An export of the installed server switches to the service user by itself.
+    folder = None if args.role == "export" and _is_for_this_machine(args) else find_data_folder()
+    if folder and _belongs_to_other_user(folder):
+        if stays_root:
+            args.invocation = _build_invocation(folder)
+        else:
+            _rerun_as_folder_owner(folder)
+
+
+def _belongs_to_other_user(data_folder: Path) -> bool:
+    """Return False if root runs this server, even in a folder that someone else created."""
+    try:
+        owners = {path.name: path.lstat().st_uid for path in data_folder.iterdir() if path.name != "lost+found"}
+        folder_owner = data_folder.stat().st_uid
+    except OSError:
+        return False
+    key_owners = [owners[name] for name in (deployment.STATE_FILE, "secrets") if name in owners]
+    return 0 not in {folder_owner, *(key_owners or owners.values())}
+
+
+def _rerun_installed(argv: Sequence[str]) -> None:
+    if sys.platform == "win32":
         return
     import pwd
 
-    if sys.stderr.isatty():
-        print(tr("Running as user {user} in {folder}:", user=USER, folder=HOME), file=sys.stderr, flush=True)
     account = pwd.getpwnam(USER)
     os.chdir(HOME)
-    os.setgroups([])
-    os.setgid(account.pw_gid)
-    os.setuid(account.pw_uid)
-    os.execve(PROGRAM, [str(PROGRAM), *argv], _build_environment())  # noqa: S606 - our own program
+    users.set_real_user(account.pw_uid, account.pw_gid)
+    _rerun([str(PROGRAM), *argv], _build_environment(), USER, HOME)
 
 
-def _enter_home() -> Invocation:
-    """Switch to the services' folder and environment, and therefore their settings, but keep root privileges."""
+def _rerun_as_folder_owner(folder: Path) -> None:
+    """Start this program again, because only root can read what the single-file executable has unpacked."""
+    if sys.platform == "win32":
+        return
+    import pwd
+
+    status = folder.stat()
+    # A container's user has no account on the host.
+    name, home, group_id, groups = str(status.st_uid), str(folder), status.st_gid, list[int]()
+    with suppress(KeyError):
+        account = pwd.getpwuid(status.st_uid)
+        name, home, group_id = account.pw_name, account.pw_dir, account.pw_gid
+        groups = os.getgrouplist(name, group_id)
+    users.set_real_user(status.st_uid, group_id, groups)
+
+    is_frozen = getattr(sys, "frozen", False)
+    for path in (folder, sys.executable) if is_frozen else (folder, sys.executable, Path(__file__).parent):
+        if not os.access(path, os.R_OK | os.X_OK):
+            raise UsageWrong(
+                reason=tr(
+                    "this command must run as user {user}, who owns the data folder; give that user access to {path}",
+                    user=name,
+                    path=os.path.realpath(path),
+                )
+            )
+    root_only_prefixes = (*HOME_VARIABLES, "TMPDIR", "SUDO_", "_PYI_")
+    environment = {key: value for key, value in os.environ.items() if not key.startswith(root_only_prefixes)}
+    arguments = sys.argv[1:] if is_frozen else sys.orig_argv[1:]
+    _rerun([sys.executable, *arguments], {**environment, "HOME": home, "USER": name, "LOGNAME": name}, name, folder)
+
+
+def _rerun(command: list[str], environment: dict[str, str], user: str, folder: Path) -> None:
+    if sys.stderr.isatty():
+        print(tr("Running as user {user} in {folder}:", user=user, folder=folder), file=sys.stderr, flush=True)
+    users.give_up_root()
+    os.execve(command[0], command, environment)  # noqa: S606 - our own program
+
+
+def _build_invocation(home: Path) -> Invocation:
     # Import the parsers now, as root. The settings are parsed later as the service user, who may not be allowed to read
     # this copy of the program.
     for parser in ("tomllib", "cloudgrpc.config.env_file"):
         importlib.import_module(parser)
     owner = (int(os.environ.get("SUDO_UID", "0")), int(os.environ.get("SUDO_GID", "0")))
-    invocation = Invocation(Path.cwd(), as_user, HOME, owner)
+    return Invocation(Path.cwd(), partial(as_user, home), home, owner)
+
+
+def _enter_home() -> Invocation:
+    """Switch to the services' folder and environment, and therefore their settings, but keep root privileges."""
+    invocation = _build_invocation(HOME)
     environment = _build_environment()
     del environment["SWITCHED_TO"]
     environment[deployment.STAYS_ROOT_VARIABLE] = "yes"

@@ -13,13 +13,13 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Invocation:
-    """How the admin started a command. The defaults apply unless they used sudo on a machine installed by `setup`."""
+    """How the admin started a command. The defaults apply unless they used sudo on another user's server."""
 
     # The folder the admin ran the command from.
     folder: Path = Path()
     # A context manager that runs its block with the service user's permissions. Import modules before entering it.
     as_service: Callable[[], AbstractContextManager[None]] = nullcontext
-    # The service user's home folder, if the process has kept root privileges.
+    # The service user's home or data folder, if the process has kept root privileges.
     service_home: Path | None = None
     # The user and group IDs of the user who ran sudo.
     owner: tuple[int, int] | None = None

@@ -33,6 +33,7 @@ class ServedServer:
         self.folder = folder
         self.data = folder / "data"
         self.disks = disks
+        self.program = [sys.executable, "-m", "cloudgrpc"]
         self.program_port = free_ports(3)
         self.url = f"http://{HOST}:{free_port()}"
         self.environment = {**clean_environment(), "HOME": str(folder), "XDG_CONFIG_HOME": str(folder)}
@@ -156,7 +157,7 @@ class ServedServer:
             return session.request(method, f"{self.url}/dav/{name}", auth=(OWNER, key), data=content)
 
     def _command(self, role: str, *words: str) -> list[str]:
-        return [sys.executable, "-m", "cloudgrpc", role, "--data-dir", str(self.data), *words]
+        return [*self.program, role, "--data-dir", str(self.data), *words]
 
 
 def _open_session(origin: str) -> requests.Session:

@@ -1,0 +1,63 @@
+"""Tests that root acts as the owner of another user's data folder."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import site
+import sys
+import tempfile
+from pathlib import Path
+
+import psutil
+import pytest
+
+import cloudgrpc
+from support.servers.served import served_server
+
+NOBODY = 65534
+# The tests' own interpreter may be in root's home folder.
+SYSTEM_PYTHON = Path(f"/usr/bin/python3.{sys.version_info.minor}")
+LIBRARIES = [Path(cloudgrpc.__file__).parents[1], Path(site.getsitepackages()[0])]
+IS_PUBLIC = all(folder.stat().st_mode & 0o001 for path in LIBRARIES for folder in (path, *path.parents))
+
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.skipif(os.geteuid() != 0, reason="only root can change its user"),
+    pytest.mark.skipif(not (SYSTEM_PYTHON.exists() and IS_PUBLIC), reason="other users can't run this program"),
+]
+
+
+@pytest.fixture
+def server():
+    with tempfile.TemporaryDirectory() as name:
+        folder = Path(name)
+        for path in (folder, folder / "data", folder / "disk"):
+            path.mkdir(mode=0o700, exist_ok=True)
+            os.chown(path, NOBODY, NOBODY)
+        with served_server(folder, [folder / "disk"]) as server:
+            server.program = [str(SYSTEM_PYTHON), "-m", "cloudgrpc"]
+            server.environment["PYTHONPATH"] = os.pathsep.join(map(str, LIBRARIES))
+            yield server
+
+
+def test_sudo_leaves_no_root_files_in_another_users_server(server, tmp_path):
+    server.start()
+    assert psutil.Process(server.process.pid).uids() == (NOBODY,) * 3
+    # These can still write where only root can.
+    server.run("secrets", "backup", str(tmp_path / "kit"))
+    server.run("export", str(tmp_path / "export"), "--yes")
+    server.stop()
+
+    (disk,) = server.disks
+    shutil.rmtree(disk)
+    disk.mkdir()
+    os.chown(disk, NOBODY, NOBODY)
+    server.run("serve", "--replace-disk", str(disk), "--yes")
+    assert [path for top in (server.data, disk) for path in top.rglob("*") if path.lstat().st_uid != NOBODY] == []
+
+
+def test_sudo_stays_root_for_roots_server_in_another_users_folder(server):
+    (server.data / "secrets").mkdir(mode=0o700)
+    server.run("certs", "init", "--name", "localhost", "--yes")
+    assert (server.data / "certs").stat().st_uid == 0
