@@ -47,6 +47,7 @@ _REPLACE_DISK = Remedy(
     ),
     cluster="Mount that disk again, then restart the node's container.",
 )
+_ADD_NODES = "Add nodes, or give the existing ones more space."
 _CHECK_LOG = "To find out why, check the server's log."
 _CHECK_CONTAINER_LOG = "To find out why, run: docker compose logs"
 _RESTORE_BACKUP = (
@@ -64,6 +65,13 @@ REMEDIES = {
         container="Mount it again on the host, then run:  docker compose restart cloudgrpc",
     ),
     "replace_disk": _REPLACE_DISK,
+    "add_disks": Remedy(
+        systemd="To add disks, connect them and run `{cloudgrpc:setup}`.",
+        serve="To add disks, restart the server with another --disk for each one.",
+        container="To add disks, mount them under /disks in your Compose file and run `docker compose up -d`.",
+        by_hand=_ADD_NODES,
+        cluster=_ADD_NODES,
+    ),
     "read_log": Remedy(
         systemd="To find out why, run: sudo journalctl -u cloudgrpc-gateway",
         serve=_CHECK_LOG,

@@ -40,7 +40,7 @@ def subjects(minutes):
 def test_most_severe_problem_comes_first_in_notification_and_reminder():
     sent = [message for _, message in sent_messages([[FULL]] * 30 + [[OFFLINE, FULL]] * (DAY + 30))]
     assert sent[1].summary.startswith(
-        "box is offline. Check its power and network connection. — Also: The storage pool is 95% full"
+        "box is offline. Check its power and network connection. — Also: The disks are 95% full"
     )
     assert sent[2].subject == "Reminder: box is offline"
 
@@ -78,7 +78,7 @@ def test_flapping_connection_sends_one_alert():
 
 def test_new_problem_is_reported_while_node_is_offline():
     (_, _), (_, second) = sent_messages([[OFFLINE]] * 30 + [[OFFLINE, FULL]] * 30)
-    assert second.text.startswith("New:\n- The storage pool is 95% full")
+    assert second.text.startswith("New:\n- The disks are 95% full")
     assert "Still unresolved:\n- box is offline." in second.text
 
 

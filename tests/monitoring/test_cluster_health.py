@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from cloudgrpc.core.monitoring import cluster_health
+from cloudgrpc.core.monitoring import alerts, cluster_health
 from cloudgrpc.core.monitoring.cluster_health import ClusterHealthInputs, NodeHealthInputs
 from cloudgrpc.core.nodes import problems
 from cloudgrpc.core.nodes.certificate_expiry import CertificateOwner, ExpiringCertificate
@@ -111,6 +111,20 @@ def test_each_problem_causes_exactly_one_warning(facts: ClusterHealthInputs, wor
     lines = messages(facts)
     assert len(lines) == 1
     assert words in lines[0]
+
+
+def test_full_disks_cause_one_warning_that_keeps_its_code_and_resolves_nothing() -> None:
+    filling = [replace(node, used_bytes=10 * GB) for node in (NODE, OTHER)]
+    problem = problems.CapacityReached(used_bytes=10 * GB, capacity_bytes=10 * GB)
+    full = [replace(node, takes_chunks=False, problem=problem) for node in filling]
+    (warning,) = cluster_health.list_warnings(replace(HEALTHY, nodes=full))
+    assert "the disks are full (node1, node2)" in warning.message
+    assert warning.symptom.code == "no_writes"
+    assert "disks are full" not in str(messages(replace(HEALTHY, nodes=[OFFLINE, full[1]])))
+
+    earlier = alerts.observe(alerts.AlertState(), cluster_health.list_warnings(replace(HEALTHY, nodes=filling)), now=1)
+    sent = alerts.AlertState(dict.fromkeys(earlier.alerts, alerts.Alert("", "", began_at=1, is_told=True)))
+    assert len(alerts.observe(sent, [warning], now=2).alerts) == 1
 
 
 def test_a_draining_node_causes_no_warning() -> None:

@@ -114,11 +114,10 @@ def test_warnings_and_node_problem_are_shown_in_both_languages(make_cluster, con
     cluster = make_cluster(nodes=1, web_port=free_port(), node_disk_reserve_mb=1_000_000_000, **IDLE)
     tab = console(cluster)
     warnings = tab.page.locator("b")  # the event list contains the same text
-    expect(warnings.filter(has_text=re.compile("node1 isn't accepting new chunks: .* kept in reserve"))).to_be_visible()
+    expect(warnings.filter(has_text="the disks are full (node1)")).to_be_visible()
     tab = console(cluster, "", "phone", "fr")
     problem = r"il reste [\d,]+\s[kMGT]o sur son disque, alors qu’une réserve de 953,7\sTo"
-    expect(tab.page.locator("b", has_text=re.compile(f"accepte pas de nouveaux blocs.: {problem}"))).to_be_visible()
-    expect(tab.page.locator("b", has_text="Impossible de stocker des données")).to_be_visible()
+    expect(tab.page.locator("b", has_text="les disques sont pleins")).to_be_visible()
     tab.page.goto("/admin/nodes/node1")
     expect(tab.page.get_by_text(re.compile(f"^{problem}")).first).to_be_visible()
 

@@ -59,7 +59,7 @@ def test_full_pool_frees_deleted_files_but_admin_must_reclaim_backed_up_ones(tin
     status = admin(tiny_pool, "--status")
     # The backup and its change log also take up a few kilobytes.
     assert re.search(r"8\.[01] of 8\.4 MB, 9[56]%", status)
-    assert re.search(r"pool is 9[56]% full: add a node, or free up 8\.0 MB", status)
+    assert re.search(r"disks are 9[56]% full: add a disk or node, or free up 8\.0 MB", status)
     assert "will lose 4.0 MB" in admin(tiny_pool, "reclaim", "--dry-run")
     with rejected("RESOURCE_EXHAUSTED", "pool_full"):
         alice.upload("file", content(CHUNK))

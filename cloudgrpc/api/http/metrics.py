@@ -175,7 +175,12 @@ def _build_status_metrics(status: ClusterStatus) -> Iterator[Metric]:
     warnings = GaugeMetricFamily("cloudgrpc_warnings", "Number of admin warnings.", labels=["code", "gravity"])
     for code, kind in AdminWarning.entries().items():
         warnings.add_metric(
-            [code, kind.gravity], sum(code in {warning.code, warning.symptom.code} for warning in status.warnings)
+            [code, kind.gravity],
+            sum(
+                code in {warning.code, warning.symptom.code}
+                for shown in status.warnings
+                for warning in (shown, *shown.covered)
+            ),
         )
     yield warnings
     yield _build_scalar_gauge("accounts", "Accounts.", cluster_overview.users)

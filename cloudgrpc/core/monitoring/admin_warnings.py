@@ -49,6 +49,11 @@ class AdminWarning(Entry):
         """The warning whose code is reported to scripts and metrics for this one."""
         return self
 
+    @property
+    def covered(self) -> "list[AdminWarning]":
+        """The warnings that also apply, but aren't shown because this one explains them."""
+        return getattr(self, "_covered", [])
+
     def format_advice(self, locale: Locale) -> str:
         return f"{locale.advice(self)} {locale.fill(self, self.extra_hint)}".strip()
 
@@ -62,8 +67,9 @@ class RootCauseWarning(AdminWarning):
     code.
     """
 
-    def set_symptom(self, warning: AdminWarning) -> None:
+    def set_symptom(self, warning: AdminWarning, *covered: AdminWarning) -> None:
         self._symptom = warning
+        self._covered = list(covered)
 
     @property
     def symptom(self) -> AdminWarning:
@@ -108,6 +114,14 @@ class WriteQuorumLost(AdminWarning):
     extra_hint = "Bring the nodes back online, or add a node."
     takers: int
     quorum: int
+
+
+class DisksFull(RootCauseWarning):
+    code = "no_writes.disks_full"
+    words = "New files can't be stored because the disks are full ({nodes})."
+    gravity = "critical"
+    hint = "{remedy:add_disks} Or delete some files, empty the trash, and run: {cloudgrpc:admin reclaim}"
+    nodes: str
 
 
 class DatabaseEmpty(AdminWarning):
@@ -664,8 +678,11 @@ class CaExpiringWarning(CertificateExpiringWarning):
 
 class PoolFullWarning(AdminWarning):
     code = "pool_full"
-    words = "The storage pool is {share} full:"
-    hint = "add a node[, or free up {deleted_bytes:size} used by deleted files by running: {cloudgrpc:admin reclaim}]"
+    words = "The disks are {share} full:"
+    hint = (
+        "add a disk or node[, or free up {deleted_bytes:size} used by deleted files by running: "
+        "{cloudgrpc:admin reclaim}]"
+    )
     share: str
     deleted_bytes: int
 

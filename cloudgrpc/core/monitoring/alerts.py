@@ -19,7 +19,9 @@ from cloudgrpc.core.monitoring.admin_warnings import (
     ClockUnconfirmed,
     CopiesMissingWarning,
     DatabaseFailing,
+    NodeFull,
     NodeOfflineWarning,
+    NodeUnhealthy,
     NodeUnreachableWarning,
     RecurringWarning,
     WriteQuorumLost,
@@ -187,6 +189,10 @@ def observe(state: AlertState, warnings: Collection[AdminWarning], now: int, res
         alerts[key] = replace(
             _update_text(previous, warning), began_at=began_at, is_told=is_told, gone_at=0, latest_at=latest_at
         )
+        # The warnings that led up to this one have disappeared, but mustn't be reported as resolved.
+        for covered in warning.covered:
+            for kind in (covered.kind, NodeFull.code, NodeUnhealthy.code):
+                alerts.pop(f"{kind} {covered.subject}", None)
         # Drop the node's other problems. They aren't resolved, but they can't be observed while the node is down.
         if warning.kind in NODE_DOWN_CODES:
             alerts = {

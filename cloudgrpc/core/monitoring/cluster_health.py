@@ -172,7 +172,25 @@ def list_warnings(inputs: ClusterHealthInputs) -> list[AdminWarning]:
     """Return all warnings about the cluster, most severe first."""
     warnings = list(_iter_warnings(inputs))
     warnings += task_errors.list_warnings(inputs.task_errors, warnings)
-    return sorted(warnings, key=_rank)
+    return sorted(_merge_full_disk_warnings(warnings, inputs), key=_rank)
+
+
+def _merge_full_disk_warnings(warnings: list[AdminWarning], inputs: ClusterHealthInputs) -> list[AdminWarning]:
+    """If nothing can be stored only because disks are full, replace the warnings that this causes with a single one."""
+    rejections = [
+        warning
+        for warning in warnings
+        if isinstance(warning, admin_warnings.NodeRejectingChunks)
+        and isinstance(warning.problem, problems.OUT_OF_SPACE)
+    ]
+    if inputs.can_write or inputs.writable_node_count + len(rejections) < inputs.quorum:
+        return warnings
+    no_writes = next(warning for warning in warnings if isinstance(warning, admin_warnings.WriteQuorumLost))
+    effects = admin_warnings.PoolFullWarning, admin_warnings.NodeFull, admin_warnings.NodeTooSmall
+    covered = [warning for warning in warnings if warning in rejections or isinstance(warning, effects)]
+    disks_full = admin_warnings.DisksFull(nodes=", ".join(rejection.node_id for rejection in rejections))
+    disks_full.set_symptom(no_writes, *covered)
+    return [disks_full if warning is no_writes else warning for warning in warnings if warning not in covered]
 
 
 def _rank(warning: AdminWarning) -> int:

@@ -154,6 +154,8 @@ class ReportedProblem(NodeProblem):
     sentence: str
 
 
+OUT_OF_SPACE = (CapacityNearlyReached, CapacityReached, NoSpace, ReserveReached)
+
 # Problems that prevent a node from writing even if it has free space.
 UNWRITABLE = (ReadOnlyMount, ReadFailed, SpaceUnknown, StoreRejectsWrites, WriteFailed)
 
