@@ -312,3 +312,9 @@ def test_duplicate_is_needed_by_members_if_starred_or_kept_file_is_outside_share
     database.run(favourites.mark, bob, file_ids[2], is_favourite=True)
     (group,) = read_all_pages(database, duplicates.list_page, alice, 9)
     assert [item.file.name for item in group if item.is_needed_by_members] == ["c", "d"]
+
+
+def test_damaged_file_is_not_offered_as_duplicate(database, alice, put):
+    damaged_id, *_ = (put(name, "same") for name in "abc")
+    database.mark_copy_bad(*database.chunks_of(damaged_id), "pool")
+    assert duplicate_paths(database, alice) == [["/b", "/c"]]

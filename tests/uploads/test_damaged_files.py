@@ -8,11 +8,13 @@ import pytest
 
 from cloudgrpc.errors import Exit
 from support.clients.admin_cli import admin_args
+from support.clients.cookie_client import CookieClient
 from support.clients.dav_client import DavClient
 from support.clients.direct_client import DATA, upload_with_checksum
 from support.clients.file_transfers import digest, new_user
 from support.clients.shell_user import ShellUser
 from support.faults.lost_files import lose_files, run_check
+from support.media_files import DOUALA, jpeg
 
 pytestmark = pytest.mark.slow
 
@@ -101,3 +103,15 @@ def test_repair_needs_same_content_and_verified_checksum(anna):
     DavClient(anna).checksums("/shared")
     assert run_check(anna) == Exit.OK
     assert anna.download(anna.resolve("/film").file.file_id) == DATA
+
+
+def test_repaired_photo_gets_its_preview_and_location_back(anna):
+    photo = jpeg(position=DOUALA)
+    file_id = anna.upload("beach.jpg", photo).file_id
+    preview = CookieClient(anna).get(f"/previews/{file_id}").content
+    lose_files(anna, "/beach.jpg")
+    anna.upload("beach.jpg", photo)
+    assert CookieClient(anna).get(f"/previews/{file_id}").content == preview
+    located = f"SELECT 1 FROM media JOIN entry USING (version_id) WHERE entry_id = '{file_id}' AND location <> ''"
+    anna.cluster.wait(lambda: anna.cluster.rows(located))
+    assert run_check(anna) == Exit.OK

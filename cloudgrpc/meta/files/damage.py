@@ -13,6 +13,7 @@ from peewee import SQL, Case, fn
 from cloudgrpc.core.replication.tally import NO_HOLDERS
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.files.models import IS_CONTENT, Entry, Extent, Version
+from cloudgrpc.meta.models import Cluster
 from cloudgrpc.meta.nodes.models import Node, RemovedNode
 from cloudgrpc.meta.replication.models import IS_BAD, AuditNote, AuditRange, Copy, TotalTally
 
@@ -42,6 +43,11 @@ def may_have_losses() -> Any:
 def is_lost_or_null() -> Any:
     """Return `is_lost` for long lists. On a healthy server it's null, and no chunks are looked up."""
     return Case(None, [(may_have_losses(), is_lost())])
+
+
+@prepared.exists
+def is_server_intact() -> Any:
+    return Cluster.select(Cluster.cluster_id).where(~may_have_losses())
 
 
 @prepared.exists

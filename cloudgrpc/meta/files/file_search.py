@@ -114,6 +114,8 @@ def search(
     Raises: Missing.
     """
     folder = tree.resolve_folder(principal, folder_id)
+    if search_filter.only_damaged and damage.is_server_intact():
+        return [], ""
     prefer_indexes()
     entry_ids, last = _find_candidates(folder, search_filter, after)
     paths: dict[str, str] = {}

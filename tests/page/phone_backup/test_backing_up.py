@@ -311,7 +311,8 @@ def test_damaged_photos_are_marked_and_repaired_by_upload_or_backup(visit, phone
         user.upload(name, data, folder=folder)
     lose_files(user, "/Photos/Camera/beach.jpg", "/Photos/Camera/wedding.jpg")
 
-    tab = visit(user, "/files/Photos/Camera")
+    tab = visit(user, "/storage")
+    tab.page.get_by_role("link", name="Photos/Camera/beach.jpg").click()
     expect(tab.row("beach.jpg")).to_contain_text("Damaged")
     tab.give(camera / "beach.jpg")
     expect(tab.row("beach.jpg")).not_to_contain_text("Damaged")

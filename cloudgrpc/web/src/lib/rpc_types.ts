@@ -4070,6 +4070,7 @@ export const MOTION_PHOTO_EXTENSIONS = ["jpg", "jpeg", "heic", "heif"];
 export const CLUTTER = /^(\.DS_Store$|\._|~\$|\.~lock\.|Thumbs\.db$|desktop\.ini$)/i;
 
 export interface Concerns {
+  "no_writes.disks_full": { node_id: string; nodes: string };
   "offline.disk": { node_id: string; no_systemd: boolean; folder: string };
   "offline.stopped": { node_id: string; no_systemd: boolean; folder: string };
   "disk_low": { node_id: string; no_systemd: boolean; free_bytes: number; folder: string };

@@ -15,6 +15,7 @@ import { rich } from "../../../ui/rich_text.tsx";
 import { CleanupLink } from "../../cleanup/later.ts";
 import { History, Prices, Sources, UnfinishedPayments } from "../../payments/later.ts";
 import { BuyLink, getStorageWarning } from "../storage_banner.tsx";
+import { DamagedFiles } from "./damaged_files.tsx";
 import { AutoFreeCheckbox, DeletePreviousVersions, setAutoFree } from "./free_up_storage.tsx";
 import { UnfinishedUploads } from "./unfinished_uploads.tsx";
 
@@ -44,6 +45,7 @@ export function StoragePage(): JSX.Element {
         <UnfinishedPayments />
         <Shown of={usage}>{(data) => <Used usage={data} />}</Shown>
       </section>
+      <DamagedFiles />
       {Number(usage.data?.reservedBytes ?? 0) > 0 && <UnfinishedUploads />}
       <Sources />
       <Prices />
