@@ -156,7 +156,7 @@ def run(argv: Sequence[str]) -> int:
         # How the command was started. The defaults describe a run without sudo.
         args.invocation = Invocation()
         _enter_deployment(args)
-        service_user.act_as_owner(args, argv, partial(_find_data_folder, args))
+        service_user.switch_to_owner(args, argv, partial(_find_data_folder, args))
         if args.role in UTILITY_MODULES:
             # Utilities such as `doctor` must work without valid settings, so they get a loader instead.
             return importlib.import_module(args.module).run(partial(_load_config, args), args) or Exit.OK

@@ -115,7 +115,7 @@ def _is_for_this_machine(args: argparse.Namespace) -> bool:
     return not is_elsewhere and os.access(RECORDS, os.F_OK) and os.access(PROGRAM, os.F_OK)
 
 
-def act_as_owner(args: argparse.Namespace, argv: Sequence[str], find_data_folder: Callable[[], Path | None]) -> None:
+def switch_to_owner(args: argparse.Namespace, argv: Sequence[str], find_data_folder: Callable[[], Path | None]) -> None:
     """Rerun the command as the server's user if root ran it, so that it leaves no root-owned files behind.
 
     On a machine managed by `setup`, that's the service user, unless the command specifies its own settings, data folder
