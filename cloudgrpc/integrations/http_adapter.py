@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import http.client
 import ssl
 from functools import partial
 from typing import TYPE_CHECKING, Any, cast
@@ -65,12 +66,21 @@ class SingleConnectionAdapter(HTTPAdapter):
         manager.pool_classes_by_scheme = pools
 
 
+class _FinalResponse(http.client.HTTPResponse):
+    """Skips every interim response, such as 103 Early Hints. The base class only skips 100 Continue."""
+
+    def _read_status(self) -> tuple[str, int, str]:
+        version, status, reason = super()._read_status()  # type: ignore[misc]
+        return version, http.client.CONTINUE if status < http.client.OK else status, reason
+
+
 class _ReportingConnection:
     """A mixin for urllib3 connections that opens the socket through `connection` and sets its `is_connected`."""
 
     connection: RequestConnection
     _dns_host: str
     port: int
+    response_class: type[http.client.HTTPResponse] = _FinalResponse
 
     def _new_conn(self) -> socket.socket:
         return self.connection.open(self._dns_host, self.port)

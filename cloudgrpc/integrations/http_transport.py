@@ -46,7 +46,7 @@ class HttpResponse:
 
     @property
     def is_success(self) -> bool:
-        return self.status < 300
+        return 200 <= self.status < 300
 
     @property
     def text(self) -> str:

@@ -168,3 +168,11 @@ def test_failure_does_not_quote_url_or_header(server: HTTPServer) -> None:
         with pytest.raises(AlertNotSent) as failure:
             alert_hooks.send_request("GET", url, "[sms] url", headers={"Key": header})
         assert "SECRET" not in str(failure.value)
+
+
+@pytest.mark.parametrize("status", [200, 500])
+def test_interim_responses_are_skipped(status: int) -> None:
+    interim = b"HTTP/1.1 102 Processing\r\n\r\nHTTP/1.1 103 Early Hints\r\nLink: </a.css>\r\n\r\n"
+    with endless_response(interim + b"HTTP/1.1 %d Final\r\nContent-Length: 2\r\n\r\nhi" % status, b"") as url:
+        response = make_transport().send("GET", url)
+    assert (response.status, response.is_success, response.body) == (status, status == 200, b"hi")
