@@ -44,10 +44,11 @@ class ClientSocket(asyncio.Protocol):
     """A client's connection.
 
     `endpoints` contains the scheme and both addresses, under their ASGI keys. `gather_s` is the maximum time to wait
-    for more bytes to accumulate.
+    for more bytes to accumulate. `is_proxy` says whether the client is a trusted proxy.
     """
 
-    def __init__(self, endpoints: dict[str, Any], gather_s: float) -> None:
+    def __init__(self, endpoints: dict[str, Any], gather_s: float, *, is_proxy: bool) -> None:
+        self.is_proxy = is_proxy
         self.endpoints = endpoints
         self._gather_s = gather_s
         # True while no request is being handled.
@@ -86,8 +87,8 @@ class ClientSocket(asyncio.Protocol):
         self.is_idle = False
         self._useful_until = clock.monotonic()
 
-    async def read(self, max_bytes: int, expected_bytes: int = 0) -> bytes:
-        """Return the next bytes from the client.
+    async def wait_for_data(self, expected_bytes: int = 0) -> None:
+        """Wait until there's something to read.
 
         `expected_bytes` is how many bytes the client will send without waiting for a response.
 
@@ -102,6 +103,10 @@ class ClientSocket(asyncio.Protocol):
                 await self._wait_readable(min(expected_bytes - self._held_back_bytes, MAX_GATHER_BYTES))
             finally:
                 self._is_reading = False
+
+    async def read(self, max_bytes: int, expected_bytes: int = 0) -> bytes:
+        """Return the next bytes from the client, waiting as `wait_for_data` does. Raises: ConnectionError."""
+        await self.wait_for_data(expected_bytes)
         data = self._received[0][self._offset : self._offset + max_bytes]
         self._offset += len(data)
         if self._offset == len(self._received[0]):

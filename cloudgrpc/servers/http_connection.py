@@ -30,10 +30,13 @@ MAX_HEAD_LINES = 200
 
 # The timeout for receiving the head of the next request.
 HEADERS_S = 15.0
+# How long a trusted proxy may leave a connection idle. The proxy must be the one to close it, or a request sent
+# just then fails with 502. Tailscale, Cloudflare and Traefik reuse a connection for 90 s, and Caddy for 120 s.
+PROXY_IDLE_S = 180.0
 
 # How long to wait before closing a connection that has unread bytes. Closing it causes a reset, which could lose the
 # response.
-LINGER_S = 1.0
+LINGER_S = 2.0
 
 # h11 parses all headers or trailers in one go, so feed it small reads wherever it might find too many of them.
 SMALL_STEP_BYTES = 2 << 10
@@ -92,6 +95,7 @@ class _Exchange:
         self._path = ""
         self._agent = ""
         self._has_condition = False
+        self._is_forwarded = False
         self._is_cut = False
         # The response head, buffered so that it can share a packet with a body that follows immediately.
         self._unsent = b""
@@ -100,11 +104,16 @@ class _Exchange:
         """Handle one request, and return whether the connection can be reused."""
         try:
             with self._client.idle():
+                if self._client.is_proxy:
+                    async with asyncio.timeout(PROXY_IDLE_S):
+                        await self._client.wait_for_data()
                 async with asyncio.timeout(HEADERS_S):
                     scope = self._build_scope(await self._read_request())
             await self._respond(app, scope)
             if not self._is_cut:
                 await self._skip_body()
+            elif self._client.is_proxy or self._is_forwarded:
+                await self._linger()
         except h11.RemoteProtocolError:
             self._reject(HTTPStatus.BAD_REQUEST)
             return False
@@ -121,6 +130,15 @@ class _Exchange:
                 self._http.receive_data(start)
                 return await self._read_event()
         raise h11.RemoteProtocolError("too many empty lines")
+
+    async def _linger(self) -> None:
+        """Give a proxy time to read the response. It would turn a reset into a 502, which the app doesn't retry.
+
+        Nothing is read meanwhile, because the phone would pay for it. Raises: TimeoutError.
+        """
+        with self._client.idle():
+            async with asyncio.timeout(LINGER_S):
+                await self._client.wait_lost()
 
     async def _skip_body(self) -> None:
         """Discard the unread request body, since many clients won't read a response until they've sent it all."""
@@ -155,6 +173,7 @@ class _Exchange:
         self._path = unquote(path.decode())
         self._agent = header_map.get(b"user-agent", b"").decode("latin-1")
         self._has_condition = b"if-match" in header_map
+        self._is_forwarded = b"x-forwarded-for" in header_map
         is_chunked = b"transfer-encoding" in header_map
         if is_chunked and b"content-length" in header_map:
             raise h11.RemoteProtocolError("ambiguous body length: both Content-Length and Transfer-Encoding are set")

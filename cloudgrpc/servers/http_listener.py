@@ -13,7 +13,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.core.nodes.peers import identify_visitor
+from cloudgrpc.core.nodes.peers import NO_PROXIES, TrustedProxies, identify_visitor
 from cloudgrpc.errors import PortInUse
 from cloudgrpc.network import rpc
 from cloudgrpc.network.tcp_acceptor import accept, wait_until_readable
@@ -74,7 +74,7 @@ class HttpListener:
     Pass 0 as `port` to use any free port. `flag` is the command-line option to mention in errors about the port. `tls`
     returns the certificate for each new connection, or is None for plain HTTP. With `is_tls_optional`, the port
     serves both, and the app must check each request's scheme. `silence_s` is how long the app waits before giving up on
-    a silent sender.
+    a silent sender. Connections from `proxies` may stay idle for longer.
     """
 
     def __init__(
@@ -87,7 +87,9 @@ class HttpListener:
         tls: Callable[[], Tls] | None = None,
         is_tls_optional: bool = False,
         silence_s: float = 30.0,
+        proxies: TrustedProxies = NO_PROXIES,
     ) -> None:
+        self._proxies = proxies
         self._gather_s = min(GATHER_S, silence_s / 4)
         self._app = app
         self._host = host
@@ -152,7 +154,7 @@ class HttpListener:
                 self._evict()
             scheme = "https" if self._context else "http"
             endpoints = {"scheme": scheme, "client": peer[:2], "server": accepted.getsockname()[:2]}
-            client = ClientSocket(endpoints, self._gather_s)
+            client = ClientSocket(endpoints, self._gather_s, is_proxy=self._proxies.trusts(peer[0]))
             address = identify_visitor(f"ipv4:{peer[0]}:0").host
             task = asyncio.create_task(self._serve(accepted, client))
             self._connections[task] = _AcceptedConnection(client, address)
@@ -192,7 +194,7 @@ class HttpListener:
             # An error here means that the client disconnected, timed out or failed the handshake.
             with suppress(OSError):
                 accepted.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-                if tls and self._is_tls_optional and not await _starts_with_tls(accepted):
+                if tls and self._is_tls_optional and not await _starts_with_tls(accepted, is_proxy=client.is_proxy):
                     tls = {}
                     client.switch_to_plain_http()
                 await asyncio.get_running_loop().connect_accepted_socket(lambda: client, accepted, **tls)
@@ -204,10 +206,10 @@ class HttpListener:
             client.abort()
 
 
-async def _starts_with_tls(accepted: socket.socket) -> bool:
+async def _starts_with_tls(accepted: socket.socket, *, is_proxy: bool) -> bool:
     """Wait for a connection's first byte, without consuming it. On failure, close the socket. Raises: OSError."""
     try:
-        async with asyncio.timeout(http_connection.HEADERS_S):
+        async with asyncio.timeout(http_connection.PROXY_IDLE_S if is_proxy else http_connection.HEADERS_S):
             await wait_until_readable(accepted)
         return accepted.recv(1, socket.MSG_PEEK) == TLS_HANDSHAKE
     except BaseException:

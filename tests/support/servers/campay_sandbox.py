@@ -30,13 +30,14 @@ def serving(
     *,
     begin: Callable[[], None] = lambda: None,
     end: Callable[[], Awaitable[None]] | None = None,
+    **options: Any,
 ) -> Iterator[int]:
     """Serve an app in a separate thread, and yield the port. `begin` and `end` run in the app's event loop."""
     ready: list[tuple[asyncio.AbstractEventLoop, asyncio.Event, int]] = []
     is_up = threading.Event()
 
     async def serve() -> None:
-        listener, stop = HttpListener(app, HOST, port, "a test"), asyncio.Event()
+        listener, stop = HttpListener(app, HOST, port, "a test", **options), asyncio.Event()
         ready.append((asyncio.get_running_loop(), stop, await listener.start()))
         begin()
         is_up.set()
