@@ -6,6 +6,7 @@ import json
 import os
 from contextlib import closing
 from functools import partial
+from pathlib import Path
 
 import pytest
 import requests
@@ -129,6 +130,19 @@ def test_snippet_discards_address_forged_by_client_on_trusted_network(plain_clus
     query = f"SELECT peer FROM access_key WHERE account_id = '{user.user_id}' AND peer != ''"
     plain_cluster.wait(lambda: plain_cluster.rows(query))
     assert plain_cluster.rows(query) == [(HOST,)]
+
+
+def test_caddy_snippet_does_not_log_link_whose_download_is_cancelled(plain_cluster):
+    user = new_user(plain_cluster)
+    folder = user.mkdir("trip")
+    user.upload("film.mp4", os.urandom(40 << 20), folder=folder)
+    url = user.link(folder).url
+    with run_proxy("caddy", plain_cluster) as proxy:
+        log = Path(proxy.ca).with_name("log")
+        with requests.get(f"{url}/film.mp4?download=1", verify=proxy.ca, stream=True, timeout=60) as download:
+            download.raw.read(1000)
+        plain_cluster.wait(lambda: "incomplete response" in log.read_text())
+    assert url.rpartition("/")[2] not in log.read_text()
 
 
 def test_web_port_still_serves_tls_next_to_plain_http(tls_cluster):

@@ -148,7 +148,9 @@ def _configure_caddy(
     if not has_certificates:
         site = re.sub(r"(?s)https://(\S+) \{.*?\n\t\}", r"h2c://\1", site)
     opening = f'https://{HOST}:{port} {{\n\tbind {HOST}\n\ttls "{certificate.file}" "{certificate.key}"'
-    options = "{\n\tadmin off\n\tauto_https off\n\tocsp_stapling off\n}\n"
+    options = "{\n\tadmin off\n\tauto_https off\n\tocsp_stapling off\n"
+    # A Caddyfile can only have one block of global options.
+    site = site.removeprefix("{") if site.startswith("{") else "}\n" + site
     files = {"Caddyfile": options + site.replace("drive.example.org {", opening)}
     return [installed("caddy"), "run", "--config", "Caddyfile"], files
 
