@@ -93,8 +93,13 @@ REMEDIES = {
         ),
         serve=(
             "Reserve {former} for this machine in your router settings, or keep the new address by changing the "
-            "server's URL."
+            "server's URL. If you use a tunnel, replace the old address in config.toml instead."
         ),
+    ),
+    "close_home_url": Remedy(
+        systemd="To close that address, run:  {cloudgrpc:setup --set 'web.other_urls=[]'}",
+        serve="To close that address, restart with:  --set 'web.other_urls=[]'",
+        container="To close that address, remove it from config.toml, and only publish the port on 127.0.0.1.",
     ),
     "fix_hostname": Remedy(
         systemd="To restore the old hostname, run: {cloudgrpc:setup}",

@@ -2,25 +2,27 @@
 
 from __future__ import annotations
 
-import secrets
 import socket
+from contextlib import suppress
 from http import HTTPStatus
 from typing import TYPE_CHECKING
 
 import msgspec
 
-from cloudgrpc.core.nodes.proxy_check import CHECK_PATH, ProxyCheck
+from cloudgrpc.core.monitoring.admin_warnings import AddressUnreachable
 from cloudgrpc.doctor.checks_ports import WILDCARD_TO_LOOPBACK
-from cloudgrpc.doctor.checks_public import TIMEOUT_S, HttpCheckResponse, fetch
+from cloudgrpc.doctor.checks_public import describe_result, is_on_home_network
 from cloudgrpc.doctor.findings import DoctorFinding, make_note, make_ok, make_problem
 from cloudgrpc.errors import ProxyUntrusted
+from cloudgrpc.integrations.address_probe import TIMEOUT_S, ProbeResult, fetch, has_worked, probe
 from cloudgrpc.network import rpc
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.terminal.language import tr, translate_advice
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from cloudgrpc.config import Config
+    from cloudgrpc.core.nodes.proxy_check import ProxyCheck
 
 PROXY = "proxy"
 # Just over nginx's default limit.
@@ -63,17 +65,16 @@ def _is_web_port_open(config: Config) -> bool:
 
 
 def _check_public_url(config: Config) -> Iterator[DoctorFinding]:
-    """Send requests through the proxy. An unreachable URL is left to the `tls` and `page` checks."""
+    """Send requests through the proxy."""
     public_url = config.web.public_url.rstrip("/")
-    # Caches choose what to store by file extension.
-    url = f"{public_url}{CHECK_PATH}{secrets.token_hex(8)}.jpg"
-    response = fetch(config, url)
-    check = _parse_check(response)
+    response = probe(config)
+    url = response.url
+    check = response.proxy_check
     if check is None:
-        yield from _check_rejection(response)
+        yield from _explain_failure(config, response)
         return
     findings = list(_check_forwarding(check))
-    if check == _parse_check(fetch(config, url)):
+    if check == fetch(config, url).proxy_check:
         message = tr(
             "a cache in front of {url} stores private responses, so it can serve old versions and disabled links",
             url=public_url,
@@ -101,13 +102,20 @@ def _check_forwarding(check: ProxyCheck) -> Iterator[DoctorFinding]:
         )
 
 
-def _check_rejection(response: HttpCheckResponse) -> Iterator[DoctorFinding]:
-    try:
+def _explain_failure(config: Config, response: ProbeResult) -> Iterator[DoctorFinding]:
+    with suppress(msgspec.DecodeError, UnicodeDecodeError):
         error = msgspec.json.decode(response.body, type=_ErrorResponse)
-    except msgspec.DecodeError:
+        if error.error == ProxyUntrusted.code:
+            yield _report_untrusted(str(error.facts.get("sender")))
+            return
+    # The `page` check reports on a home address.
+    if is_on_home_network(config):
         return
-    if error.error == ProxyUntrusted.code:
-        yield _report_untrusted(str(error.facts.get("sender")))
+    if response.is_dead or has_worked(config):
+        yield make_problem(PROXY, describe_result(response), translate_advice(AddressUnreachable(host="", error="")))
+    else:
+        advice = tr("Some servers can't reach their own address. To test it, open it on a phone with Wi-Fi off.")
+        yield make_note(PROXY, describe_result(response), advice)
 
 
 class _ErrorResponse(msgspec.Struct):
@@ -121,10 +129,3 @@ def _report_untrusted(sender: str) -> DoctorFinding:
         tr("the gateway doesn't trust the proxy at {address}", address=sender),
         tr("Add the proxy's IP address to [gateway] trusted_proxies."),
     )
-
-
-def _parse_check(response: HttpCheckResponse) -> ProxyCheck | None:
-    try:
-        return msgspec.json.decode(response.body, type=ProxyCheck)
-    except msgspec.DecodeError:
-        return None

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 import ssl
 import time
-from dataclasses import dataclass
-from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from http import HTTPStatus
+from typing import TYPE_CHECKING
 
 from cloudgrpc import deployment
 from cloudgrpc.api.http import webhook
+from cloudgrpc.core.nodes.proxy_check import CHECK_PATH
 from cloudgrpc.doctor.checks_ports import WILDCARD_TO_LOOPBACK
 from cloudgrpc.doctor.checks_trust import EXPIRY_WARNING_DAYS
 from cloudgrpc.doctor.findings import DoctorFinding, make_note, make_ok, make_problem
-from cloudgrpc.integrations.http_transport import HttpFailure, HttpTransport
+from cloudgrpc.integrations.address_probe import ProbeResult, fetch, probe
 from cloudgrpc.network import home_address, rpc
 from cloudgrpc.servers.gateway.proxy_readiness import idle_gateways
 from cloudgrpc.terminal.language import tr, translate, translate_advice, trn
@@ -21,29 +21,11 @@ from cloudgrpc.trust.certificate_authority import DAY_S
 from cloudgrpc.trust.credentials import CERTS_FOLDER
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterator
 
     from cloudgrpc.config import Config
 
-TIMEOUT_S = 5.0
-# Distinguishes our web app from a proxy's welcome page.
-WEB_APP_MARKER = b'<meta name="cloudgrpc"'
-MAX_BYTES = 1 << 20
 METRICS_MARKER = b"# HELP cloudgrpc_"
-
-
-@dataclass(frozen=True)
-class HttpCheckResponse:
-    """The result of an HTTP request.
-
-    `summary` describes the status, or why there was no response. `days_left` and `issuer` describe the certificate.
-    """
-
-    summary: str
-    status: int = 0
-    body: bytes = b""
-    days_left: float = 0
-    issuer: str = ""
 
 
 def check_tls(config: Config) -> Iterator[DoctorFinding]:
@@ -61,7 +43,7 @@ def check_tls(config: Config) -> Iterator[DoctorFinding]:
             tr("traffic between the gateway and nodes isn't encrypted"),
             tr("Keep the gateway and nodes on a private network."),
         )
-    if _is_on_home_network(config):
+    if is_on_home_network(config):
         return
     if config.web.port:
         yield from _check_web_app(config, has_own_tls=has_certificates and not rpc.is_loopback(config.web_host))
@@ -97,17 +79,17 @@ def _check_web_app(config: Config, *, has_own_tls: bool) -> Iterator[DoctorFindi
             tr("everyone who connects through the proxy shares the same rate limit"),
             tr("Add the proxy's IP address to [gateway] trusted_proxies."),
         )
-    page = fetch(config, url)
-    if page.status != 200:
-        yield make_problem("tls", page.summary, tr("Check [web] public_url, the proxy and its certificate."))
+    page = probe(config)
+    if not page.proxy_check:
+        yield make_problem("tls", describe_result(page), tr("Check [web] public_url, the proxy and its certificate."))
         return
     message = trn(
         "{url} is responding; its certificate is trusted and expires in {n} day",
         "{url} is responding; its certificate is trusted and expires in {n} days",
-        round(page.days_left),
+        round(get_days_left(page)),
         url=url,
     )
-    if page.days_left < EXPIRY_WARNING_DAYS:
+    if get_days_left(page) < EXPIRY_WARNING_DAYS:
         yield make_note("tls", message, tr("Renew the web app's certificate."))
     else:
         yield make_ok("tls", message)
@@ -119,14 +101,14 @@ def _check_web_app(config: Config, *, has_own_tls: bool) -> Iterator[DoctorFindi
         )
 
 
-def _is_on_home_network(config: Config) -> bool:
+def is_on_home_network(config: Config) -> bool:
     """Return whether the admin chose in `setup` to serve the web app over plain HTTP on a home network."""
     return bool(config.cluster.gateway_host) and config.web.public_url.startswith("http:")
 
 
 def check_home_web_app(config: Config) -> Iterator[DoctorFinding]:
     """Check the web app on a home network, where the router can change the machine's IP address at any time."""
-    if not _is_on_home_network(config):
+    if not is_on_home_network(config):
         return
     running = home_address.with_current_address(config)
     for warning in (*home_address.get_warnings(running), *home_address.get_hostname_warnings(running)):
@@ -141,19 +123,10 @@ def check_home_web_app(config: Config) -> Iterator[DoctorFinding]:
         yield make_ok("page", tr("{url} is responding on the home network (unencrypted)", url=url))
 
 
-def fetch_web_app(config: Config) -> HttpCheckResponse:
-    return fetch(config, config.web.public_url)
-
-
 def diagnose_web_app(config: Config, url: str = "") -> str:
     """Return why a browser can't open the web app at `url` (default: the public URL), or "" if it can."""
-    url = url or config.web.public_url
-    page = fetch(config, url)
-    if page.status != 200:
-        return page.summary
-    if WEB_APP_MARKER not in page.body:
-        return tr("{url} is serving something other than this server's web app", url=url)
-    return ""
+    result = probe(config, url)
+    return "" if result.proxy_check else describe_result(result)
 
 
 def check_gateways(config: Config) -> Iterator[DoctorFinding]:
@@ -223,7 +196,7 @@ def check_webhook(config: Config, url: str | None) -> Iterator[DoctorFinding]:
             "--webhook URL.",
             path=webhook.PATH,
         )
-        yield make_problem("webhook", response.summary, advice)
+        yield make_problem("webhook", describe_result(response), advice)
 
 
 def check_monitoring(config: Config) -> Iterator[DoctorFinding]:
@@ -248,54 +221,24 @@ def check_monitoring(config: Config) -> Iterator[DoctorFinding]:
     else:
         yield make_problem(
             "monitoring",
-            tr("metrics unavailable: {reason}", reason=response.summary),
+            tr("metrics unavailable: {reason}", reason=describe_result(response)),
             tr("Make sure the gateway is running with the current settings."),
         )
 
 
-def fetch(config: Config, url: str, body: bytes | None = None) -> HttpCheckResponse:
-    """Send a GET request, or POST `body`, without following redirects.
-
-    On failure, return status 0 with the reason. For HTTPS, the result also includes the number of days until the
-    server's certificate expires.
-    """
-    try:
-        trusted_cas: str | ssl.SSLContext = _create_tls_context(config) if url.startswith("https:") else ""
-    except OSError as error:
-        return _report_failure(url, error, str(error))
-    # The checks are about what a client sees, so they bypass this machine's outgoing proxy.
-    transport = HttpTransport(
-        timeout_s=TIMEOUT_S, max_response_bytes=MAX_BYTES, trusted_cas=trusted_cas, use_proxy=False
-    )
-    try:
-        response = transport.send("GET" if body is None else "POST", url, data=body)
-    except HttpFailure as failure:
-        if failure.partial_response is None:
-            return _report_failure(url, failure.cause, str(failure))
-        response = failure.partial_response
-    certificate = response.certificate
-    remaining_s = ssl.cert_time_to_seconds(certificate["notAfter"]) - time.time() if certificate else 0
-    summary = tr("{url} returned {status}", url=url, status=response.status)
-    return HttpCheckResponse(summary, response.status, response.body, remaining_s / DAY_S, _get_issuer(certificate))
+def describe_result(result: ProbeResult) -> str:
+    """Say which status an address returned, or why it didn't respond."""
+    url, is_probe, _ = result.url.partition(CHECK_PATH)
+    if isinstance(result.cause, ssl.SSLCertVerificationError):
+        return tr("{url} has an untrusted certificate: {reason}", url=url, reason=result.cause.verify_message)
+    if not result.status:
+        return tr("can't reach {url}: {reason}", url=url, reason=result.reason)
+    if is_probe and result.status in {HTTPStatus.OK, HTTPStatus.NOT_FOUND}:
+        return tr("{url} is serving something other than this server's web app", url=url)
+    return tr("{url} returned {status}", url=url, status=result.status)
 
 
-def _report_failure(url: str, cause: BaseException | None, reason: str) -> HttpCheckResponse:
-    if isinstance(cause, ssl.SSLCertVerificationError):
-        return HttpCheckResponse(
-            tr("{url} has an untrusted certificate: {reason}", url=url, reason=cause.verify_message)
-        )
-    return HttpCheckResponse(tr("can't reach {url}: {reason}", url=url, reason=reason))
-
-
-def _get_issuer(certificate: Mapping[str, Any] | None) -> str:
-    """Return the organisation that issued a certificate, or ""."""
-    names = dict(pair for part in (certificate or {}).get("issuer", ()) for pair in part)
-    return str(names.get("organizationName", ""))
-
-
-def _create_tls_context(config: Config) -> ssl.SSLContext:
-    """Trust the system's CAs and `[tls] ca_file`. Raises: OSError."""
-    context = ssl.create_default_context()
-    if config.tls.ca_file:
-        context.load_verify_locations(Path(config.tls.ca_file).expanduser())
-    return context
+def get_days_left(result: ProbeResult) -> float:
+    """Return the number of days until the server's certificate expires."""
+    _, expires_s = result.validity
+    return (expires_s - time.time()) / DAY_S

@@ -41,6 +41,7 @@ OWN_NAMES = (
     "database-damaged",
     "database-tables.txt",
     "home-address",
+    "reached-url",
     "metadata.sqlite3*",
     "nightly-export.json",
     "node_disk_*",

@@ -12,7 +12,8 @@ from cloudgrpc import config, deployment
 from cloudgrpc.config.settings import is_home_url
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.meta.accounts import locales
-from cloudgrpc.setup import machine, region, server_defaults
+from cloudgrpc.network import rpc
+from cloudgrpc.setup import address_change, machine, region, server_defaults
 from cloudgrpc.setup.settings_file import SettingsFile
 from cloudgrpc.terminal.language import tr
 from cloudgrpc.trust import private_files
@@ -59,11 +60,13 @@ def build(options: ServeOptions, state: ServerState) -> SettingsFile:
     url, owner = choose_url_and_owner(options, before)
     settings.put("alerts", emails=[owner, *before.alerts.emails[1:]])
     address = format_address(url)
+    state.is_home_open |= _is_home_open(before)
     if address != state.address:
         _put_address(settings, url)
         state.address = address
     _put_time_zone(settings, is_new=not text)
     settings.put_assignments(options.assignments)
+    _close_unused_home_port(settings, state)
     server_defaults.put_common(settings, is_new=not text)
     # The admin may have written a config.toml before the first start.
     if not (state.disks or state.cluster_id or state.is_recovering):
@@ -97,8 +100,12 @@ def _put_address(settings: SettingsFile, url: str) -> None:
         current = json.decode(json.encode(getattr(before, section)))
         settings.put(section, **{key: value for key, value in values.items() if value != current[key]})
 
-    change("web", public_url=url, host="0.0.0.0" if is_container or is_home_url(url) else "")
-    change("web", other_urls=[other for other in before.web.other_urls if _host(other) != parts.hostname])
+    is_home_open = _is_home_open(before)
+    address_change.put_url(settings, url, is_home_open=is_home_open)
+    if is_container or is_home_url(url):
+        change("web", host="0.0.0.0")
+    elif is_direct or not is_home_open:
+        change("web", host="")
     # A container's port is mapped to the one in the URL.
     if is_container or is_direct:
         change("web", port=config.Web().port if is_container else parts.port or 80)
@@ -110,13 +117,21 @@ def _put_address(settings: SettingsFile, url: str) -> None:
             change("gateway", trusted_proxies=[] if is_home_url(url) else PRIVATE_NETWORKS)
         else:
             change("gateway", trusted_proxies=[] if is_direct else LOOPBACK_NETWORKS)
-    # Remote nodes join on the gateway's own ports, because the proxy may not forward gRPC.
-    if before.cluster.gateway_host in {"", _host(before.web.public_url)}:
-        change("cluster", gateway_host=parts.hostname)
 
 
-def _host(url: str) -> str:
-    return urlsplit(url).hostname or ""
+def _is_home_open(saved: Config) -> bool:
+    return saved.web.has_home_http_url and not rpc.is_loopback(saved.web_host)
+
+
+def _close_unused_home_port(settings: SettingsFile, state: ServerState) -> None:
+    """Stop listening on the network once the admin removes the home address. A container's ports are up to Docker."""
+    current = settings.load([])
+    was_removed = state.is_home_open and not current.web.has_home_http_url
+    # A proxy on another machine still needs the port.
+    has_local_proxy = list(current.gateway.trusted_proxies) == LOOPBACK_NETWORKS
+    if was_removed and has_local_proxy and not deployment.is_container():
+        settings.put("web", host="")
+    state.is_home_open = _is_home_open(current)
 
 
 def _put_time_zone(settings: SettingsFile, *, is_new: bool) -> None:

@@ -52,6 +52,8 @@ class ServerState(msgspec.Struct):
     # The URL and deployment that the network settings were written for. They're only rewritten when this changes,
     # so that the admin's edits are kept.
     address: str = ""
+    # Whether the home network could reach the web app over plain HTTP when the server last started.
+    is_home_open: bool = False
     is_owner_pending: bool = False
     # True until a new server has passed its file test. The image's healthcheck.sh reads this.
     is_first_start: bool = False

@@ -10,6 +10,7 @@ from cloudgrpc.serve import disks
 from cloudgrpc.serve.health import open_admin_client
 from cloudgrpc.serve.options import report
 from cloudgrpc.serve.state import edit_state, read_state
+from cloudgrpc.setup.address_change import describe_kept_home_url
 from cloudgrpc.terminal import qr_code
 from cloudgrpc.terminal.language import tr
 from cloudgrpc.trust import secrets_backup
@@ -28,6 +29,8 @@ def show(config: Config, notes: Sequence[str]) -> None:
     state = read_state(config.data_folder)
     url = config.web.public_url
     lines = ["", tr("CloudGrpc is running at {address}", address=url)]
+    if state.is_home_open:
+        lines += describe_kept_home_url(config)
     if url.startswith("https:"):
         lines.append(tr("Point your reverse proxy or tunnel to port {port}, using plain HTTP.", port=config.web.port))
     if config.web.admin:

@@ -20,10 +20,10 @@ from cloudgrpc.doctor.checks_ports import find_listening_program
 from cloudgrpc.errors import SetupFailed
 from cloudgrpc.network import home_address
 from cloudgrpc.network.local_addresses import get_own_address, is_own_address
-from cloudgrpc.setup import takeover
+from cloudgrpc.setup import address_change, machine, takeover
 from cloudgrpc.setup.answers import is_yes
 from cloudgrpc.setup.service_user import HOME as SERVICES_HOME
-from cloudgrpc.setup.service_user import as_user
+from cloudgrpc.setup.service_user import RECORDS, as_user
 from cloudgrpc.terminal import yes_no
 from cloudgrpc.terminal.language import tr
 
@@ -37,6 +37,8 @@ HOST_NAME = re.compile(r"(?a)([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)+[a-z][a-z0-9
 HOME = "home"
 # The port that a tunnel forwards to. Also used on the home network if another program is using port 80.
 FALLBACK_PORT = 8000
+# The home address's port. A tunnel that was pointed there must keep working after that address is closed.
+HOME_PORT_RECORD = RECORDS / "home-port"
 
 
 class ServerAccessMode(Enum):
@@ -57,8 +59,23 @@ def get_host(config: Config) -> str:
 
 def plain_port(config: Config) -> int:
     """Return the port that Caddy serves plain HTTP on when the server has no public domain."""
+    return _get_url_port(config) or int(machine.read(HOME_PORT_RECORD) or FALLBACK_PORT)
+
+
+def remember_home_port(config: Config) -> None:
+    if port := _get_url_port(config):
+        machine.write(HOME_PORT_RECORD, str(port).encode())
+
+
+def is_home_closed(config: Config) -> bool:
+    """Return whether the admin has removed the home address, whose port is now only for the tunnel."""
+    return not _get_url_port(config) and bool(machine.read(HOME_PORT_RECORD))
+
+
+def _get_url_port(config: Config) -> int:
+    """Return the port in the server's first plain HTTP address, or 0 if it has none."""
     plain_urls = [url for url in (config.web.public_url, *config.web.other_urls) if url.startswith("http:")]
-    return (urlsplit(plain_urls[0]).port or 80) if plain_urls else FALLBACK_PORT
+    return (urlsplit(plain_urls[0]).port or 80) if plain_urls else 0
 
 
 def is_home_host(host: str) -> bool:
@@ -193,15 +210,8 @@ class AddressQuestions:
         return is_yes(self._answer("tunnel", question, yes_no.get_answer_word(is_yes=is_likely)), "--tunnel")
 
     def _save_plain(self, url: str) -> None:
-        host = urlsplit(url).hostname or ""
-        gateway_host = self._choose_gateway_host(host if url.startswith("http:") else get_own_address() or host)
-        self._settings.put("web", public_url=url)
-        other_urls = [other for other in self._settings.load([]).web.other_urls if urlsplit(other).hostname != host]
-        if url.startswith("https:") and get_reach(self._before) is ServerAccessMode.HOME:
-            # Keep the old URL working for phones that were set up on the home network.
-            other_urls = sorted({self._before.web.public_url, *other_urls})
-        self._put_other_urls(other_urls)
-        self._settings.put("cluster", gateway_host=gateway_host)
+        address_change.put_url(self._settings, url, is_home_open=get_reach(self._before) is ServerAccessMode.HOME)
+        self._settings.put("cluster", gateway_host=self._choose_gateway_host())
         config = self._settings.load([])
         own_ports = {
             config.web.port,
@@ -220,12 +230,14 @@ class AddressQuestions:
             )
         _check_ports(plain_port(config), config.program_port)
 
-    def _choose_gateway_host(self, default: str) -> str:
-        """Return the host that remote nodes connect to. It tracks the web app's address unless the admin set it."""
-        earlier = self._before.cluster.gateway_host
-        follows_page = get_reach(self._before) is ServerAccessMode.HOME and earlier == get_host(self._before)
-        is_chosen = earlier and not follows_page and not (self._may_follow and is_stale_ip(earlier))
-        host = self._flag("address_for_boxes", earlier if is_chosen else default).lower() or default
+    def _choose_gateway_host(self) -> str:
+        """Return the host that remote nodes connect to, after `put_url`. A flag overrides it."""
+        config = self._settings.load([])
+        is_tunnel = config.web.public_url.startswith("https:")
+        default = (is_tunnel and get_own_address()) or get_host(config)
+        saved = config.cluster.gateway_host
+        is_kept = saved == self._before.cluster.gateway_host and not (self._may_follow and is_stale_ip(saved))
+        host = self._flag("address_for_boxes", saved if is_kept else default).lower() or default
         url = parse_server_url(host)
         if not url or url.ascii_host != host:
             raise SetupFailed(reason=tr("--address-for-boxes must be a hostname or an IPv4 address, without a port"))
@@ -267,11 +279,9 @@ class AddressQuestions:
         if self._settings.load([]).cluster.gateway_host:
             self._settings.put("cluster", gateway_host="")
             # Caddy no longer serves plain HTTP.
-            self._put_other_urls([url for url in self._before.web.other_urls if url.startswith("https:")])
-
-    def _put_other_urls(self, urls: list[str]) -> None:
-        if tuple(urls) != self._settings.load([]).web.other_urls:
-            self._settings.put("web", other_urls=urls)
+            urls = [url for url in self._before.web.other_urls if url.startswith("https:")]
+            if tuple(urls) != self._before.web.other_urls:
+                self._settings.put("web", other_urls=urls)
 
 
 def _parse_host_port(typed: str) -> str:

@@ -12,6 +12,7 @@ from cloudgrpc.doctor.checks_public import diagnose_web_app
 from cloudgrpc.network import home_address
 from cloudgrpc.setup import address, gateways, local_nodes, machine, nightly_export, recovery_sheet
 from cloudgrpc.setup.address import ServerAccessMode
+from cloudgrpc.setup.address_change import describe_kept_home_url
 from cloudgrpc.setup.service_user import HOME, RECORDS
 from cloudgrpc.terminal import qr_code, render
 from cloudgrpc.terminal.language import format_name_list, tr
@@ -158,6 +159,8 @@ Once the old domain has expired, run:  {cloudgrpc:setup --set 'web.former_hosts=
 
 
 def _show_tunnel(config: Config, *, is_new: bool) -> None:
+    for line in describe_kept_home_url(config) if is_new else []:
+        print(line)
     problem = diagnose_web_app(config)
     if is_new or problem:
         target = f"http://localhost:{address.plain_port(config)}"

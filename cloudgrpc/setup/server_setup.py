@@ -204,6 +204,7 @@ def _finish_public(config: Config, outcome: final_summary.SetupOutcome, *, had_n
 
 def _finish_plain(config: Config, outcome: final_summary.SetupOutcome) -> None:
     """Check the web app over loopback, because the admin may not have set up their tunnel or hostnames yet."""
+    address.remember_home_port(config)
     url = f"http://127.0.0.1:{address.plain_port(config)}"
     if not machine.wait_for(tr("Waiting for the web app…"), lambda: not diagnose_web_app(config, url), START_TIMEOUT_S):
         advice = tr("for details, run: sudo journalctl -u caddy")
@@ -288,6 +289,7 @@ def render_site(config: Config, acme_url: str) -> str:
     parts = (SITE.name, "public.caddy" if is_public else "plain.caddy")
     return Template("".join(machine.read(machine.FILES / name) for name in parts)).substitute(
         port=address.plain_port(config),
+        bind="bind 127.0.0.1" if address.is_home_closed(config) else "",
         program_port=config.program_port,
         # On a server that isn't public, pass X-Forwarded-For on unchanged. plain.caddy has already replaced any value
         # that didn't come from this machine.

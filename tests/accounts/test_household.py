@@ -60,12 +60,15 @@ def test_household_is_listed_only_on_small_private_home_server(mother):
     assert list_household(mother) == []
 
 
-def test_household_is_not_listed_on_server_with_public_url(mother):
+def test_household_is_only_listed_behind_tunnel_if_home_address_remains(mother):
     cluster = mother.cluster
     admin(cluster, "user", "add", "lea@no-mail.invalid", "Léa", "--quota", "0MB", "--yes")
     cluster.kill_gateway()
     cluster.start_gateway(web_public_url="https://drive.example.org")
     assert list_household(mother) == []
+    cluster.kill_gateway()
+    cluster.start_gateway(web_public_url="https://drive.example.org", web_other_urls='["http://drive.home.arpa"]')
+    assert list_household(mother) == ["Léa"]
 
 
 def test_phone_confirms_clock_after_weeks_of_downtime_without_time_server(mother):

@@ -26,6 +26,7 @@ from support.servers.compose_project import EMAIL, PATIENCE_S, ComposeProject
 from support.servers.docker_engine import run_engine
 from support.servers.family import SIGN_IN_LINK, take_photo, upload_via_web_app
 from support.servers.smtp import SelfSignedCertificate
+from support.servers.web_tunnel import TUNNEL_ADDRESS, WebTunnel
 from support.waiting import wait_until
 
 pytestmark = [pytest.mark.release, pytest.mark.on_disk, pytest.mark.timeout(3000)]
@@ -118,6 +119,27 @@ def test_home_server_shares_a_nas_with_other_apps_and_survives_late_and_lost_dis
     replace_second_disk(project)
     assert [path.stat().st_ctime_ns for path in others] == change_times
     assert "Traceback" not in project.logs()
+
+
+def test_tunnel_keeps_home_address_loses_no_photo_and_alerts_when_broken(engine, tmp_path):
+    project = configure_home_server(engine, copy_source(tmp_path / "clone"), tmp_path)
+    project.sh("docker compose up -d --build --wait")
+    tunnel = WebTunnel(engine.network, engine.phone, tmp_path)
+    # A real tunnel's certificate is from a public CA.
+    shutil.copy(tunnel.certificate.file, project.folder / "data/tunnel.pem")
+
+    def change_address():
+        variables = "\n      SSL_CERT_FILE: /data/tunnel.pem\n      CLOUDGRPC_ALERTS_DELAY_S: 4"
+        edit_compose_file(project, f"URL: {HOME_URL}", f"URL: https://{TUNNEL_ADDRESS}{variables}")
+        project.sh("docker compose up -d --wait")
+        project.wait(lambda: "is running at" in project.logs())
+        return project.logs()
+
+    def restart():
+        project.sh("docker compose restart")
+        project.wait(lambda: project.succeeds("serve --check"))
+
+    tunnel.run_scenario(HOME_URL, EMAIL, lambda words: project.cloudgrpc(f"{words} || true"), change_address, restart)
 
 
 def configure_home_server(engine, clone, tmp_path):

@@ -6,11 +6,12 @@ from __future__ import annotations
 
 import random
 from contextlib import closing
+from pathlib import Path
 
 import pytest
 from playwright.sync_api import expect
 
-from support.clients.admin_cli import admin, admin_key
+from support.clients.admin_cli import admin, admin_json, admin_key
 from support.clients.android import AndroidAppModel, CameraFile
 from support.clients.browser_tab import CHROMIUM_PROGRAMS, launch_browser
 from support.clients.console_tab import ConsoleTab
@@ -182,3 +183,28 @@ def test_guest_upload_is_sent_in_parts_and_resumes_after_lost_part(visit, user, 
     assert offsets[:3] == [0, 1 << 20, 1 << 20]
     (stored,) = user.ls(folder).files
     assert (stored.filename, user.download(stored.file_id)) == ("Jean - film.bin", film.read_bytes())
+
+
+def test_page_at_home_lists_family_and_gives_phone_apps_the_tunnel_address(make_cluster, visit):
+    port, tunnel = free_port(), "https://nas.example.org"
+    home = f"http://{HOSTNAME}:{port}"
+    web = {"web_port": port, "web_public_url": tunnel, "web_other_urls": f'["{home}"]'}
+    cluster = make_cluster(nodes=1, site_sells="false", site_join="invitation", **web, **IDLE)
+    admin(cluster, "user", "add", "papa@no-mail.invalid", "Papa", "--yes")
+    (link,) = admin_json(cluster, "sign-in-link", "lea@example.org")["other_urls"]
+    lea = visit(cluster, link, "phone", base_url=home)
+    with lea.page.expect_response("**/ReportTime"):
+        lea.press("Open my files")
+
+    lea.page.goto("/connect")
+    lea.field("Platform").select_option("Android")
+    expect(lea.field("Server address")).to_have_value(tunnel)
+    expect(lea.page.get_by_role("main")).not_to_contain_text("skip photos")
+    lea.field("Platform").select_option("Windows")
+    expect(lea.field("Server address")).to_have_value(home)
+
+    lea.page.goto("/")
+    lea.give(Path(__file__))
+    lea.menu(Path(__file__).name, "Share")
+    lea.press("Add people")
+    expect(lea.page.get_by_role("option", name="Papa")).to_be_visible()

@@ -126,6 +126,33 @@ def test_container_listens_on_its_fixed_port(tmp_path: Path) -> None:
     assert (config.web_host, config.web.port) == ("0.0.0.0", 8080)
 
 
+def get_addresses(config: Config) -> tuple[object, ...]:
+    return config.web_host, config.web.other_urls, config.cluster.gateway_host
+
+
+@pytest.mark.lengthy
+def test_tunnel_keeps_home_address_until_admin_closes_it(tmp_path: Path) -> None:
+    state = ServerState()
+    configure(tmp_path, state, "http://nas.local:8000")
+    for url in ("https://a.example.org", "https://b.example.org"):
+        assert get_addresses(configure(tmp_path, state, url)) == ("0.0.0.0", ("http://nas.local:8000",), "nas.local")
+    assert get_addresses(configure(tmp_path, state, "http://box.local:8000")) == ("0.0.0.0", (), "box.local")
+
+    configure(tmp_path, state, "https://a.example.org")
+    path = tmp_path / "config.toml"
+    path.write_text(path.read_text().replace('["http://box.local:8000"]', "[]"))
+    for url in ("", "https://b.example.org"):
+        assert get_addresses(configure(tmp_path, state, url)) == ("127.0.0.1", (), "box.local")
+
+
+@pytest.mark.lengthy
+@pytest.mark.parametrize("first", [["http://localhost:8080"], ["http://nas.local:8080", "web.host=127.0.0.1"]])
+def test_tunnel_does_not_open_home_address_that_was_closed(tmp_path: Path, first: list[str]) -> None:
+    state = ServerState()
+    configure(tmp_path, state, *first)
+    assert get_addresses(configure(tmp_path, state, "https://a.example.org")) == ("127.0.0.1", (), "a.example.org")
+
+
 def test_restart_keeps_changed_settings(tmp_path: Path) -> None:
     state = ServerState()
     configure(tmp_path, state, "https://drive.example.org", "web.host=10.0.0.5", "site.join=closed")

@@ -10,6 +10,7 @@ import pexpect
 import pytest
 
 from support import recovery_sheet
+from support.servers.web_tunnel import TUNNEL_ADDRESS, TUNNEL_HOSTNAME, WebTunnel
 from support.servers.world import ADMIN_EMAIL, KIT, QUICK
 from support.waiting import wait_until
 
@@ -201,3 +202,24 @@ def recover_in_place(server, curl):
     steps = [(r"Continue\?", "y"), ("recovery sheet", code), (r"Continue\?", "y")]
     assert "The recovery is complete" in run_setup(server, "--recover", steps)
     assert not server.sh(f"find {data}/secrets {data}/damaged-database-* {data}/metadata* -user root")
+
+
+def test_tunnel_keeps_home_address_loses_no_photo_and_alerts_when_broken(booted_world, tmp_path):
+    home = booted_world.internet.host(nat=True)
+    server = booted_world.machine(home)
+    server.add_disks(*DISKS)
+    server.sh(f"sudo cloudgrpc setup --yes --sells no --email {ADMIN_EMAIL} {QUICK}")
+    tunnel = WebTunnel(home.inside, booted_world.internet.add_phone(home), tmp_path)
+    # A real tunnel has a public hostname, and a certificate from a public CA.
+    server.write_hosts(f"{TUNNEL_ADDRESS} {TUNNEL_HOSTNAME}\n")
+    server.put("/usr/local/share/ca-certificates/tunnel.crt", tunnel.certificate.file.read_bytes())
+    server.sh("update-ca-certificates")
+    tunnel.run_scenario(
+        PAGE,
+        ADMIN_EMAIL,
+        run=lambda words: server.sh(f"cloudgrpc {words} 2>/dev/null || true"),
+        change_address=lambda: server.sh(f"cloudgrpc setup --yes --domain {TUNNEL_HOSTNAME}"),
+        restart=lambda: server.sh("systemctl restart cloudgrpc-gateway"),
+    )
+    server.sh("cloudgrpc setup --yes --set 'web.other_urls=[]'")
+    tunnel.check_home_is_closed(PAGE, 80)

@@ -8,7 +8,6 @@ from __future__ import annotations
 import ipaddress
 from typing import TYPE_CHECKING
 
-from cloudgrpc.config.settings import is_home_url
 from cloudgrpc.core.accounts.site import CLOSED, INVITATION
 from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.meta.accounts import users
@@ -24,11 +23,11 @@ MAX_MEMBERS = 20
 
 
 class Household:
-    def __init__(self, database: Database, site: SiteAdmin, clock: ClockMonitor, public_url: str) -> None:
+    def __init__(self, database: Database, site: SiteAdmin, clock: ClockMonitor, *, is_at_home: bool) -> None:
         self._db = database
         self._site = site
         self._clock = clock
-        self._is_at_home = is_home_url(public_url)
+        self._is_at_home = is_at_home
 
     async def get_members(self) -> dict[str, str]:
         """Map each member's email address to their name. The result is empty if this isn't a family server."""

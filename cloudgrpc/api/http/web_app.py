@@ -74,6 +74,7 @@ def build_app(
     new_account_bytes: int,
     app_color: str = "",
     public_url: str = "",
+    has_home_url: bool = False,
     oidc_name: str = "",
     has_tls: bool = False,
     routes: Sequence[BaseRoute] = (),
@@ -112,6 +113,10 @@ def build_app(
             "termsVersion": (await site.terms()).version,
             "site": branding.build_public_settings(await site.get_cached()),
         }
+        if has_home_url:
+            initial_data["hasHomeUrl"] = True
+            if public_url.startswith("https:") and is_home_url(origins.OTHER_URL.get()):
+                initial_data["remoteUrl"] = public_url.rstrip("/")
         response = files.index(request, initial_data)
         runner.cookie.renew(request, response)
         return response

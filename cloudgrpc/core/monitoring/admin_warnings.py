@@ -539,6 +539,14 @@ class ProxyDown(MachineWarning):
     hint = "{remedy:start_proxy}"
 
 
+class AddressUnreachable(AdminWarning):
+    code = "address_unreachable"
+    words = "The server can't be reached at {host} ({error})."
+    hint = "Check your internet connection and your tunnel or proxy. With Tailscale, check that its key hasn't expired."
+    host: str
+    error: str
+
+
 class ProxyUntrusted(AdminWarning):
     code = "proxy.untrusted"
     words = "Browsers don't trust {host}: {error}."

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.doctor import checks_public
 from cloudgrpc.doctor.checks_trust import EXPIRY_WARNING_DAYS
 from cloudgrpc.doctor.live_test.dialogue import StepFailed, StepSkipped
+from cloudgrpc.integrations import address_probe
 from cloudgrpc.terminal import terminal
 from cloudgrpc.terminal.language import tr
 
@@ -23,13 +24,14 @@ def try_certificate(dialogue: LiveTestDialogue) -> None:
     if not config.web.port or not url.startswith("https:"):
         raise StepSkipped("no_https", tr("the web app has no HTTPS URL"))
     dialogue.show(checks_public.check_tls(config))
-    page = checks_public.fetch_web_app(config)
+    page = address_probe.probe(config)
     dialogue.record(http_status=page.status)
-    if page.status != 200:
+    if not page.proxy_check:
         raise StepFailed("page_unreachable_or_untrusted")
+    days_left = checks_public.get_days_left(page)
     # Leave the issuer's name out of the report, because a private CA may be named after its owner.
-    dialogue.record(days_left=round(page.days_left), is_lets_encrypt=page.issuer == LETS_ENCRYPT)
-    if page.days_left < EXPIRY_WARNING_DAYS:
+    dialogue.record(days_left=round(days_left), is_lets_encrypt=page.issuer == LETS_ENCRYPT)
+    if days_left < EXPIRY_WARNING_DAYS:
         dialogue.report_difference("certificate_ends_soon", tr("the certificate should have been renewed by now"))
     if not terminal.can_ask():
         return

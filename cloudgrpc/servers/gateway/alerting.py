@@ -4,9 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import shutil
-import socket
-import ssl
-import time
 from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING
@@ -21,7 +18,7 @@ from cloudgrpc.core.monitoring.alerts import AlertChanges
 from cloudgrpc.errors import CloudError
 from cloudgrpc.meta.accounts import notification_lists
 from cloudgrpc.network import home_address
-from cloudgrpc.network.local_addresses import is_own_address
+from cloudgrpc.servers.gateway.address_monitor import AddressMonitor
 from cloudgrpc.servers.gateway.full_disk import FULL_BYTES
 
 if TYPE_CHECKING:
@@ -39,13 +36,9 @@ if TYPE_CHECKING:
 # The interval between probes of an external service, as a multiple of the alert delay.
 PROBE_INTERVAL_FACTOR = 5
 
-CONNECT_TIMEOUT_S = 10.0
 LANGUAGE_LOOKUP_S = 2.0
 # How long a status request waits for a proxy on this machine.
 RECHECK_TIMEOUT_S = 2.0
-# Automatic renewal starts when a third of the certificate's lifetime is left, so renewal must have failed if only this
-# fraction remains.
-EXPIRY_WARNING_FRACTION = 1 / 6
 # Disk space is low when it's below both thresholds. The cache stops growing at 2 GiB of free space, so it never
 # triggers the warning.
 LOW_DISK_BYTES = 1536 << 20
@@ -62,19 +55,24 @@ class AlertProbes:
         self._config = config
         self._external = external
         self._folder = config.data_folder.resolve()
-        probes: list[Callable[[], Awaitable[list[AdminWarning]]]] = []
-        if external.campay:
-            probes.append(partial(_probe_campay, external.campay))
-        if config.gateway.has_proxy and config.web.public_url.startswith("https:"):
-            probes.append(partial(asyncio.to_thread, _probe_public_certificate, config))
         fresh_s = PROBE_INTERVAL_FACTOR * config.alerts.delay_s
-        self._probes = [ReadCache[list[admin_warnings.AdminWarning]](probe, fresh_s, initial=[]) for probe in probes]
+        self._probes: list[ReadCache[list[AdminWarning]]] = []
+        if external.campay:
+            self._probes.append(ReadCache(partial(_probe_campay, external.campay), fresh_s, initial=[]))
+        self._address = AddressMonitor(config)
+        self._address_probe: ReadCache[list[AdminWarning]] = ReadCache(
+            partial(asyncio.to_thread, self._address.check), fresh_s, initial=[]
+        )
+        if config.gateway.has_proxy and config.web.public_url.startswith("https:"):
+            self._probes.append(self._address_probe)
         if config.cluster.gateway_host:
             # Avahi runs on this machine, so it can be queried more often.
             self._probes.append(ReadCache(partial(_probe_local_name, config), config.alerts.delay_s, initial=[]))
 
     async def refresh(self) -> None:
         """Update the probes, always retrying failed ones so that a one-off failure doesn't look persistent."""
+        if self._address.is_unconfirmed and not self._address_probe.value:
+            self._address_probe.invalidate()
         await asyncio.gather(*(probe.refresh() if probe.value else probe.get() for probe in self._probes))
 
     async def get_warnings(self) -> list[AdminWarning]:
@@ -175,39 +173,3 @@ async def _probe_campay(campay: CampayClient) -> list[AdminWarning]:
     except CloudError as error:
         return [admin_warnings.CampayFailing(error=str(error))]
     return []
-
-
-def _probe_public_certificate(config: Config) -> list[AdminWarning]:
-    """Check the proxy's certificate the way a browser would.
-
-    Note that a server often can't reach its own public address.
-    """
-    url = urlsplit(config.web.public_url)
-    context = ssl.create_default_context()
-    host = url.hostname or ""
-    try:
-        if config.tls.ca_file:
-            context.load_verify_locations(config.tls.ca_file)
-        with (
-            socket.create_connection((host, url.port or 443), CONNECT_TIMEOUT_S) as sock,
-            context.wrap_socket(sock, server_hostname=host) as tls_sock,
-        ):
-            certificate = tls_sock.getpeercert() or {}
-    except ssl.SSLCertVerificationError as error:
-        return [admin_warnings.ProxyUntrusted(host=host, error=error.verify_message)]
-    except ConnectionRefusedError:
-        # If the address doesn't belong to this machine, a router may have refused the connection.
-        return [admin_warnings.ProxyDown()] if _is_local_host(host) else []
-    except (OSError, ValueError):
-        return []
-    issued_s, expires_s = (ssl.cert_time_to_seconds(str(certificate[key])) for key in ("notBefore", "notAfter"))
-    if expires_s - time.time() > (expires_s - issued_s) * EXPIRY_WARNING_FRACTION:
-        return []
-    return [admin_warnings.ProxyCertificateExpiring(host=host, ends_at=int(expires_s) * 1_000_000)]
-
-
-def _is_local_host(host: str) -> bool:
-    try:
-        return any(is_own_address(str(info[4][0])) for info in socket.getaddrinfo(host, None))
-    except OSError:
-        return False

@@ -127,7 +127,8 @@ def _build_internal_listener(
         proxies=_get_trusted_proxies(config),
         watched=[*build_routes(metrics), probe_route(IN_SERVICE_PATH, proxy_readiness.is_in_service)],
     )
-    return HttpListener(app, config.gateway.get_listen_host(config.http.host), config.http.port, "[http] port")
+    host = config.gateway.get_listen_host(config.http.host)
+    return HttpListener(app, host, config.http.port, "[http] port", proxies=_get_trusted_proxies(config))
 
 
 def _build_release_download_listener(config: Config, components: GatewayComponents) -> HttpListener:
@@ -237,6 +238,7 @@ def _build_web_listener(
         new_account_bytes=config.drive.new_account_mb * MIB,
         app_color=config.apps.color if config.apps.enabled else "",
         public_url=config.web.public_url,
+        has_home_url=config.web.has_home_http_url,
         oidc_name=config.oidc.display_name,
         has_tls=is_secure,
         routes=[
@@ -272,6 +274,7 @@ def _build_web_listener(
         tls=tls,
         is_tls_optional=bool(proxies.networks),
         silence_s=config.drive.silence_s,
+        proxies=proxies,
     )
 
 

@@ -110,7 +110,7 @@ class AccountComponents:
         registry.add({"shared quotas": MaintenanceTask(self.user_admin.update_shared_quotas)})
         self.site = SiteAdmin(database, config)
         registry.add(close=self.site.close)
-        self.household = Household(database, self.site, cluster.clock, config.web.public_url)
+        self.household = Household(database, self.site, cluster.clock, is_at_home=config.web.has_home_http_url)
 
 
 class PaymentComponents:

@@ -4128,6 +4128,7 @@ export interface Concerns {
   "task_failing": { node_id: string; task: string; gateway: string; error: string };
   "mail": { node_id: string; error: string };
   "campay": { node_id: string; error: string };
+  "address_unreachable": { node_id: string; host: string; error: string };
   "proxy.untrusted": { node_id: string; host: string; error: string };
   "proxy.ending": { node_id: string; host: string; ends_at: number };
   "backup.failed": { node_id: string; error: string };

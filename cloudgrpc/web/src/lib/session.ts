@@ -50,6 +50,10 @@ interface StartupData {
   hasNoCodes?: boolean;
   /** True if the server's links only work on its local network. */
   isAtHome?: boolean;
+  /** True if the server has an address on a home network, even if it also has a tunnel. */
+  hasHomeUrl?: boolean;
+  /** The address that works everywhere, if this page was opened at the server's home address. */
+  remoteUrl?: string;
   termsVersion?: string;
   site?:
     & Record<"name" | "logo" | "text" | "termsUrl" | "join" | "currency" | "email" | "phone" | "whatsapp", string>
@@ -81,7 +85,7 @@ export async function refreshAccount(): Promise<void> {
   localStorage.setItem(SESSION_EXPIRY, String(Date.parse(answer.sessionExpiresAt ?? "") - clockLagMs.peek()));
   // Report this device's time to a home server. Its network may have no time server, and it won't free any space until
   // another clock confirms its own.
-  if (startupData.isAtHome && !answer.closesAt) {
+  if (startupData.hasHomeUrl && !answer.closesAt) {
     call("AuthService/ReportTime", { time: new Date().toISOString() }).catch(() => {});
   }
 }

@@ -63,6 +63,8 @@ function SetupSteps(): JSX.Element {
   const names = Object.keys(SYSTEMS);
   const [name, setName] = useState(names.find((one) => SYSTEMS[one].agent.test(navigator.userAgent)) ?? names[0]);
   const { sources, isPhone } = SYSTEMS[name];
+  // An app keeps its first address, and a phone leaves the house.
+  const server = (isPhone && startupData.remoteUrl) || location.origin;
   return (
     <section class="connecting">
       <div>
@@ -92,7 +94,7 @@ function SetupSteps(): JSX.Element {
         </li>
         <li>
           {t("Open the app, choose “Log in” and enter this address:")}
-          <Copyable label={t("Server address")} text={location.origin} />
+          <Copyable label={t("Server address")} text={server} />
         </li>
         <li>
           {t(
@@ -115,9 +117,9 @@ function SetupSteps(): JSX.Element {
       </ol>
       {isPhone && (
         <>
-          <PhoneWarnings name={name} />
+          <PhoneWarnings name={name} isHomeOnly={!isSecureContext && !startupData.remoteUrl} />
           <p>{t("To skip steps 2 and 3, tap the QR icon next to the app's address field and scan a QR code.")}</p>
-          <PhoneCode key={name} name={name} />
+          <PhoneCode key={name} name={name} server={server} />
         </>
       )}
       <p class="hint">

@@ -5,11 +5,9 @@ import { startupData } from "../../../lib/session.ts";
 import { Link } from "../../../ui/link.tsx";
 import { Icon } from "../../../ui/parts.tsx";
 
-/** `name` is the name of the phone or its operating system. */
-export function PhoneWarnings({ name }: { name: string }): JSX.Element {
-  // A page served over plain HTTP is on the home network. The app keeps using the URL it was set up with, so it can't
-  // reach the server away from home and may skip photos.
-  const maySkipPhotos = name.includes("Android") && !isSecureContext;
+/** `name` is the name of the phone or its operating system. `isHomeOnly`: the app's address only works at home. */
+export function PhoneWarnings({ name, isHomeOnly }: { name: string; isHomeOnly: boolean }): JSX.Element {
+  const maySkipPhotos = name.includes("Android") && isHomeOnly;
   const isApple = /iOS|iPhone|iPad/.test(name);
   return (
     <>

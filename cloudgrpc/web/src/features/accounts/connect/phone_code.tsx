@@ -19,17 +19,17 @@ interface Code {
   link: string;
 }
 
-async function createCode(name: string): Promise<Code> {
+async function createCode(name: string, server: string): Promise<Code> {
   const { qrPath } = await loadQrEncoder();
   const { key, info } = await call("AuthService/AddAccessKey", { options: { name, forDevice: true } });
   // The iOS app expects the fields in this order. We use the user ID because the Android app would read a + in an email
   // address as a space.
-  const link = `nc://login/user:${account.value?.userId}&password:${key}&server:${location.origin}`;
+  const link = `nc://login/user:${account.value?.userId}&password:${key}&server:${server}`;
   return { keyId: info?.keyId ?? "", link, squares: qrPath(link) };
 }
 
 /** `name` is the name to show in the account's list of devices. */
-export function PhoneCode({ name }: { name: string }): JSX.Element {
+export function PhoneCode({ name, server }: { name: string; server: string }): JSX.Element {
   const [code, setCode] = useState<Code | undefined>(undefined);
   const [isUsed, setUsed] = useState(false);
   const work = useAsyncAction();
@@ -60,7 +60,7 @@ export function PhoneCode({ name }: { name: string }): JSX.Element {
           type="button"
           class="button"
           aria-disabled={work.isBusy}
-          onClick={() => work.run(async () => setCode(await createCode(name)))}
+          onClick={() => work.run(async () => setCode(await createCode(name, server)))}
         >
           {t("Show QR code")}
         </button>

@@ -27,7 +27,7 @@ export function addPeople(item: SharedItem): void {
 async function fetchKnownPeople(): Promise<Person[]> {
   const [{ people = [] }, household] = await Promise.all([
     call("SharingService/ListShares", { byPerson: true }),
-    startupData.isAtHome ? call("AuthService/ListHousehold", {}) : undefined,
+    startupData.hasHomeUrl ? call("AuthService/ListHousehold", {}) : undefined,
   ]);
   const byEmail = new Map([...people, ...household?.members ?? []].map((person) => [person.email, person]));
   return sortByName([...byEmail.values()], getName);

@@ -3,6 +3,7 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { copyText } from "../../../lib/clipboard.ts";
 import { t } from "../../../lib/language.ts";
+import { startupData } from "../../../lib/session.ts";
 import { LOCK } from "../../../ui/later_icons.ts";
 import type { Shareable } from "../links.ts";
 import { RowText, Tile } from "./rows.tsx";
@@ -30,5 +31,5 @@ export async function copyMembersLink(file: Shareable, show: () => void): Promis
 }
 
 function getUrl({ fileId, isFolder }: Shareable): string {
-  return location.origin + (isFolder ? `/files?id=${fileId}` : `/preview/${fileId}`);
+  return (startupData.remoteUrl ?? location.origin) + (isFolder ? `/files?id=${fileId}` : `/preview/${fileId}`);
 }
