@@ -297,6 +297,7 @@ def test_check_reports_missing_and_lost_copies_with_exit_codes(site: LocalCluste
     assert any("checked.bin" in finding["subject"] + finding["message"] for finding in report["findings"])
     for path in held:
         path.write_bytes(content)
+    site.wait(lambda: site.rows(f"SELECT state FROM copy WHERE chunk_id = '{chunk}'") == [("good",)] * 2)
 
 
 def test_a_check_counts_unused_files_and_lists_them_on_request(site: LocalCluster) -> None:
