@@ -124,7 +124,10 @@ def _open(timelines: list[Timeline], missing: recovery.MissingNodes, *, is_confi
         if not is_confirmed:
             plan = tr("The server is read-only after a restore. It will be checked, and then accept changes again.")
             confirm(plan, is_asking=missing.is_asking)
-        recovery.allow_writes(None, missing)
+        # The admin chose this database in an earlier run or a rollback, and will be offered the other files next.
+        has_other_files = any(timeline["files_only_there"] for timeline in timelines)
+        are_kept = has_other_files and missing.is_asking and not is_confirmed
+        recovery.allow_writes(None, missing, are_later_files_kept=are_kept)
 
 
 def _take_disks_back(newer: Timeline | None, missing: recovery.MissingNodes) -> None:
