@@ -28,6 +28,7 @@ from support.servers.family import SIGN_IN_LINK, take_photo, upload_via_web_app
 from support.servers.smtp import SelfSignedCertificate
 from support.servers.web_tunnel import TUNNEL_ADDRESS, WebTunnel
 from support.waiting import wait_until
+from support.word_files import build_doc
 
 pytestmark = [pytest.mark.release, pytest.mark.on_disk, pytest.mark.timeout(3000)]
 
@@ -225,6 +226,7 @@ def use_web_app(link, photo):
         tab = BrowserTab(browser, None, "phone", base_url=HOME_URL)
         key = upload_via_web_app(tab, link, photo)
         upload_and_find(tab, photo.with_name("town.jpg"), jpeg(position=DOUALA), "douala")
+        upload_and_find(tab, photo.with_name("letter.doc"), build_doc("Le loyer de mars"), "loyer")
         upload_and_find(
             tab, photo.with_name("scan.pdf"), printed_pages.build_pdf([printed_pages.photograph()]), "brouette"
         )

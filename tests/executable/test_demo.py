@@ -19,6 +19,7 @@ from support.media_files import DOUALA, jpeg
 from support.program import ROOT
 from support.statement_files import build_pdf
 from support.waiting import wait_until
+from support.word_files import build_doc
 
 if TYPE_CHECKING:
     from support.executable import ExecutableDemoCluster
@@ -102,18 +103,20 @@ def test_confined_decoder_reads_excel_and_pdf_statements(demo: ExecutableDemoClu
 
 @printed_pages.needs_tesseract
 @pytest.mark.timeout(600)
-def test_search_finds_scan_by_word_and_photo_by_town(demo: ExecutableDemoCluster) -> None:
+def test_search_finds_scan_and_doc_by_word_and_photo_by_town(demo: ExecutableDemoCluster) -> None:
     enroll_process = demo.start("shell", "--gateway", demo.address, "enroll", "finder@example.com", "Finder")
     output, _ = enroll_process.communicate(f"{demo.code('finder@example.com')}\n", timeout=60)
     assert enroll_process.returncode == Exit.OK, output
     for name, content in {
         "scan.pdf": printed_pages.build_pdf([printed_pages.photograph()]),
         "a.jpg": jpeg(position=DOUALA),
+        "letter.doc": build_doc("Le loyer de mars"),
     }.items():
         (demo.folder / name).write_bytes(content)
         assert demo.shell("upload", name).returncode == Exit.OK
     wait_until(lambda: "a.jpg" in demo.shell("find", "--contents", "douala").stdout, "the photo", seconds=240)
     wait_until(lambda: "scan.pdf" in demo.shell("find", "--contents", "brouette").stdout, "the scan", seconds=240)
+    wait_until(lambda: "letter.doc" in demo.shell("find", "--contents", "loyer").stdout, "the letter", seconds=240)
 
 
 def test_dashboard_runs_full_screen_and_quits_cleanly(demo: ExecutableDemoCluster) -> None:
