@@ -1,6 +1,8 @@
 """Test what the alerts and `doctor` say when the server's own HTTPS address stops working."""
 
+import asyncio
 import socket
+from types import SimpleNamespace
 
 import msgspec
 import pytest
@@ -11,6 +13,7 @@ from cloudgrpc import config
 from cloudgrpc.core.nodes.proxy_check import ProxyCheck
 from cloudgrpc.doctor import checks_proxy
 from cloudgrpc.servers.gateway.address_monitor import AddressMonitor
+from cloudgrpc.servers.gateway.alerting import AlertProbes
 from support.program import HOST
 from support.servers.smtp import SelfSignedCertificate
 
@@ -44,6 +47,7 @@ def load_settings(tunnel, certificate, tmp_path):
             ("data", "folder"): str(tmp_path),
             ("web", "public_url"): f"https://{host}:{tunnel.port}",
             ("web", "port"): tunnel.port,
+            ("gateway", "trusted_proxies"): [HOST],
             ("tls", "ca_file"): str(certificate.file),
         }
         return config.load(None, {}, values, tmp_path)
@@ -75,6 +79,23 @@ def test_alert_needs_earlier_success_at_same_address(tunnel, load_settings, stat
     assert list_warnings_after_restart(load_settings()) == ["address_unreachable"]
     assert run_doctor(load_settings()) == ["wrong"]
     assert list_warnings_after_restart(load_settings("localhost")) == []
+
+
+def test_isolated_failures_cause_no_warning(tunnel, load_settings):
+    monitor = AddressMonitor(load_settings())
+    for response in [Response(FROM_GATEWAY), Response("", 502)] * 2:
+        tunnel.response = response
+        assert monitor.check() == []
+
+
+def test_dead_tunnel_is_confirmed_by_second_check_after_restart(tunnel, load_settings):
+    """Any later, and its alert would be reported as resolved."""
+    AddressMonitor(load_settings()).check()
+    tunnel.response = Response("", 502)
+    probes = AlertProbes(load_settings(), SimpleNamespace(campay=None, mail_fault=lambda: ""))
+    for _ in range(2):
+        asyncio.run(probes.refresh())
+    assert "address_unreachable" in [warning.code for warning in asyncio.run(probes.get_warnings())]
 
 
 def test_hostname_that_does_not_resolve_is_reported(load_settings, monkeypatch):

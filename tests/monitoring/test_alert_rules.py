@@ -76,6 +76,13 @@ def test_flapping_connection_sends_one_alert():
     assert subjects(([[OFFLINE]] * 5 + [[]]) * 50) == ["box is offline"]
 
 
+def test_problem_missed_by_one_check_is_not_resolved_in_another_message():
+    dead_tunnel = admin_warnings.AddressUnreachable(host="nas.example.org", error="HTTP 502")
+    # The server restarts as the reminder falls due, and its first probe doesn't count.
+    minutes = [[FULL, dead_tunnel]] * (DAY + 2) + [[FULL]] + [[FULL, dead_tunnel]] * 30
+    assert [subject.partition(":")[0] for subject in subjects(minutes)[1:]] == ["Reminder"]
+
+
 def test_new_problem_is_reported_while_node_is_offline():
     (_, _), (_, second) = sent_messages([[OFFLINE]] * 30 + [[OFFLINE, FULL]] * 30)
     assert second.text.startswith("New:\n- The disks are 95% full")

@@ -227,7 +227,9 @@ def get_due_message(state: AlertState, now: int, delay_us: int) -> tuple[AlertMe
 
     active = {key: alert for key, alert in state.alerts.items() if not alert.gone_at}
     still_open = [alert for alert in active.values() if alert.is_told]
-    resolved = [alert for alert in state.alerts.values() if alert.gone_at]
+    # A single check can miss a problem, especially the first one after a restart.
+    just_gone = {key: alert for key, alert in state.alerts.items() if alert.gone_at == now}
+    resolved = [alert for alert in state.alerts.values() if 0 < alert.gone_at < now]
 
     has_resolved = any(now - alert.gone_at >= delay_us for alert in resolved)
     is_reminder_due = bool(still_open) and now - state.told_at >= DAY_US
@@ -235,7 +237,7 @@ def get_due_message(state: AlertState, now: int, delay_us: int) -> tuple[AlertMe
     if not (has_news or has_resolved or is_reminder_due):
         return None
 
-    alerts_after = {key: replace(alert, is_told=True) for key, alert in active.items()}
+    alerts_after = just_gone | {key: replace(alert, is_told=True) for key, alert in active.items()}
     message = AlertChanges(list(active.values()), resolved, has_news).message(Locale(ENGLISH))
     return message, replace(state, alerts=alerts_after, told_at=now)
 
