@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from ipaddress import ip_network
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
@@ -128,10 +129,14 @@ def _close_unused_home_port(settings: SettingsFile, state: ServerState) -> None:
     current = settings.load([])
     was_removed = state.is_home_open and not current.web.has_home_http_url
     # A proxy on another machine still needs the port.
-    has_local_proxy = list(current.gateway.trusted_proxies) == LOOPBACK_NETWORKS
-    if was_removed and has_local_proxy and not deployment.is_container():
+    if was_removed and not deployment.is_container() and _has_only_local_proxies(settings.load()):
         settings.put("web", host="")
     state.is_home_open = _is_home_open(current)
+
+
+def _has_only_local_proxies(saved: Config) -> bool:
+    proxies = saved.gateway.trusted_proxies
+    return bool(proxies) and all(ip_network(proxy, strict=False).is_loopback for proxy in proxies)
 
 
 def _put_time_zone(settings: SettingsFile, *, is_new: bool) -> None:

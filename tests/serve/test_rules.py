@@ -153,6 +153,15 @@ def test_tunnel_does_not_open_home_address_that_was_closed(tmp_path: Path, first
     assert get_addresses(configure(tmp_path, state, "https://a.example.org")) == ("127.0.0.1", (), "a.example.org")
 
 
+@pytest.mark.lengthy
+@pytest.mark.parametrize(("proxies", "host"), [('["127.0.0.1"]', "127.0.0.1"), ('["::1", "192.168.1.9"]', "0.0.0.0")])
+def test_closing_home_address_closes_port_unless_proxy_is_elsewhere(tmp_path: Path, proxies: str, host: str) -> None:
+    state = ServerState()
+    configure(tmp_path, state, "http://nas.local:8080")
+    configure(tmp_path, state, "https://a.example.org", f"gateway.trusted_proxies={proxies}")
+    assert configure(tmp_path, state, "", "web.other_urls=[]").web_host == host
+
+
 def test_restart_keeps_changed_settings(tmp_path: Path) -> None:
     state = ServerState()
     configure(tmp_path, state, "https://drive.example.org", "web.host=10.0.0.5", "site.join=closed")
