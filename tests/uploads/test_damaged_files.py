@@ -13,7 +13,7 @@ from support.clients.dav_client import DavClient
 from support.clients.direct_client import DATA, upload_with_checksum
 from support.clients.file_transfers import digest, new_user
 from support.clients.shell_user import ShellUser
-from support.faults.lost_files import lose_files, run_check
+from support.faults.lost_files import delete_last_chunk, lose_files, run_check
 from support.media_files import DOUALA, jpeg
 
 pytestmark = pytest.mark.slow
@@ -76,16 +76,39 @@ def test_forced_upload_sends_content_that_server_thinks_it_has(anna, shell):
         seen.update(anna.cluster.chunks_of(file_id))
 
 
-def test_webdav_lists_damaged_file_with_checksum_that_matches_nothing(anna):
-    dav = DavClient(anna)
-    dav("PUT", "/film", 201, DATA)
-    intact = dav.checksums("/")["film"]
+def test_webdav_checksums_of_damaged_file_only_differ_for_clients_that_download_safely(anna):
+    dav, old_rclone = DavClient(anna), DavClient(anna)
+    dav.agent, old_rclone.agent = "rclone/v1.63.0", "rclone/v1.62.2"
+    dav("PUT", "/film", 201, CONTENT)
+    intact = dav.checksums("/")
+    anna.upload("never-hashed", CONTENT[::-1])
+    lose_files(anna, "/film", "/never-hashed")
+    # Only the listing itself finds this loss.
+    anna.upload("unnoticed", CONTENT[1:])
+    delete_last_chunk(anna, "/unnoticed")
+
+    assert old_rclone.checksums("/") == DavClient(anna).checksums("/") == intact
+    placeholders = dav.checksums("/")
+    assert len({*placeholders.values(), intact["film"]}) == 4
+    assert dav.checksums("/film", "0")["film"] == placeholders["film"]
+
+    for name, content in {"film": CONTENT, "never-hashed": CONTENT[::-1], "unnoticed": CONTENT[1:]}.items():
+        dav("PUT", f"/{name}", 204, content)
+        assert dav.read(f"/{name}") == content
+    assert dav.checksums("/film", "0") == intact
+
+
+def test_download_of_lost_range_says_so_before_first_byte(anna):
+    file_id = anna.upload("film", DATA).file_id
     lose_files(anna, "/film")
-    assert dav.checksums("/")["film"] not in {"", intact}
+    dav = DavClient(anna)
+    assert CookieClient(anna).get(f"/files/{file_id}/film").json()["error"] == "data_lost"
     dav("GET", "/film", 500)
+    dav("GET", "/film", 500, Range="bytes=5-")
+    assert dav("GET", "/film", 206, Range="bytes=0-4").content == DATA[:5]
+    dav("HEAD", "/film", 200)
     dav("PUT", "/film", 204, DATA)
-    assert (dav.checksums("/")["film"], dav.read("/film")) == (intact, DATA)
-    assert run_check(anna) == Exit.OK
+    assert dav.read("/film") == DATA
 
 
 def test_repair_needs_same_content_and_verified_checksum(anna):

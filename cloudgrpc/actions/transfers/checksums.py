@@ -23,7 +23,7 @@ from cloudgrpc.chunks.sealed_store import INLINE_BYTES
 from cloudgrpc.core.transfers.checksums import MAX_EAGER_BYTES, Checksums, is_complete, make_placeholder_checksums
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, count_chunks
 from cloudgrpc.core.transfers.content import ContentDigest
-from cloudgrpc.errors import CloudError, Missing
+from cloudgrpc.errors import CloudError, DataLost, Missing
 from cloudgrpc.meta.files import checksums, chunk_lists, healing
 from cloudgrpc.system import clock
 from cloudgrpc.system.shielding import run_shielded
@@ -75,7 +75,10 @@ class ContentChecksums:
         self._look_at = 0.0
 
     async def get_or_compute(self, account_id: str, version_ids: Sequence[str]) -> dict[str, str]:
-        """Return the checksums of these versions, however long it takes, for an account that may read them."""
+        """Return the checksums of these versions, however long it takes, for an account that may read them.
+
+        A version that was lost before they were computed gets "". One that's only unreachable gets placeholders.
+        """
         results = await self._db.read(checksums.get_complete, version_ids)
         missing = [version_id for version_id in version_ids if version_id not in results]
         semaphore = self._per_account.setdefault(account_id, asyncio.Semaphore(MAX_READS_PER_ACCOUNT))
@@ -86,7 +89,7 @@ class ContentChecksums:
             tasks[version_id].add_done_callback(lambda _: semaphore.release())
         for version_id, task in tasks.items():
             computed = await run_shielded(task)
-            results[version_id] = computed or make_placeholder_checksums(version_id)
+            results[version_id] = make_placeholder_checksums(version_id) if computed is None else computed
         return results
 
     async def verify_claims(self) -> None:
@@ -108,7 +111,10 @@ class ContentChecksums:
         await asyncio.gather(*tasks, return_exceptions=True)
 
     def _start_or_join_read(self, version_id: str, *, is_awaited: bool) -> asyncio.Task[str | None]:
-        """Start reading a version, or join a read in progress. The task's result is None if the read fails."""
+        """Start reading a version, or join a read in progress.
+
+        The task's result is "" if the content is lost, and None if the read fails for another reason.
+        """
         read = self._reads.get(version_id)
         if read is None:
             read = _ContentRead(is_awaited)
@@ -132,7 +138,7 @@ class ContentChecksums:
         except CloudError as error:
             if not isinstance(error, Missing):
                 log.warning("couldn't compute checksums for version %s: %s", version_id, error.code)
-            return None
+            return "" if isinstance(error, DataLost) else None
         else:
             return computed
         finally:

@@ -13,6 +13,7 @@ from cloudgrpc.actions.transfers.access_recheck import AccessRecheck
 from cloudgrpc.actions.transfers.download_buffer import MAX_IN_MEMORY_S, SMALL_BYTES
 from cloudgrpc.actions.transfers.fetches import ChunkFetches
 from cloudgrpc.actions.transfers.read_ahead import ReadAhead
+from cloudgrpc.actions.transfers.readability import check_readable
 from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
 from cloudgrpc.chunks.cache import CachePriority
 from cloudgrpc.core import field_errors
@@ -180,6 +181,7 @@ class Downloads:
     def __init__(self, context: TransferContext, fetches: ChunkFetches | None = None) -> None:
         self.fetches = fetches or ChunkFetches(context)
         self.access_check = context.access_check
+        self._context = context
         self._db = context.db
         self._silence_s = context.silence_s
         self._small_downloads = SmallDownloads(context)
@@ -245,6 +247,12 @@ class Downloads:
                         # the smallest, so that it doesn't time out.
                         piece_bytes = SMALL_BYTES if delivered_bytes() else SLOW_PIECE_BYTES
                     offset += len(data)
+
+    async def check_readable(self, opened: OpenDownload) -> None:
+        """Check that the opened range has good copies online. Raises: DataLost, CopiesUnreachable."""
+        file = opened.file
+        offset = opened.first_position * CHUNK_BYTES + opened.offset
+        await check_readable(self._context, file.name, file.version_id, offset=offset, length=opened.length)
 
     async def read_small(self, opened: OpenDownload) -> bytes | None:
         """Return the requested range of a small file in one piece, or None if the caller must stream it with `send`.

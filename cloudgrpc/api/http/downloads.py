@@ -94,6 +94,10 @@ class FileDownloadRoute:
         content = await self._downloads.read_small(opened) if request.method != "HEAD" else None
         if content is not None:
             return Response(content, status, headers)
+        # A failure after the headers looks like a dropped connection, and by then some programs have started to
+        # overwrite their own copy.
+        if opened.file.is_damaged and request.method != "HEAD":
+            await self._downloads.check_readable(opened)
 
         async def write_body(write: BodyWriter) -> None:
             await self._downloads.send(opened, write, write.delivered_bytes)

@@ -24,8 +24,9 @@ from cloudgrpc.api.webdav.headers import INFINITY
 from cloudgrpc.core.files.mime_types import guess_type
 from cloudgrpc.core.photos.media import MediaInfo
 from cloudgrpc.core.photos.raw_size import read_dimensions
+from cloudgrpc.core.transfers.checksums import make_placeholder_checksums
 from cloudgrpc.core.webdav.conditions import make_etag
-from cloudgrpc.errors import DataLost, DepthInfinite, InvalidField, Missing, PropertiesTooLarge
+from cloudgrpc.errors import DepthInfinite, InvalidField, Missing, PropertiesTooLarge
 from cloudgrpc.meta.files.descriptions import File
 from cloudgrpc.meta.webdav.app_queries import WrittenEntry, get_entry_id
 from cloudgrpc.meta.webdav.checks import get_etags, get_modified_s
@@ -101,9 +102,6 @@ class DavMethods:
         opened = await self._resources.open(dav)
         if opened is None:
             return await self._get_folder(request, dav)
-        # Fail before the first byte, because some programs write straight over their own copy.
-        if opened.file.is_damaged and request.method == "GET" and "range" not in request.headers:
-            raise DataLost(name=opened.file.name)
         return await self._files.answer(request, opened, get_etags(opened.file, dav), get_modified_s(opened.file, dav))
 
     async def _get_folder(self, request: Request, dav: DavRequest) -> Response:
@@ -208,7 +206,8 @@ class DavMethods:
         has_checksums = properties.CHECKSUMS in requested.names and not dav.is_by_app
         resolved, resource = await self._resources.find(dav, with_usage=has_usage, with_checksums=has_checksums)
         has_members = depth != "0" and not isinstance(resource.entry, File)
-        lacks_checksums = has_checksums and not resource.checksums
+        is_damaged = isinstance(resource.entry, File) and resource.entry.is_damaged
+        lacks_checksums = has_checksums and (is_damaged or not resource.checksums)
         if not (has_members or lacks_checksums):
             # A visitor who isn't allowed to download the image can still see its other properties.
             with suppress(*ACCESS_ERRORS):
@@ -219,7 +218,7 @@ class DavMethods:
 
         async def write_some(write: BodyWriter, batch: Sequence[DavResource]) -> None:
             if has_checksums:
-                await self._add_checksums(dav, batch, write)
+                await self._add_checksums(request, dav, batch, write)
             await write((await self.describe(dav, batch, requested)).encode())
 
         async def write_body(write: BodyWriter) -> None:
@@ -274,16 +273,25 @@ class DavMethods:
             media = file.media or MediaInfo("picture", "failed", taken_at, 0, 0, 0)
             file.media = replace(media, width=width, height=height)
 
-    async def _add_checksums(self, dav: DavRequest, resources: Sequence[DavResource], write: BodyWriter) -> None:
-        """Add checksums to each file, keeping the connection alive so that the client doesn't time out."""
-        files = [(resource.entry.version_id, resource) for resource in resources if isinstance(resource.entry, File)]
+    async def _add_checksums(
+        self, request: Request, dav: DavRequest, resources: Sequence[DavResource], write: BodyWriter
+    ) -> None:
+        """Add checksums to each file, keeping the connection alive so that the client doesn't time out.
+
+        A lost file gets checksums that match nothing, so that a backup sends it again. They also make a mirror try to
+        download it, so they're only for clients whose own copy, which may be the last one, survives that.
+        """
+        files = [(resource.entry, resource) for resource in resources if isinstance(resource.entry, File)]
         if not files:
             return
         checksums = await _await_with_keep_alive(
-            self._checksums.get_or_compute(dav.caller.account_id, [key for key, _ in files]), write
+            self._checksums.get_or_compute(dav.caller.account_id, [file.version_id for file, _ in files]), write
         )
-        for version_id, resource in files:
-            resource.checksums = checksums[version_id]
+        for file, resource in files:
+            resource.checksums = checksums[file.version_id]
+            is_lost = file.is_damaged or not resource.checksums
+            if is_lost and headers.downloads_to_temporary_file(request):
+                resource.checksums = make_placeholder_checksums(file.version_id)
 
     async def proppatch(self, request: Request, dav: DavRequest) -> Response:
         """Apply all the requested property changes or none of them, and return a status for each.

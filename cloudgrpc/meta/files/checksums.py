@@ -9,13 +9,13 @@ from peewee import SQL, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.jobs import DIGEST
-from cloudgrpc.core.transfers.checksums import is_complete, make_placeholder_checksums
+from cloudgrpc.core.transfers.checksums import is_complete
 from cloudgrpc.errors import Missing
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import damage, tree
+from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.jobs.models import Job
@@ -49,35 +49,20 @@ class _ChecksumRow:
     name: str
     owner_id: str
     owners_key: str
-    is_lost: bool | None
 
 
 def get_stored(version_ids: Sequence[str]) -> dict[str, str]:
     """Return the checksums of the given versions, omitting versions that have none. Raises: MasterKeyMissing."""
-    return _decrypt_checksums(_select_rows(version_ids))
-
-
-def _decrypt_checksums(rows: Sequence[_ChecksumRow]) -> dict[str, str]:
+    rows = (row for row in _select_rows(version_ids) if row.checksums)
     decrypted = {
-        row.version_id: sealing.decrypt_digest_or_empty(row.owners_key, row.wrapped_key, row.checksums)
-        for row in rows
-        if row.checksums
+        row.version_id: sealing.decrypt_digest_or_empty(row.owners_key, row.wrapped_key, row.checksums) for row in rows
     }
     return {version_id: text for version_id, text in decrypted.items() if text}
 
 
 def get_complete(version_ids: Sequence[str]) -> dict[str, str]:
-    """Like `get_stored`, but also omit versions whose MD5 was deferred.
-
-    A lost version gets checksums that match no file, so that a backup program that compares them sends it again.
-    """
-    rows = _select_rows(version_ids)
-    lost_ids = {row.version_id for row in rows if row.is_lost}
-    return {
-        version_id: make_placeholder_checksums(version_id) if version_id in lost_ids else text
-        for version_id, text in _decrypt_checksums(rows).items()
-        if is_complete(text)
-    }
+    """Like `get_stored`, but also omit versions whose MD5 was deferred."""
+    return {version_id: text for version_id, text in get_stored(version_ids).items() if is_complete(text)}
 
 
 def get_content(version_id: str) -> StoredContent:
@@ -171,7 +156,6 @@ def _select_rows(ids: Sequence[str]) -> Any:
             Entry.name,
             Entry.account.alias("owner_id"),
             sealing.owner_key_subquery(Entry.account).alias("owners_key"),
-            damage.is_lost_or_null().alias("is_lost"),
         )
         .join(Entry)
         .where(Version.version_id.in_(ids))

@@ -13,12 +13,16 @@ if TYPE_CHECKING:
 
 def lose_files(user: GrpcUser, *paths: str) -> None:
     """Delete every copy of each file's last chunk, and let `admin check` find the loss."""
-    cluster = user.cluster
     for path in paths:
-        chunk_id = cluster.chunks_of(user.resolve(path).file.file_id)[-1]
-        for node_id in cluster.holders(chunk_id):
-            cluster.chunk_files(node_id)[chunk_id].unlink()
+        delete_last_chunk(user, path)
     assert run_check(user) == Exit.LOST
+
+
+def delete_last_chunk(user: GrpcUser, path: str) -> None:
+    cluster = user.cluster
+    chunk_id = cluster.chunks_of(user.resolve(path).file.file_id)[-1]
+    for node_id in cluster.holders(chunk_id):
+        cluster.chunk_files(node_id)[chunk_id].unlink()
 
 
 def run_check(user: GrpcUser) -> int:
