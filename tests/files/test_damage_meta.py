@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from cloudgrpc.meta.files import change_tokens, folder_lists
+from cloudgrpc.meta.files import change_tokens, folder_lists, healing
+from cloudgrpc.meta.files.models import Version
 from cloudgrpc.meta.nodes import node_admin
 from cloudgrpc.meta.replication import audit, copies, tallies
 
@@ -46,3 +47,25 @@ def test_file_is_damaged_after_its_last_node_is_removed(database, alice, keeps_t
     assert list_damaged(database, alice) == ["a"]
     database.run(recount)
     assert list_damaged(database, alice) == ["a"]
+
+
+@pytest.mark.parametrize(
+    ("changed", "columns", "is_repaired"),
+    [
+        ("new", {"claimed_by": ""}, True),
+        ("new", {"digest": "blake3:11"}, False),
+        ("new", {"claimed_by": "guest"}, False),
+        ("lost", {"claimed_by": "guest"}, False),
+    ],
+)
+def test_repair_needs_same_digest_that_no_guest_merely_claims(database, alice, changed, columns, is_repaired):
+    file_ids = {name: database.put(alice, name, 5) for name in ("lost", "new")}
+    database.mark_copy_bad(*database.chunks_of(file_ids["lost"]), "pool")
+
+    def heal():
+        Version.update(**columns).where(Version.entry == file_ids[changed]).execute()
+        healing.heal_from(Version.get(Version.entry == file_ids["new"]).version_id)
+
+    database.run(heal)
+    assert list_damaged(database, alice) == ([] if is_repaired else ["lost"])
+    database.check_consistency(alice)

@@ -57,7 +57,9 @@ def test_sudo_leaves_no_root_files_in_another_users_server(server, tmp_path):
     assert [path for top in (server.data, disk) for path in top.rglob("*") if path.lstat().st_uid != NOBODY] == []
 
 
-def test_sudo_stays_root_for_roots_server_in_another_users_folder(server):
+@pytest.mark.parametrize("user_id", [0, NOBODY])
+def test_sudo_acts_as_folders_owner_unless_server_is_roots(server, user_id):
     (server.data / "secrets").mkdir(mode=0o700)
+    os.chown(server.data / "secrets", user_id, user_id)
     server.run("certs", "init", "--name", "localhost", "--yes")
-    assert (server.data / "certs").stat().st_uid == 0
+    assert (server.data / "certs").stat().st_uid == user_id

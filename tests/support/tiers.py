@@ -42,6 +42,7 @@ CRITICAL_PATHS = (
     "tests/page/files/test_audience_scenario.py",
     "tests/page/files/test_available_offline.py::test_offline_copy_stays_until_replaced_or_unshared",
     "tests/page/files/test_scanning_and_share_sheet.py::test_scan_keeps_its_name_and_private_folder",
+    "tests/serve/test_sudo.py::test_sudo_acts_as",
     "tests/sharing/test_grantees.py",
     # Shared and lost phones
     "tests/page/accounts/test_lost_phones.py",
@@ -64,6 +65,8 @@ CRITICAL_PATHS = (
     "tests/page/phone_backup/test_safe_to_delete.py",
     "tests/replication/test_garbage_collection.py",
     "tests/servers/test_wrong_clock.py",
+    "tests/uploads/test_damaged_files.py::test_sending_again",
+    "tests/uploads/test_damaged_files.py::test_webdav_checksums",
     "tests/uploads/test_durability.py",
     # Backups
     "tests/backups/",

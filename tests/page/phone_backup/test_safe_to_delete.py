@@ -17,6 +17,7 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.acknowledged_files import seeded_rng
 from support.clients.file_transfers import limit_quota, new_user
 from support.clients.simulated_phone import ANDROID_USER_AGENT, SimulatedPhone, blank_location
+from support.faults.lost_files import lose_files
 from support.installed_programs import installed
 from support.media_files import DOUALA, heic, jpeg, video
 from support.program import free_port
@@ -161,6 +162,15 @@ def test_nothing_is_safe_to_delete_when_file_list_is_stale_or_over_quota(owner):
     limit_quota(owner.user, 1)
     assert owner.check_deletable() == set()
     owner.tab.sees("You're over your storage limit. The admin may delete files that don't fit within the limit.")
+
+
+def test_lost_photo_is_not_safe_to_delete_until_next_backup_repairs_it(owner):
+    first, second = owner.phone.photos
+    lose_files(owner.user, f"/Photos/{first}")
+    assert owner.check_deletable() == set()
+    owner.back_up()
+    back_up_later(owner.user.cluster)
+    assert owner.check_deletable() == {first, second}
 
 
 def test_locations_blanked_by_android_are_reported_before_backup_and_before_deleting(visit, durable_cluster, tmp_path):
