@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 
 import pytest
 
@@ -78,7 +79,9 @@ def test_forced_upload_sends_content_that_server_thinks_it_has(anna, shell):
 
 def test_webdav_checksums_of_damaged_file_only_differ_for_clients_that_download_safely(anna):
     dav, old_rclone = DavClient(anna), DavClient(anna)
-    dav.agent, old_rclone.agent = "rclone/v1.63.0", "rclone/v1.62.2"
+    # Debian's 1.60 and a distribution's 1.73 only differ in the properties that they request.
+    dav.agent = old_rclone.agent = "rclone/"
+    old_rclone.checksums_request = re.sub(r"<oc:permissions ?/>", "", dav.checksums_request)
     dav("PUT", "/film", 201, CONTENT)
     intact = dav.checksums("/")
     anna.upload("never-hashed", CONTENT[::-1])

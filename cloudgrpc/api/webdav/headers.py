@@ -35,7 +35,6 @@ MAX_SIZE_DIGITS = 18
 
 _URL = re.compile(r"(?:https?://(?:[^/]*@)?+(?P<host>[^/]*?)(?::\d+)?)?(?P<path>/[^?]*)(?:\?.*)?", re.IGNORECASE)
 _SYNC_APP = re.compile(r"mirall/|(?:Next|own)cloud-(?:android|iOS|macOS)", re.IGNORECASE)
-_RCLONE = re.compile(r"rclone/v([0-9]{1,4})\.([0-9]{1,4})")
 _SECONDS = re.compile(r"(-?[0-9]{1,12})(?:\.([0-9]{1,9})[0-9]*)?")
 
 
@@ -80,15 +79,6 @@ def build_dav_request(request: Request, caller: Caller, names: Names, mount: mou
 
 def is_sync_app(request: Request) -> bool:
     return _SYNC_APP.search(request.headers.get("user-agent", "")) is not None
-
-
-def downloads_to_temporary_file(request: Request) -> bool:
-    """Return whether the client is known to keep its own copy of a file if a download fails.
-
-    Before 1.63, rclone empties its copy of a large file before it requests the first byte.
-    """
-    rclone = _RCLONE.match(request.headers.get("user-agent", ""))
-    return rclone is not None and (int(rclone[1]), int(rclone[2])) >= (1, 63)
 
 
 def is_android(request: Request) -> bool:

@@ -218,7 +218,7 @@ class DavMethods:
 
         async def write_some(write: BodyWriter, batch: Sequence[DavResource]) -> None:
             if has_checksums:
-                await self._add_checksums(request, dav, batch, write)
+                await self._add_checksums(dav, batch, write, downloads_safely=_downloads_safely(request, requested))
             await write((await self.describe(dav, batch, requested)).encode())
 
         async def write_body(write: BodyWriter) -> None:
@@ -274,7 +274,7 @@ class DavMethods:
             file.media = replace(media, width=width, height=height)
 
     async def _add_checksums(
-        self, request: Request, dav: DavRequest, resources: Sequence[DavResource], write: BodyWriter
+        self, dav: DavRequest, resources: Sequence[DavResource], write: BodyWriter, *, downloads_safely: bool
     ) -> None:
         """Add checksums to each file, keeping the connection alive so that the client doesn't time out.
 
@@ -290,7 +290,7 @@ class DavMethods:
         for file, resource in files:
             resource.checksums = checksums[file.version_id]
             is_lost = file.is_damaged or not resource.checksums
-            if is_lost and headers.downloads_to_temporary_file(request):
+            if is_lost and downloads_safely:
                 resource.checksums = make_placeholder_checksums(file.version_id)
 
     async def proppatch(self, request: Request, dav: DavRequest) -> Response:
@@ -363,6 +363,16 @@ async def read_xml_body(request: Request) -> bytes:
 
 def _is_finder(request: Request) -> bool:
     return request.headers.get("user-agent", "").startswith("WebDAVFS/")
+
+
+def _downloads_safely(request: Request, requested: bodies.RequestedProperties) -> bool:
+    """Return whether the client is known to keep its own copy of a file if a download fails.
+
+    Before 1.63, rclone empties its copy of a large file before it requests the first byte. Distributions' builds don't
+    send their version, so we recognise a newer one by the permissions that it has requested since 1.66.
+    """
+    is_rclone = request.headers.get("user-agent", "").startswith("rclone/")
+    return is_rclone and properties.PERMISSIONS in requested.names
 
 
 def _guess_mime_type(dav: DavRequest) -> str:

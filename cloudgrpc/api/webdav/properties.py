@@ -26,6 +26,7 @@ if TYPE_CHECKING:
 
 QUOTA = frozenset({"{DAV:}quota-available-bytes", "{DAV:}quota-used-bytes"})
 CHECKSUMS = f"{OC}checksums"
+PERMISSIONS = f"{OC}permissions"
 # The properties that clients use to set the modification time.
 MODIFIED_TIME_NAMES = frozenset(
     {"{DAV:}getlastmodified", "{DAV:}lastmodified", "{urn:schemas-microsoft-com:}Win32LastModifiedTime"}

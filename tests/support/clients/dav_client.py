@@ -55,6 +55,7 @@ class DavClient:
     """
 
     agent = "a file manager"
+    checksums_request = RCLONE_PROPFIND
 
     def __init__(self, user: GrpcUser, root: str = "/dav", **options: Any) -> None:
         self.root = root
@@ -109,7 +110,7 @@ class DavClient:
 
     def checksums(self, path: str, depth: str = "1") -> dict[str, str]:
         """Send the same PROPFIND as rclone, and return each file's checksums, keyed by file name."""
-        reply = ElementTree.fromstring(self("PROPFIND", path, 207, RCLONE_PROPFIND, Depth=depth).content)
+        reply = ElementTree.fromstring(self("PROPFIND", path, 207, self.checksums_request, Depth=depth).content)
         by_name = {
             element.findtext(".//{DAV:}displayname", ""): element.findtext(".//{*}checksums/{*}checksum")
             for element in reply
