@@ -33,6 +33,7 @@ from cloudgrpc.decoder.messages import (
     OCR_CPU_LIMIT_S,
     OCR_VARIABLE,
     STARTED,
+    URGENT_VARIABLE,
     AnyRequest,
     Conversion,
     DecodeResult,
@@ -72,7 +73,8 @@ def serve(connection: socket.socket, scratch: str) -> None:
     tesseract = programs.find_tesseract() if os.environ.get(OCR_VARIABLE) else None
     if tesseract:
         readable += [*_list_code_folders([tesseract.path]), *tesseract.data_folders]
-        confinement.lower_session_priority()
+        if not os.environ.get(URGENT_VARIABLE):
+            confinement.lower_session_priority()
     disk = os.environ.get(DISK_VARIABLE)
     file = tempfile.TemporaryFile(dir=disk) if disk else _create_temp_file(scratch)  # noqa: SIM115 - closed below
     confinement.confine([*readable, *([sources.fd_path(file)] if disk else [])], scratch)

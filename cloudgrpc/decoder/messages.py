@@ -26,6 +26,8 @@ COMMAND = "decode-previews"
 DISK_VARIABLE = "DECODER_DISK"
 # The environment variable that is set for the worker that runs OCR.
 OCR_VARIABLE = "DECODER_OCR"
+# Set if someone is waiting for the worker, so that it doesn't give way to every other program.
+URGENT_VARIABLE = "DECODER_URGENT"
 
 STARTED = b"+"
 MAX_RESULT_BYTES = 512 << 10

@@ -22,6 +22,7 @@ from cloudgrpc.decoder.messages import (
     MAX_RESULT_BYTES,
     OCR_VARIABLE,
     STARTED,
+    URGENT_VARIABLE,
     DecodeResult,
     DocumentText,
     ExtractedText,
@@ -86,7 +87,8 @@ class Decoder:
     `disk`: the folder where a video is stored while it's being converted. `is_for_ocr` lets it run tesseract.
     """
 
-    def __init__(self, disk: Path | None = None, *, is_for_ocr: bool = False) -> None:
+    def __init__(self, disk: Path | None = None, *, is_for_ocr: bool = False, is_urgent: bool = False) -> None:
+        self._is_urgent = is_urgent
         self._is_for_ocr = is_for_ocr
         self._disk = str(disk.resolve()) if disk else ""
         self._control: socket.socket | None = None
@@ -205,6 +207,7 @@ class Decoder:
                     "GLIBC_TUNABLES": MALLOC_TUNABLES,
                     DISK_VARIABLE: self._disk,
                     OCR_VARIABLE: "1" if self._is_for_ocr else "",
+                    URGENT_VARIABLE: "1" if self._is_urgent else "",
                 },
                 stdin=theirs.fileno(),
                 stdout=subprocess.DEVNULL,

@@ -16,6 +16,8 @@ if TYPE_CHECKING:
 
     from cloudgrpc.config import Config
 
+# Shorter than `doctor`'s own limit. OCR has a low priority, so a slow test doesn't mean that anything is wrong.
+TIMEOUT_S = 7.0
 # The names in Debian and Ubuntu.
 TESSERACT_PACKAGES = (
     "tesseract-ocr",
@@ -32,7 +34,9 @@ def run_checks(config: Config) -> Iterator[DoctorFinding]:
             packages=" ".join(TESSERACT_PACKAGES),
         )
         yield make_note("search", problem, advice)
-    elif not asyncio.run(_can_read_scans()):
+    elif (can_read := asyncio.run(_can_read_scans())) is None:
+        yield make_note("search", tr("reading scans wasn't tested because the machine is busy"), "")
+    elif not can_read:
         problem = tr("scans can only be found by name, because tesseract doesn't work in the sandbox")
         advice = tr("Use your system's own tesseract. {remedy:install_packages}", packages=" ".join(TESSERACT_PACKAGES))
         yield make_note("search", problem, advice)
@@ -50,10 +54,13 @@ def diagnose_tesseract() -> str:
     return ""
 
 
-async def _can_read_scans() -> bool:
-    decoder = Decoder(is_for_ocr=True)
+async def _can_read_scans() -> bool | None:
+    """Return None if the test takes too long."""
+    decoder = Decoder(is_for_ocr=True, is_urgent=True)
     try:
-        return await decoder.can_read_scans()
+        return await asyncio.wait_for(decoder.can_read_scans(), TIMEOUT_S)
+    except TimeoutError:
+        return None
     except DecoderUnavailable:
         return False
     finally:

@@ -115,6 +115,16 @@ def test_search_check_names_missing_tesseract_or_language(doctor: Doctor, tmp_pa
     assert "French and English" in doctor(PATH=tmp_path).text("search", "ok")
 
 
+def test_slow_tesseract_is_not_a_problem(doctor: Doctor, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("cloudgrpc.doctor.checks_search.TIMEOUT_S", 0.5)
+    tesseract = tmp_path / "tesseract"
+    tesseract.write_text('#!/bin/sh\n[ "$1" = --list-langs ] || exec /bin/sleep 60\nprintf "eng\nfra\nosd\n"\n')
+    tesseract.chmod(0o755)
+    report = doctor(PATH=tmp_path)
+    assert report.code == 0
+    assert "busy" in report.text("search", "note")
+
+
 def test_text_output_has_line_per_finding_and_summary(
     doctor: Doctor, folder: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
