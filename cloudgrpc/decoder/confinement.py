@@ -110,12 +110,14 @@ def limit_cpu_time(cpu_s: int, *, is_urgent: bool) -> None:
         os.nice(LOWEST_NICENESS)
 
 
-def lower_session_priority() -> None:
+def lower_session_priority(*, is_urgent: bool) -> None:
     """Let other programs go first on a system with autogroups (see sched(7)). Call this before `confine`.
 
     There, `nice` only counts within a session, and each worker has its own. It keeps about a tenth of a busy core, so
     that it doesn't time out.
     """
+    if is_urgent:
+        return
     with contextlib.suppress(OSError):
         Path("/proc/self/autogroup").write_text(str(NICENESS), encoding="ascii")
 

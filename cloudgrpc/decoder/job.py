@@ -73,8 +73,7 @@ def serve(connection: socket.socket, scratch: str) -> None:
     tesseract = programs.find_tesseract() if os.environ.get(OCR_VARIABLE) else None
     if tesseract:
         readable += [*_list_code_folders([tesseract.path]), *tesseract.data_folders]
-        if not os.environ.get(URGENT_VARIABLE):
-            confinement.lower_session_priority()
+        confinement.lower_session_priority(is_urgent=bool(os.environ.get(URGENT_VARIABLE)))
     disk = os.environ.get(DISK_VARIABLE)
     file = tempfile.TemporaryFile(dir=disk) if disk else _create_temp_file(scratch)  # noqa: SIM115 - closed below
     confinement.confine([*readable, *([sources.fd_path(file)] if disk else [])], scratch)
