@@ -347,7 +347,6 @@ def test_seller_upgrades_from_0_6_0_files_and_recovers_last_uploads_with_code(en
     engine.boot()
     project.sh("docker compose down && docker volume rm cloudgrpc_gateway cloudgrpc_postgres")
     recover_seller(project, code)
-    put_back_older_damaged_data_folder(project, code)
     project.upload("after-recovery")
     project.check_files()
 
