@@ -138,6 +138,10 @@ REMEDIES = {
             "[Their restore point is {name}. ]To bring back the files before then, run: {cloudgrpc:admin recover-files}"
         ),
     ),
+    "recover_unexported_files": _make_recovery_remedy(
+        "Or bring them back on the server with: {cloudgrpc:serve --recover}",
+        manual="Or bring them back on the server with: {cloudgrpc:admin recover-files}",
+    ),
     "take_disks_back": _make_recovery_remedy(
         "If it was only a test and is now off, or if you put back an older data folder, run: "
         "{cloudgrpc:serve --recover}",

@@ -149,7 +149,7 @@ def format_outcome(outcome: ExportResult, folder: Path, moment: int, nodes_missi
     for name in outcome.other_timelines:
         yield tr(
             "Files that are only on timeline {name} weren't exported. Export them to a different folder with "
-            "--restore-point {name}, or bring them back on the server with: {cloudgrpc:admin recover-files}",
+            "--restore-point {name}. {remedy:recover_unexported_files}",
             name=name,
         )
     if outcome.is_outdated:

@@ -113,13 +113,15 @@ def _repair(options: ServeOptions, kit_path: Path, *, is_asking: bool) -> bool:
     if state.is_damaged:
         plan.append(recovery_damage.describe_file_repair([folder / STATE_FILE]))
     if not plan:
-        return bool(damaged_files)
+        # The server replaces unusable certificates as it starts.
+        is_stopped = not locks.is_locked(folder / RUNNING_LOCK)
+        return bool(damaged_files or (is_stopped and recovery_damage.find_unusable_credentials(folder)))
     confirm("\n".join(plan))
 
     kit = secrets_backup.build_kit(config).files if has_keys else open_kit()
     own_stores = choose_own_folders(stores, read_secrets(kit), note=report)
     if not has_keys:
-        _restore_settings(kit, options)
+        _restore_settings(kit, options, is_asking=is_asking)
         secrets_backup.restore(config, kit, folder / "restored.kit")
     _save_state(state, own_stores, folder)
     return True
@@ -143,7 +145,7 @@ def _plan_restore(config: Config, state: ServerState, *, has_keys: bool) -> list
     return plan
 
 
-def _restore_settings(kit: dict[str, bytes], options: ServeOptions) -> None:
+def _restore_settings(kit: dict[str, bytes], options: ServeOptions, *, is_asking: bool) -> None:
     """Write the kit's settings with this machine's address, unless the admin has written their own."""
     dotenv = options.data_folder / ".env"
     if dotenv.name in kit and not dotenv.exists():
@@ -153,7 +155,8 @@ def _restore_settings(kit: dict[str, bytes], options: ServeOptions) -> None:
         restored = SettingsFile(text_files.decode(kit[path.name]), machine.read(dotenv), path)
         # A container can only learn its machine's address from the URL.
         chosen_host = urlsplit(options.url).hostname if is_home_url(options.url) else ""
-        recovery_address.replace_lost_address(restored, chosen_host or home_address.get_current_address())
+        current = chosen_host or home_address.get_current_address()
+        recovery_address.replace_lost_address(restored, current, is_asking=is_asking)
         settings.save(restored)
 
 

@@ -163,6 +163,7 @@ class Server:
             settings.save(settings_file)
         nightly_export.configure(self._folder, self._options.export_to, [disk.folder for disk in state.disks])
         config = settings.load(self._folder)
+        recovery_damage.discard_unusable_credentials(self._folder)
         machine.run_cli("certs", "init", "--name", config.cluster.gateway_host or "localhost", "--yes")
         return config
 

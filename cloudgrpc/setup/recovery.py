@@ -14,7 +14,7 @@ from cloudgrpc.network import rpc
 from cloudgrpc.setup import machine
 from cloudgrpc.setup.service_user import HOME
 from cloudgrpc.terminal import render, terminal
-from cloudgrpc.terminal.language import tr, translate
+from cloudgrpc.terminal.language import format_name_list, tr, translate
 from cloudgrpc.trust import secrets_backup
 
 if TYPE_CHECKING:
@@ -226,7 +226,18 @@ def allow_writes(move_backup: str | None, missing: MissingNodes, *, are_later_fi
             )
         if run_admin("--payments", "--attention").get("payments"):
             print(tr("Some payments need your decision. To review them, run: {cloudgrpc:admin --payments --attention}"))
+    elif waiting_ids := run_admin("reconcile").get("nodes_waiting"):
+        print(
+            tr(
+                "The server is read-only until it has checked {nodes}. Connect any missing disks. "
+                "{remedy:allow_changes}",
+                nodes=render.printable(format_name_list(waiting_ids)),
+            )
+        )
+    elif not may_open:
+        print(tr("The server was restored, but it's read-only. {remedy:allow_changes}"))
     else:
+        # Another recovery wouldn't help, for example with payments that can't be checked.
         print(
             tr(
                 "The server was restored, but it's read-only. To find out why and allow changes, run: "

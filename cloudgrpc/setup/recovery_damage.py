@@ -17,7 +17,9 @@ from cloudgrpc.meta.backups import inspection
 from cloudgrpc.meta.db import SQLITE_FILE
 from cloudgrpc.terminal.language import tr
 from cloudgrpc.text import text_files
-from cloudgrpc.trust import private_files
+from cloudgrpc.trust import join_record, private_files
+from cloudgrpc.trust.credentials import CERTS_FOLDER
+from cloudgrpc.trust.identity import RESERVED_NODE_IDS
 from cloudgrpc.trust.secrets import MASTER, SECRET_NAMES, is_generated, secrets_folder
 from cloudgrpc.trust.secrets_backup import CA_FILES, SECRET_FILES
 
@@ -63,6 +65,26 @@ def _is_key_damaged(path: Path, key: config.Key) -> bool:
     except SettingsWrong:
         return True
     return is_blank(path)
+
+
+def find_unusable_credentials(data_folder: Path) -> list[Path]:
+    """Return the gateway's and nodes' blank credentials, after the certificates that need them. Raises: LocalFile."""
+    folder = data_folder / CERTS_FOLDER
+    record = folder / join_record.FILE
+    certificates = [path for path in sorted(folder.glob("*.crt")) if path.stem != "ca"]
+    keys = [path for path in sorted(folder.glob("*.key")) if path.stem != "ca"]
+
+    def is_unusable(certificate: Path) -> bool:
+        needs_record = certificate.stem not in RESERVED_NODE_IDS
+        return is_blank(certificate) or is_blank(certificate.with_suffix(".key")) or (needs_record and is_blank(record))
+
+    return [*filter(is_unusable, certificates), *filter(is_blank, [*keys, record])]
+
+
+def discard_unusable_credentials(data_folder: Path) -> None:
+    """Make the server issue these certificates again, as it does for missing ones. Raises: LocalFile, OSError."""
+    for path in find_unusable_credentials(data_folder):
+        path.unlink()
 
 
 def describe_file_repair(paths: Iterable[Path]) -> str:

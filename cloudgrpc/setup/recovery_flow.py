@@ -199,8 +199,7 @@ def _show_files_left(timelines: list[Timeline]) -> None:
     if expiries := [timeline["expires_at"] for timeline in timelines if timeline["expires_at"]]:
         _tell(
             tr(
-                "The remaining files will be deleted on {time}. Before then, run this command again, or run: "
-                "{cloudgrpc:admin recover-files}",
+                "The remaining files will be deleted on {time}. Before then, run this command again.",
                 time=render.local_time(min(expiries)),
             )
         )

@@ -75,14 +75,15 @@ def _move_damaged_database(args: argparse.Namespace) -> bool:
 
 
 def has_keys_and_disks() -> bool:
-    """Return whether the server needs nothing from a recovery kit, and has a node for each disk that's mounted."""
+    """Return whether the server has its keys, certificates and settings, and a node for each disk that's mounted."""
     node_ids = {store.name.removeprefix(node.STORE_PREFIX) for store in recovery_sheet.find_stores()}
     config = _load_settings()
     with as_user():
         # A gateway that starts in an empty data folder generates new keys, but no certificate authority.
         has_own_keys = recovery_damage.has_keys(config) and (config.data_folder / "certs/ca.key").exists()
         has_settings = settings_file.PATH.exists()
-    return has_own_keys and has_settings and all(map(node.has_run, node_ids))
+        has_certificates = not recovery_damage.find_unusable_credentials(config.data_folder)
+    return has_own_keys and has_certificates and has_settings and all(map(node.has_run, node_ids))
 
 
 def recover(args: argparse.Namespace, *, was_repaired: bool) -> None:

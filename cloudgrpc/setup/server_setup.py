@@ -29,6 +29,7 @@ from cloudgrpc.setup import (
     optional_programs,
     recovery,
     recovery_address,
+    recovery_damage,
     recovery_flow,
     recovery_sheet,
     server_defaults,
@@ -115,6 +116,8 @@ def set_up(args: argparse.Namespace) -> None:
         recovery.restore_secrets(kit)
         with as_user():
             unmoved_sqlite.mark_replaced(HOME / Path(config.data.folder).expanduser())
+    with as_user():
+        recovery_damage.discard_unusable_credentials(HOME / Path(config.data.folder).expanduser())
     machine.run_cli("certs", "init", "--name", config.cluster.gateway_host or address.get_host(config), "--yes")
     gateways.restart_one_by_one(config, settings_file.PATH, DOTENV)
     if args.recover:
@@ -237,14 +240,15 @@ def _collect_settings(
         machine.read(path) or text_files.decode(kit.get(path.name, b"")) for path in (settings_file.PATH, DOTENV)
     )
     settings = SettingsFile(text, dotenv)
+    can_ask = terminal.can_ask() and not args.yes
     if args.recover:
-        recovery_address.replace_lost_address(settings, home_address.get_current_address())
+        recovery_address.replace_lost_address(settings, home_address.get_current_address(), is_asking=can_ask)
     settings.put_assignments(args.set)
     address.update_machine_address(settings)
     settings.put_missing("gateway", behind_proxy=True)
     server_defaults.put_common(settings, is_new=not text)
     settings.put_missing("http", port=9090)
-    is_asking = terminal.can_ask() and not args.yes and not (args.recover and text)
+    is_asking = can_ask and not (args.recover and text)
     before = settings.load([])
     wizard = interview.SetupWizard(args, settings, kit, is_asking=is_asking, is_new=not text)
     wizard.run(is_first_run=is_first_run)

@@ -1,5 +1,7 @@
 """Test which files a recovery treats as damaged, and which addresses it replaces."""
 
+import io
+
 import pytest
 
 from cloudgrpc.errors import SetupFailed
@@ -62,7 +64,42 @@ def test_lost_machines_address_is_replaced_in_every_url(urls):
     settings = SettingsFile("[web]\n")
     settings.put("web", public_url=urls[0].format(LOST), other_urls=[urls[1].format(LOST)])
     settings.put("cluster", gateway_host=LOST)
-    recovery_address.replace_lost_address(settings, CURRENT)
+    recovery_address.replace_lost_address(settings, CURRENT, is_asking=False)
     config = settings.load([])
     assert [config.web.public_url, *config.web.other_urls] == [url.format(CURRENT) for url in urls]
     assert config.cluster.gateway_host == CURRENT
+
+
+@pytest.mark.parametrize(
+    ("url", "is_asking", "answer", "is_replaced"),
+    [
+        ("http://100.101.102.103:8080", False, "y", False),
+        ("http://192.168.214.20:8080", True, "", False),
+        ("http://192.168.214.20:8080", True, "y", True),
+        (f"https://{LOST}", True, "y", False),
+    ],
+)
+def test_address_of_vpn_host_or_proxy_is_kept_by_default(monkeypatch, url, is_asking, answer, is_replaced):
+    monkeypatch.setattr("sys.stdin", io.StringIO(f"{answer}\n"))
+    settings = SettingsFile(f'[web]\npublic_url = "{url}"\n')
+    recovery_address.replace_lost_address(settings, CURRENT, is_asking=is_asking)
+    assert settings.load([]).web.public_url == (f"http://{CURRENT}:8080" if is_replaced else url)
+
+
+@pytest.mark.parametrize(
+    ("blank", "discarded"),
+    [
+        ("gateway.crt", {"gateway.crt"}),
+        ("local1.key", {"local1.crt", "local1.key"}),
+        ("joined.json", {"local1.crt", "joined.json"}),
+        ("ca.key", set()),
+    ],
+)
+def test_blank_certificate_is_reissued_but_the_ca_comes_from_the_kit(tmp_path, blank, discarded):
+    names = {"ca.crt", "ca.key", "gateway.crt", "gateway.key", "local1.crt", "local1.key", "joined.json"}
+    (folder := tmp_path / "certs").mkdir()
+    for name in names:
+        (folder / name).write_text("" if name == blank else "intact")
+    recovery_damage.discard_unusable_credentials(tmp_path)
+    assert {path.name for path in folder.iterdir()} == names - discarded
+    assert list(recovery_damage.find_files(tmp_path, tmp_path)) == ([] if discarded else ["certs/ca.key"])
