@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 from typing import TYPE_CHECKING
 
+from cloudgrpc.core.monitoring.admin_warnings import RecoveryCodeOutdatedWarning
 from cloudgrpc.deployment import format_command
 from cloudgrpc.serve import disks
 from cloudgrpc.serve.health import open_admin_client
@@ -12,8 +13,9 @@ from cloudgrpc.serve.options import report
 from cloudgrpc.serve.state import edit_state, read_state
 from cloudgrpc.setup.address_change import describe_kept_home_url
 from cloudgrpc.terminal import qr_code
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.terminal.language import current_locale, tr, translate
 from cloudgrpc.trust import secrets_backup
+from cloudgrpc.trust.newer_codes import NewerCodes
 from cloudgrpc.trust.sealing_keys import SealingKeys
 from cloudgrpc.trust.secrets import ADMIN, secret_path, secrets_folder
 
@@ -50,6 +52,9 @@ def show(config: Config, notes: Sequence[str]) -> None:
                 command=format_command("secrets", "code"),
             )
         )
+    if newer_codes := NewerCodes(config).find():
+        warning = RecoveryCodeOutdatedWarning(node_id=newer_codes[0].node_id)
+        lines += ["", translate(warning), current_locale().advice(warning)]
     report("\n".join(lines))
     if link:
         _show_link(link, config.alerts.emails[0])

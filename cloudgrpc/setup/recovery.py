@@ -216,6 +216,8 @@ def allow_writes(move_backup: str | None, missing: MissingNodes, *, are_later_fi
     ):
         if move_backup:
             print(tr("The move to this server is complete."))
+        elif are_later_files_kept:
+            print(tr("The server accepts changes again. Everyone will need to sign in."))
         else:
             print(
                 tr(

@@ -233,6 +233,8 @@ def show_sign_in_links(config: Config, *, is_asking: bool) -> None:
             _tell(f"\n{email}\n{url}")
             if email == owner:
                 print(qr_code.render_for_terminal(url, has_colors=True))
+    # The links have pushed this off the screen.
+    _show_warnings([admin_warnings.RecoveryCodeOutdatedWarning.code])
 
 
 def _can_decide(*, is_asking: bool) -> bool:

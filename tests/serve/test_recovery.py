@@ -29,10 +29,17 @@ class Household:
         self.files = {}
         server.start()
         self.key = server.sign_in(server.wait_for(LINK))
-        self.code = json.loads(server.run("secrets", "code", "--json").stdout)["code"]
-        server.run("secrets", "confirm", typed=self.code)
-        wait_until(lambda: any(server.disks[0].glob("*/recovery.sealed")), "the sealed kit", PATIENCE_S)
+        self.create_code()
         self.upload("first")
+
+    def create_code(self):
+        def read_kits():
+            return [path.read_bytes() for path in self.server.disks[0].glob("*/recovery.sealed")]
+
+        old_kits = read_kits()
+        self.code = json.loads(self.server.run("secrets", "code", "--json").stdout)["code"]
+        self.server.run("secrets", "confirm", typed=self.code)
+        wait_until(lambda: read_kits() != old_kits, "the sealed kit", PATIENCE_S)
 
     def upload(self, name, expected_folder=""):
         assert self.server.request_file("PUT", name, self.key, name.encode()).ok
@@ -68,7 +75,8 @@ def leave_healthy_server_alone_and_repair_damaged_files(home):
 
     paths[0].write_bytes(bytes(len(contents[0])))
     paths[1].write_bytes(b"")
-    (server.data / "serve.json").write_bytes(b"")
+    for name in ("serve.json", "certs/gateway.crt", "certs/local1.key", "certs/joined.json"):
+        (server.data / name).write_bytes(b"")
     server.start(until="is damaged.*--recover")
     assert "--recover" in server.run("serve", "--check", exit_code=Exit.FAILED).stdout
     server.recover([("Continue?", "n")], exit_code=Exit.NOT_NOW)
@@ -91,6 +99,7 @@ def put_back_older_snapshot(home):
     home.check_script_cannot_decide()
     output = server.recover([("Continue from the disks?", "y")])
     assert "Files only on the disks: 2" in output
+    assert "aren't included" not in output
     assert COMPLETE in output
     server.start()
     owner_link, _lea_link = re.findall(LINK, output)
@@ -125,6 +134,22 @@ def put_back_snapshot_from_before_those_recoveries(home):
     assert COMPLETE in home.server.recover([(MENU, "3"), ("Continue from the disks?", "n"), (MENU, "2")])
 
 
+def keep_data_folder_when_both_sides_have_files_and_the_sheet_was_replaced(home):
+    server = home.server
+    latest = home.copy_data_folder("latest")
+    home.put_back(server.folder / "snapshot")
+    server.recover([(MENU, "2"), ("Bring back", "n")], exit_code=Exit.NOT_NOW)
+    server.start()
+    home.create_code()
+    home.upload("other side", "Recovered (2)/")
+
+    home.put_back(latest)
+    output = server.recover([(MENU, "3"), (MENU, "3"), ("Bring back", "y")])
+    assert COMPLETE in output
+    assert "newer recovery code" in output.rpartition("/signin#")[2]
+    server.start(until="(?s)is running at.*newer recovery code.*confirm")
+
+
 def test_recover_brings_back_every_file_after_each_disaster(tmp_path):
     with served_server(tmp_path, [tmp_path / "disk"]) as server:
         home = Household(server)
@@ -133,6 +158,7 @@ def test_recover_brings_back_every_file_after_each_disaster(tmp_path):
             put_back_older_snapshot,
             lose_machine_for_practice_and_take_disks_back,
             put_back_snapshot_from_before_those_recoveries,
+            keep_data_folder_when_both_sides_have_files_and_the_sheet_was_replaced,
         ):
             disaster(home)
             home.check_files()

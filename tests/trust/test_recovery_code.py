@@ -14,6 +14,7 @@ from cloudgrpc.actions.nodes.recovery_kit_delivery import RecoveryKitDelivery
 from cloudgrpc.errors import Exit
 from cloudgrpc.serve import settings
 from cloudgrpc.trust import recovery_kit_sealing, sealed_recovery_kit, secrets_backup
+from cloudgrpc.trust.newer_codes import CodeReport, NewerCodes
 from cloudgrpc.trust.sealing_keys import SealingKeys
 from support.clients.admin_cli import admin_json, warning_codes
 from support.recovery_sheet import CODE_PATTERN, GROUP_PROMPT, copy_code
@@ -161,6 +162,17 @@ def test_newer_code_on_remote_node_warns_without_pausing_other_kits(tmp_path):
     assert [warning.node_id for warning in asyncio.run(kits.get_warnings())] == ["remote"]
     run_secrets(tmp_path, "confirm", typed=current)
     assert not asyncio.run(kits.get_warnings())
+
+
+def test_new_code_replaces_one_made_while_the_clock_was_ahead(tmp_path):
+    run_secrets(tmp_path, "add", "master")
+    keys = SealingKeys(tmp_path / "secrets")
+    keys.confirm(keys.create_code())
+    newer_codes = NewerCodes(settings.load(tmp_path))
+    newer_codes.record(CodeReport("local1", keys.load_current_key().made_at + 86400, b"kit", is_local=True))
+    assert newer_codes.find()
+    keys.confirm(json.loads(run_secrets(tmp_path, "code", "--json"))["code"])
+    assert not newer_codes.find()
 
 
 def test_code_prompt_repeats_sheet_on_mistake_and_new_secret_offers_new_code(tmp_path):
