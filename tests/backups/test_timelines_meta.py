@@ -130,6 +130,22 @@ def test_timeline_warning_stays_until_its_payments_and_revocations_are_replayed(
         database.run(abandoned_timelines.mark_replayed, LATER_POSITION, LATER_POSITION)
 
 
+def test_recovered_timelines_chunks_stop_blocking_garbage_collection_when_it_expires(database):
+    def list_adopted_after_finding(chunk_id):
+        database.sql(f"INSERT INTO stray (node_id, chunk_id, first_seen_at) VALUES ('disk', '{chunk_id}', 1)")
+        database.run(rollback.expire_timelines)
+        return {adopted_id for (adopted_id,) in database.rows("SELECT chunk_id FROM chunk")}
+
+    database.add_node("disk")
+    find_timeline(database, is_brief=True)
+    database.run(abandoned_timelines.mark_replayed, LATER_POSITION, LATER_POSITION)
+    database.run(abandoned_timelines.clear_warning, LATER_POSITION)
+    assert not list_adopted_after_finding("a")
+    database.age("abandoned_timeline", "expires_at", GRACE_US + DAY_US)
+    assert list_adopted_after_finding("b") == {"a", "b"}
+    assert list_adopted_after_finding("unrelated") == {"a", "b"}
+
+
 def test_gateway_that_survives_rollback_does_not_count_lost_segment_as_its_history(database):
     writer = change_log.LogWriterIdentity()
     kept = database.run(change_log.allocate_point, writer)

@@ -141,14 +141,16 @@ def list_expired_positions() -> set[str]:
     return {row.position for row in list_newest_first() if has_expired(row)}
 
 
-def clear_expired_warnings() -> bool:
-    """Stop warning about expired timelines, and return whether there were any.
+def release_expired() -> bool:
+    """Clear the warnings and holds of newly expired timelines, and return whether there were any.
 
     Their rows are kept for as long as revocations are, so that a node that comes back online doesn't revive them.
     """
     AbandonedTimeline.delete().where(AbandonedTimeline.expires_at < revocations.get_retention_cutoff()).execute()
-    is_expired = AbandonedTimeline.is_reported & (AbandonedTimeline.expires_at <= confirmed_now())
-    return bool(AbandonedTimeline.update(is_reported=False).where(is_expired).execute())
+    # A timeline whose files were recovered has no warning, but its chunks are still on the nodes.
+    is_unreleased = AbandonedTimeline.is_reported | (AbandonedTimeline.hold_id != "")
+    is_expired = is_unreleased & (AbandonedTimeline.expires_at <= confirmed_now())
+    return bool(AbandonedTimeline.update(is_reported=False, hold_id="").where(is_expired).execute())
 
 
 def list_restorable_names() -> list[str]:

@@ -121,7 +121,7 @@ def replay(records: JournalRecords, unseen_after_at: int) -> None:
 
 def expire_timelines() -> None:
     """Clear warnings about expired timelines, and let garbage collection delete chunks that only they used."""
-    if abandoned_timelines.clear_expired_warnings():
+    if abandoned_timelines.release_expired():
         restore_mode.adopt_unknown_files()
 
 
