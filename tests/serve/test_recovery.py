@@ -54,7 +54,8 @@ class Household:
         return shutil.copytree(self.server.data, self.server.folder / name, symlinks=True)
 
     def put_back(self, copy):
-        self.server.stop()
+        if self.server.process.poll() is None:
+            self.server.stop()
         shutil.rmtree(self.server.data)
         shutil.copytree(copy, self.server.data, symlinks=True)
 
@@ -134,22 +135,6 @@ def put_back_snapshot_from_before_those_recoveries(home):
     assert COMPLETE in home.server.recover([(MENU, "3"), ("Continue from the disks?", "n"), (MENU, "2")])
 
 
-def keep_data_folder_when_both_sides_have_files_and_the_sheet_was_replaced(home):
-    server = home.server
-    latest = home.copy_data_folder("latest")
-    home.put_back(server.folder / "snapshot")
-    server.recover([(MENU, "2"), ("Bring back", "n")], exit_code=Exit.NOT_NOW)
-    server.start()
-    home.create_code()
-    home.upload("other side", "Recovered (2)/")
-
-    home.put_back(latest)
-    output = server.recover([(MENU, "3"), (MENU, "3"), ("Bring back", "y")])
-    assert COMPLETE in output
-    assert "newer recovery code" in output.rpartition("/signin#")[2]
-    server.start(until="(?s)is running at.*newer recovery code.*confirm")
-
-
 def test_recover_brings_back_every_file_after_each_disaster(tmp_path):
     with served_server(tmp_path, [tmp_path / "disk"]) as server:
         home = Household(server)
@@ -158,10 +143,33 @@ def test_recover_brings_back_every_file_after_each_disaster(tmp_path):
             put_back_older_snapshot,
             lose_machine_for_practice_and_take_disks_back,
             put_back_snapshot_from_before_those_recoveries,
-            keep_data_folder_when_both_sides_have_files_and_the_sheet_was_replaced,
         ):
             disaster(home)
             home.check_files()
         home.upload("last")
         server.stop()
         assert "Traceback" not in server.whole_log
+
+
+def test_both_sides_keep_their_files_and_a_replaced_sheet_is_reported(tmp_path):
+    with served_server(tmp_path, [tmp_path / "disk"]) as server:
+        home = Household(server)
+        older = home.copy_data_folder("older")
+        server.start()
+        home.upload("monday")
+        home.upload("tuesday")
+        newer = home.copy_data_folder("newer")
+
+        home.put_back(older)
+        server.start(until="is storing files")
+        server.recover([("Continue from the disks?", "n"), (MENU, "3"), ("Bring back", "n")], exit_code=Exit.NOT_NOW)
+        home.create_code()
+        home.upload("other side", "Recovered/")
+
+        home.put_back(newer)
+        server.start(until="is storing files")
+        output = server.recover([(MENU, "3"), (MENU, "3"), ("Bring back", "y")])
+        assert COMPLETE in output
+        assert "newer recovery code" in output.rpartition("/signin#")[2]
+        server.wait_for("(?s)is running at.*newer recovery code.*confirm")
+        home.check_files()
