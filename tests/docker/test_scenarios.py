@@ -64,6 +64,8 @@ def test_home_server_survives_restart_rollback_and_losing_its_data(engine, tmp_p
     project.wait(lambda: project.succeeds("serve --check"))
     project.check_files()
 
+    # This comes first, because a recovery isn't "complete" while the disks have a later release's unreadable changes.
+    put_back_older_damaged_data_folder(project, code)
     upgrade_and_go_back(project, clone)
 
     # The server's own disk fails during a shutdown that follows immediately after these uploads.
@@ -77,7 +79,6 @@ def test_home_server_survives_restart_rollback_and_losing_its_data(engine, tmp_p
     assert not list(project.folder.glob("data/secrets/*.key"))
     project.cloudgrpc("serve --recover --yes", code)
     project.wait(lambda: project.succeeds("serve --check"))
-    put_back_older_damaged_data_folder(project, code)
     project.upload("after-recovery")
     project.check_files()
     project.request(photo.name, f"-o {tmp_path}/downloaded")
