@@ -19,6 +19,7 @@ from cloudgrpc.client.trusted_gateways import connect
 from cloudgrpc.errors import Exit, GatewayUnreachable, PlaintextCall, TlsExpected
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.servers.gateway.proxy_readiness import DRAIN_TIMEOUT_S
 from support.clients import direct_client
 from support.clients.admin_cli import admin, admin_key
 from support.clients.grpc_user import CALL_S, rejected
@@ -169,7 +170,8 @@ def test_rolling_restart_causes_no_failed_requests(pair: Pair) -> None:
             futures = [threads.submit(work, drive, f"/{name}{number}") for name in "abc"]
             try:
                 assert rounds.acquire(timeout=PATIENCE_S)
-                assert cluster.stop_gateway() == Exit.OK
+                # The workers may never leave the gateway idle, and it then drains for as long as it's allowed to.
+                assert cluster.gateway.stop(seconds=DRAIN_TIMEOUT_S + PATIENCE_S) == Exit.OK
                 wait_for_heartbeat(cluster)
             finally:
                 stop.set()
