@@ -84,11 +84,12 @@ def test_file_of_same_size_is_skipped_only_if_verified_digests_match(database, a
 
 def test_file_is_missing_if_its_duplicates_are_lost_trashed_replaced_or_in_another_drive(database, alice, bob):
     timeline = strand_photo(database, alice)
-    database.mark_copy_bad(*database.chunks_of(store(database, alice, "lost")), "pool")
     database.run(changes.trash, alice, store(database, alice, "trashed"))
     store(database, alice, "replaced")
     store(database, alice, "replaced", digest=OTHER_DIGEST)
     store(database, bob, "photo")
+    # This comes last, because uploading the same content would repair it.
+    database.mark_copy_bad(*database.chunks_of(store(database, alice, "lost")), "pool")
     assert list_missing(database, timeline) == ["photo"]
 
 
