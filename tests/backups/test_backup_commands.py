@@ -128,6 +128,8 @@ def test_check_reports_missing_copies_and_lost_files(cluster: LocalCluster, alic
     assert (summary.missing, summary.lost) == (0, 1)
     for path in paths:
         path.with_suffix(".away").rename(path)
+    # The check has recorded the loss, so the copies only count again once repair has verified them.
+    cluster.wait(lambda: cluster.run_round("replication") or not run_check(cluster)[0], what="the repair")
     assert_check_is_clean(cluster)
 
 

@@ -42,7 +42,9 @@ export function Allow({ token }: { token: string }): JSX.Element {
           <p>{t("You can now go back to the app. To sign this device out at any time, go to Account.")}</p>
           <Link class="button" href="/account">{t("Devices")}</Link>
         </Empty>
-        {PHONE_NAME.test(asked.data?.name ?? "") && <PhoneWarnings name={asked.data?.name ?? ""} isHomeOnly={!isSecureContext} />}
+        {PHONE_NAME.test(asked.data?.name ?? "") && (
+          <PhoneWarnings name={asked.data?.name ?? ""} isHomeOnly={!isSecureContext} />
+        )}
         <AutoFreeOffer />
       </div>
     );
