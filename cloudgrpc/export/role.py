@@ -79,14 +79,13 @@ def _export_from_disks(load: Callable[[], Config], folder: Path, args: argparse.
     else:
         secrets = keys.from_recovery_kit(args.kit, node_folders)
     disks = node_disks.NodeDisks(node_folders, secrets, _choose_scratch_folder(), args.restore_point)
-    outcome = _export(disks, folder, args)
     if uses_data_folder:
         reminder = tr(
             "Your recovery sheet wasn't tested, because the keys came from the data folder. To test it, leave out "
             "--data-dir and --config."
         )
         _print_lines(args, [reminder])
-    return outcome
+    return _export(disks, folder, args)
 
 
 def _export(source: ExportSource, folder: Path, args: argparse.Namespace) -> ExportResult | None:
