@@ -239,8 +239,9 @@ def upload_and_find(tab, path, content, word):
 
     def is_found():
         tab.page.goto(f"/search?q={word}")
-        tab.page.locator("[data-id], .search-notes .note, .empty").filter(visible=True).first.wait_for()
-        return tab.row(path.name).is_visible()
+        tab.page.locator("[data-id], .first-tiles, .search-notes .note, .empty").filter(visible=True).first.wait_for()
+        tile = tab.page.locator(".first-tiles").get_by_label(path.name)
+        return tab.row(path.name).or_(tile).first.is_visible()
 
     path.write_bytes(content)
     tab.page.goto("/")
