@@ -6,6 +6,7 @@ import os
 import re
 
 import pytest
+import requests
 
 from cloudgrpc.errors import Exit
 from support.clients.admin_cli import admin_args
@@ -106,6 +107,7 @@ def test_download_of_lost_range_says_so_before_first_byte(anna):
     lose_files(anna, "/film")
     dav = DavClient(anna)
     assert CookieClient(anna).get(f"/files/{file_id}/film").json()["error"] == "data_lost"
+    assert "This file is damaged" in requests.get(f"{anna.link(file_id).url}?download=1", timeout=60).text
     dav("GET", "/film", 500)
     dav("GET", "/film", 500, Range="bytes=5-")
     assert dav("GET", "/film", 206, Range="bytes=0-4").content == DATA[:5]

@@ -27,6 +27,7 @@ FAILED = TranslatableText("Something went wrong. Try again in a moment.")
 LOCATION_NOT_REMOVABLE = TranslatableText("This file can't be downloaded because its location data can't be removed.")
 PAUSED = TranslatableText("This link has reached its daily traffic limit. Try again in {hours} h.")
 TAKEN_DOWN = TranslatableText("This file was taken down by the site's admin.")
+DAMAGED = TranslatableText("This file is damaged. Ask the person who sent you the link to upload it again.")
 LOCKED = TranslatableText("This link is password protected")
 # Visitors only see these messages, because an error's own message may mention the owner's files or quota.
 ERROR_MESSAGES: dict[type[errors.CloudError], str] = {
@@ -34,6 +35,7 @@ ERROR_MESSAGES: dict[type[errors.CloudError], str] = {
     errors.LinkUsedUp: DOWNLOAD_LIMIT_REACHED,
     errors.LinkPaused: PAUSED,
     errors.ContentTakenDown: TAKEN_DOWN,
+    errors.DataLost: DAMAGED,
     errors.LinkLocked: LOCKED,
     errors.LinkPasswordWrong: WRONG_PASSWORD,
     errors.PositionStays: LOCATION_NOT_REMOVABLE,
