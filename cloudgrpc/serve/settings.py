@@ -67,7 +67,7 @@ def build(options: ServeOptions, state: ServerState) -> SettingsFile:
         state.address = address
     _put_time_zone(settings, is_new=not text)
     settings.put_assignments(options.assignments)
-    _close_unused_home_port(settings, state)
+    _update_home_port(settings, state)
     server_defaults.put_common(settings, is_new=not text)
     # The admin may have written a config.toml before the first start.
     if not (state.disks or state.cluster_id or state.is_recovering):
@@ -124,13 +124,18 @@ def _is_home_open(saved: Config) -> bool:
     return saved.web.has_home_http_url and not rpc.is_loopback(saved.web_host)
 
 
-def _close_unused_home_port(settings: SettingsFile, state: ServerState) -> None:
-    """Stop listening on the network once the admin removes the home address. A container's ports are up to Docker."""
+def _update_home_port(settings: SettingsFile, state: ServerState) -> None:
+    """Close the port when the admin removes the home address, until they put it back. Docker opens its own ports."""
     current = settings.load([])
     was_removed = state.is_home_open and not current.web.has_home_http_url
     # A proxy on another machine still needs the port.
     if was_removed and not deployment.is_container() and _has_only_local_proxies(settings.load()):
         settings.put("web", host="")
+        state.closed_host = current.web.host
+    elif state.closed_host and current.web.has_home_http_url:
+        settings.put("web", host=current.web.host or state.closed_host)
+        state.closed_host = ""
+        current = settings.load([])
     state.is_home_open = _is_home_open(current)
 
 

@@ -54,6 +54,8 @@ class ServerState(msgspec.Struct):
     address: str = ""
     # Whether the home network could reach the web app over plain HTTP when the server last started.
     is_home_open: bool = False
+    # The [web] host to restore if the admin puts back the home address that they removed.
+    closed_host: str = ""
     is_owner_pending: bool = False
     # True until a new server has passed its file test. The image's healthcheck.sh reads this.
     is_first_start: bool = False

@@ -160,6 +160,8 @@ def test_closing_home_address_closes_port_unless_proxy_is_elsewhere(tmp_path: Pa
     configure(tmp_path, state, "http://nas.local:8080")
     configure(tmp_path, state, "https://a.example.org", f"gateway.trusted_proxies={proxies}")
     assert configure(tmp_path, state, "", "web.other_urls=[]").web_host == host
+    assert configure(tmp_path, state, "", 'web.other_urls=["http://nas.local:8080"]').web_host == "0.0.0.0"
+    assert configure(tmp_path, state, "", "web.other_urls=[]").web_host == host
 
 
 def test_restart_keeps_changed_settings(tmp_path: Path) -> None:
