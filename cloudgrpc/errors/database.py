@@ -213,8 +213,7 @@ class DriveRestored(Unavailable):
     code = "drive_restored"
     words = "The server was restored from a backup and will be read-only until an admin has checked it."
     hint = (
-        "You can still view files. Try again later to make changes. If you're an admin, run: "
-        "{cloudgrpc:admin reconcile}"
+        "You can still view files. Try again later to make changes. If you're an admin, run: {cloudgrpc:admin --status}"
     )
     customer_words = (
         "You can't make changes right now because the server is read-only. You can still view and download files. Try "

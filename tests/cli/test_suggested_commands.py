@@ -188,7 +188,7 @@ def test_user_text_is_never_treated_as_a_command(capsys: pytest.CaptureFixture[s
 
 @pytest.mark.usefixtures("kind")
 def test_public_advice_does_not_reveal_the_data_folder() -> None:
-    assert errors.DriveRestored().public_advice.endswith("run: cloudgrpc admin reconcile")
+    assert errors.DriveRestored().public_advice.endswith("run: cloudgrpc admin --status")
 
 
 def test_commands_that_stay_root_suggest_sudo(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
