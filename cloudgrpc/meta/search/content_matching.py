@@ -5,6 +5,7 @@ The caller chooses the files, and must only pass those that `content_access` all
 
 from __future__ import annotations
 
+from collections import defaultdict
 from functools import cache, partial
 from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
@@ -57,7 +58,7 @@ class ContentMatcher:
         # Why each of the versions that weren't fully read has a gap.
         self.gaps: dict[str, Gap] = {}
         # The batch's rows by version and kind. A long word list is None.
-        self._rows: dict[tuple[str, str], bytes | None] = {}
+        self._rows: dict[str, dict[str, bytes | None]] = defaultdict(dict)
         self._letter_count = 0
         self._text_count = 0
         self._get_cipher = cache(index_rows.get_cipher)
@@ -70,23 +71,26 @@ class ContentMatcher:
 
     def load(self, version_ids: Sequence[str]) -> None:
         """Read these versions' rows, except for their texts."""
-        self._rows = {(version_id, kind): content for version_id, kind, content in _list_rows(version_ids)}
+        self._rows.clear()
+        for version_id, kind, content in _list_rows(version_ids):
+            self._rows[version_id][kind] = content
 
     def match(self, owner_id: str, version_id: str, wanted: int) -> IndexMatch | None:
         """Look for the `wanted` words in a file's place and text. If none is wanted, any one word is enough."""
         cipher = self._get_cipher(owner_id)
-        words_row = self._rows.get((version_id, WORDS), b"")
+        rows = self._rows[version_id]
+        words_row = rows.get(WORDS, b"")
         if words_row is None:
             (words_row,) = _get_row(version_id, WORDS) or (b"",)
         self.loaded_bytes += len(words_row)
         if not words_row or not cipher:
             self.unread_ids.append(version_id)
             return None
-        if (version_id, SCAN) in self._rows and version_id not in self._list_unread_scans(owner_id):
+        if SCAN in rows and version_id not in self._list_unread_scans(owner_id):
             self.gaps[version_id] = "no_ocr"
-        elif gap_row := self._rows.get((version_id, GAP)):
+        elif gap_row := rows.get(GAP):
             self.gaps[version_id] = cast("Gap", cipher.open(version_id, GAP, gap_row).decode())
-        place_row = self._rows.get((version_id, PLACE))
+        place_row = rows.get(PLACE)
         place = self._match_place(cipher.open(version_id, PLACE, place_row) if place_row else b"")
         missing = wanted & ~place.found
         if place.found and not missing:

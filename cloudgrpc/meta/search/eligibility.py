@@ -40,7 +40,8 @@ def is_readable() -> Any:
             for (length, max_bytes), endings in groups.items()
         ),
     )
-    return is_photo() | has_readable_type
+    # The name comes first, so that documents skip the subquery.
+    return has_readable_type | is_photo()
 
 
 def is_searched(owner_id: str) -> Any:
