@@ -43,7 +43,7 @@ COMPRESSIBLE_EXTENSIONS = frozenset({".js", ".css", ".svg", ".html", ".webmanife
 # In order of preference: best compression first.
 ENCODERS: dict[str, Callable[[bytes], bytes]] = {
     # Higher levels are slower and save little.
-    "zstd": functools.partial(zstd.compress, level=16),
+    "zstd": functools.partial(zstd.compress, level=18),
     "gzip": functools.partial(gzip.compress, mtime=0),
 }
 

@@ -4,7 +4,7 @@ import { call } from "../../lib/api.ts";
 import { formatList } from "../../lib/format.ts";
 import { t } from "../../lib/language.ts";
 import { useFresh } from "../../lib/loading.ts";
-import { hasReaders, listReaders } from "../files/index.ts";
+import { hasReaders, listReaders } from "../files/later.ts";
 import { Note } from "./parts.tsx";
 
 /** Shows nothing if the top-level folder with this name is private, or doesn't exist yet. */

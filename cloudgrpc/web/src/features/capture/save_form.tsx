@@ -7,8 +7,8 @@ import { useFresh } from "../../lib/loading.ts";
 import { formatList } from "../../lib/format.ts";
 import { submitHandler, useAsyncAction } from "../../ui/forms.ts";
 import { FieldError, FileName, Icon, KindIcon } from "../../ui/parts.tsx";
-import { hasReaders, listReaders, splitPath } from "../files/index.ts";
-import { askForFolder, selectStem } from "../files/later.ts";
+import { splitPath } from "../files/index.ts";
+import { askForFolder, hasReaders, listReaders, selectStem } from "../files/later.ts";
 import type { Destination, Folder } from "./destinations.ts";
 
 // Leaves room for accents and an extension within the server's limit of 255 bytes.

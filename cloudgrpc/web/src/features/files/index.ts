@@ -8,7 +8,6 @@ export {
   registerDeviceActions,
   registerSharingActions,
 } from "./actions/file_actions.tsx";
-export { formatPerson, hasReaders, listReaders } from "./audience/readers.ts";
 export { FolderPage } from "./browse/folder.tsx";
 export { SelectionBar } from "./browse/list_header.tsx";
 export { FileThumbnail } from "./browse/item.tsx";

@@ -23,3 +23,4 @@ export { ContentNotes, isSearchPartial } from "./search/notes.tsx";
 export { TrashPage } from "./trash/trash.tsx";
 export { confirmPublicVersion, fetchIsPublic } from "./audience/public_note.tsx";
 export { openFolderMenu } from "./browse/folder_menu.tsx";
+export { formatPerson, hasReaders, listReaders } from "./audience/readers.ts";

@@ -1,6 +1,7 @@
 /** Find or create a top-level folder that only the user can read. A root folder can't be shared, so a new one is private. */
 import { call, isError } from "../../lib/api.ts";
-import { drive, hasReaders } from "../files/index.ts";
+import { drive } from "../files/index.ts";
+import { hasReaders } from "../files/later.ts";
 import type { Shareable } from "./links.ts";
 
 /**

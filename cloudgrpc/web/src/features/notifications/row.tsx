@@ -10,7 +10,8 @@ import { PERSON_ADD } from "../../ui/later_icons.ts";
 import { Link } from "../../ui/link.tsx";
 import { Icon, IconButton } from "../../ui/parts.tsx";
 import { b, rich } from "../../ui/rich_text.tsx";
-import { formatPerson, sharedItemUrl, splitPath } from "../files/index.ts";
+import { sharedItemUrl, splitPath } from "../files/index.ts";
+import { formatPerson } from "../files/later.ts";
 import { showOffer, showOldCopy, showView, View } from "../links/later.ts";
 
 interface Sentence {

@@ -21,6 +21,7 @@ export function OverviewPage(): JSX.Element {
   const risk = riskText(status);
   const label = status.hasSharedSpace ? t("Space shared by all accounts") : t("Allocated to accounts");
   const taken = status.hasSharedSpace ? status.globalUsedBytes : status.promisedBytes;
+  const hasOnlyTestSales = status.testSalesToday && !status.revenueTodayXaf;
   return (
     <>
       <section class="stack">
@@ -44,7 +45,10 @@ export function OverviewPage(): JSX.Element {
             of={[
               [t("People"), formatCount(status.totalUsers)],
               [t("Files"), formatCount(status.totalFiles)],
-              [t("Sales today"), !status.hasNoSales && money(status.revenueTodayXaf, status.currency)],
+              [
+                t("Sales today"),
+                !status.hasNoSales && !hasOnlyTestSales && money(status.revenueTodayXaf, status.currency),
+              ],
               [t("Test sales today"), status.testSalesToday && money(status.testSalesToday, status.currency)],
             ]}
           />

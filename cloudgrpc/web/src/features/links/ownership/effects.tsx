@@ -8,7 +8,7 @@ import type { Loaded } from "../../../lib/loading.ts";
 import type { AccessGrant, FolderOffer } from "../../../lib/rpc_types.ts";
 import { storage } from "../../../lib/session.ts";
 import { FieldError, Icon } from "../../../ui/parts.tsx";
-import { formatPerson } from "../../files/index.ts";
+import { formatPerson } from "../../files/later.ts";
 import { LongList } from "../views/long_list.tsx";
 import { describeState, joinDetails } from "../views/summary.ts";
 

@@ -11,7 +11,7 @@ import { storage } from "../../../lib/session.ts";
 import { useAsyncAction } from "../../../ui/forms.ts";
 import { Shown } from "../../../ui/loading_states.tsx";
 import { FieldError, Icon } from "../../../ui/parts.tsx";
-import { formatPerson } from "../../files/index.ts";
+import { formatPerson } from "../../files/later.ts";
 import { showView, View } from "../panel/navigation.tsx";
 import { Button, Effect, getAddress, getName, Initials, Row } from "../panel/rows.tsx";
 import { formatRecipient, sendWithPreview, TransferEffects, TransferError, type TransferPreview } from "./effects.tsx";

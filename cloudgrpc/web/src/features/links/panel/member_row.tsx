@@ -6,7 +6,7 @@ import { shortDate } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
 import type { ShareEntry } from "../../../lib/rpc_types.ts";
 import type { AsyncAction } from "../../../ui/forms.ts";
-import { formatPerson } from "../../files/index.ts";
+import { formatPerson } from "../../files/later.ts";
 import { listEditors, offerFolder } from "../ownership/offering.tsx";
 import { removeFromItem } from "../views/remove_person.tsx";
 import { describeState, joinDetails } from "../views/summary.ts";

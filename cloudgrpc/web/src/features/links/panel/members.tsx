@@ -10,7 +10,7 @@ import type { AccessKeyInfo, ShareEntry } from "../../../lib/rpc_types.ts";
 import { account } from "../../../lib/session.ts";
 import { type AsyncAction, useAsyncAction } from "../../../ui/forms.ts";
 import { Icon } from "../../../ui/parts.tsx";
-import { formatPerson, hasReaders } from "../../files/index.ts";
+import { formatPerson, hasReaders } from "../../files/later.ts";
 import type { Shareable } from "../links.ts";
 import { LongList } from "../views/long_list.tsx";
 import { SharedItem } from "./item.ts";

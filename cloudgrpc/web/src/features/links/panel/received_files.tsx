@@ -7,7 +7,7 @@ import { t } from "../../../lib/language.ts";
 import type { Audience, LinkInfo, LinkOptions } from "../../../lib/rpc_types.ts";
 import { serverNow } from "../../../lib/session.ts";
 import { useAsyncAction } from "../../../ui/forms.ts";
-import { hasReaders, listReaders } from "../../files/index.ts";
+import { hasReaders, listReaders } from "../../files/later.ts";
 import { fetchAudience, isWorking, type Shareable } from "../links.ts";
 import { createPrivateFolder } from "../private_folders.ts";
 import { getLinkKind, type LinkKind, SharedItem } from "./item.ts";
