@@ -57,8 +57,8 @@ NAMES = [
 ]
 # The sandbox confirms every payment from this number.
 PAYING_PHONE = "237670000001"
-# The traffic per half hour, for each hour of the day.
-TRAFFIC_MB = (9, 6, 3, 2, 3, 6, 15, 27, 36, 30, 24, 27, 42, 36, 24, 21, 27, 39, 54, 72, 81, 63, 36, 18)
+# The relative traffic in each hour of the day.
+TRAFFIC_WEIGHTS = (9, 6, 3, 2, 3, 6, 15, 27, 36, 30, 24, 27, 42, 36, 24, 21, 27, 39, 54, 72, 81, 63, 36, 18)
 MB = 1 << 20
 
 
@@ -69,15 +69,15 @@ def run_cluster(folder: Path) -> Iterator[GrpcUser]:
         # Make the sandbox charge the full price instead of a test amount.
         settings: dict[str, Any] = campay.variables(demo_max_xaf=10_000)
         with closing(TlsCluster(folder, nodes=0, production=True, **settings)) as cluster:
-            _record_traffic(cluster)
             cluster.start()
             save_recovery_kit(cluster)
             for town, capacity_gb in NODE_GB.items():
                 cluster.start_node(town, capacity_gb=capacity_gb, node_zone=town)
             customer, payer, *_ = enroll_users(cluster)
-            payment_id = payer.buy(PAYING_PHONE, "premium").payment_id
             _add_documents(customer, shared_with=payer)
             _add_photos(customer)
+            _spread_traffic(cluster, customer.storage().used_bytes)
+            payment_id = payer.buy(PAYING_PHONE, "premium").payment_id
             cluster.wait(lambda: payer.payment(payment_id).status == "completed", what="the payment")
             yield customer
 
@@ -99,14 +99,19 @@ def _make_photo(name: str, taken_at: datetime) -> bytes:
         return encode_image(picture, "JPEG", quality=100, subsampling=0, exif=exif)
 
 
-def _record_traffic(cluster: LocalCluster) -> None:
-    """Record a day of past traffic for the admin console's charts."""
+def _spread_traffic(cluster: LocalCluster, uploaded_bytes: int) -> None:
+    """Spread the uploads over the last day, for the admin console's charts."""
+    cluster.stop_gateway()
+    (cluster.data / "traffic.json").unlink(missing_ok=True)
     traffic = TrafficLog(cluster.data)
+    unit_bytes = uploaded_bytes * len(TRAFFIC_WEIGHTS) // (BUCKETS_PER_DAY * sum(TRAFFIC_WEIGHTS))
     for spans_ago in reversed(range(BUCKETS_PER_DAY)):
         timestamp_s = time.time() - spans_ago * BUCKET_S
         hour = time.localtime(timestamp_s).tm_hour
-        traffic.add(timestamp_s, up_bytes=TRAFFIC_MB[hour] * MB, down_bytes=2 * TRAFFIC_MB[hour - 1] * MB)
+        uploads, downloads = TRAFFIC_WEIGHTS[hour], 2 * TRAFFIC_WEIGHTS[hour - 1]
+        traffic.add(timestamp_s, up_bytes=uploads * unit_bytes, down_bytes=downloads * unit_bytes)
     traffic.save()
+    cluster.start_gateway()
 
 
 def _add_documents(user: GrpcUser, shared_with: GrpcUser) -> None:
