@@ -12,7 +12,7 @@ from cloudgrpc.servers.data_folder import UPGRADE_TEST_MARKER
 from support.clients.admin_cli import admin, admin_json, warning_codes
 from support.clients.grpc_user import GrpcUser, rejected
 from support.earlier_releases import check_out
-from support.executable import RELEASE_0_5_0
+from support.executable import RELEASE_0_5_0, RELEASE_0_8_0
 from support.node_backups import (
     SETTINGS,
     back_up,
@@ -242,7 +242,7 @@ def test_log_works_on_0_5_0_nodes_and_downgrade_to_0_5_0_keeps_payments(make_clu
 
 
 def test_0_8_0_replays_removal_and_member_is_still_barred_after_next_upgrade(make_cluster, tmp_path):
-    released = check_out("e2d4a7d9", tmp_path / "released")
+    released = check_out(RELEASE_0_8_0, tmp_path / "released")
     cluster = make_cluster(nodes=0, **SETTINGS)
     cluster.checkout = released
     lose_database(cluster)

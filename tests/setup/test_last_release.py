@@ -1,4 +1,4 @@
-"""Upgrade, roll back, recover and export a server that 0.7.0 has filled with `setup`."""
+"""Upgrade, roll back, recover and export a server that 0.8.0 has filled with `setup`, on PostgreSQL."""
 
 import shlex
 
@@ -6,10 +6,11 @@ import pytest
 
 from cloudgrpc import __version__
 from cloudgrpc.errors import Exit
-from support.executable import RELEASE_0_7_0
+from support.executable import RELEASE_0_8_0
+from support.installed_programs import installed
 from support.servers.family import type_at_terminal
 from support.servers.world import ACME, DOMAIN
-from upgrades.last_release import SEARCH_OFF, SHOP_FLAGS, Installation, run_scenario
+from upgrades.last_release import DELETE_RECORDING, SHOP_FLAGS, Installation, add_new_setting, run_scenario
 
 pytestmark = [pytest.mark.release, pytest.mark.timeout(2700)]
 
@@ -22,12 +23,12 @@ cat > /usr/local/bin/apt-get <<'END'
 echo "$*" >> /run/apt.log
 test "$1" = update
 END
-chmod 755 /usr/local/bin/apt-get; touch /run/apt.log
+chmod 755 /usr/local/bin/apt-get
 """
 
 
 class SetupInstallation(Installation):
-    """A server that can't install tesseract. It has one node of its own, and a remote node that stays on 0.7.0."""
+    """A server that can't install tesseract. It has one node of its own, and a remote node that stays on 0.8.0."""
 
     def __init__(self, world):
         self.url = f"https://{DOMAIN}"
@@ -40,11 +41,14 @@ class SetupInstallation(Installation):
         self._has_declined_tesseract = False
 
         server.sh(OFFLINE_WITHOUT_TESSERACT)
-        program = server.release("first", RELEASE_0_7_0)
-        self._remote.release("first", RELEASE_0_7_0)
-        server.sh(f"sudo {program} setup {world.setup_flags(server)} {shlex.join(SHOP_FLAGS)}")
+        program = server.release("first", RELEASE_0_8_0)
+        self._remote.release("first", RELEASE_0_8_0)
+        flags = shlex.join([*SHOP_FLAGS, "--postgres=local", "--set=gateway.processes=1"])
+        server.sh(f"sudo {program} setup {world.setup_flags(server)} {flags}")
         for node_id, machine in (("own", server), ("home", self._remote)):
             machine.sh(f"sudo {program} setup node --yes --capacity 5 --join -", self.run(f"certs invite {node_id}"))
+        # Forget 0.8.0's own attempt to install tesseract.
+        server.sh(": > /run/apt.log")
         self._wait_for_nodes()
 
     def run(self, line, typed="", *, may_fail=False):
@@ -72,18 +76,21 @@ class SetupInstallation(Installation):
     def roll_back(self):
         server = self._server
         settings = server.sh(f"cat {CONFIG}")
-        server.sh(f"cat >> {CONFIG}", SEARCH_OFF)
+        server.sh(f"cat > {CONFIG}", add_new_setting(settings))
         refusal = server.sh("sudo cloudgrpc upgrade --back --yes", exit_code=Exit.NOT_NOW)
         assert "remove any settings and section headings" in refusal
-        assert "[search]: unknown section" in refusal
+        assert "allow_sandbox" in refusal
         assert self.read_status()["version"] == __version__
         server.sh(f"cat > {CONFIG}", settings)
 
         output = self.run("upgrade --back --yes")
-        assert "keep all payments" in output
-        assert "transferred folders will return to their former owners" in output
-        assert "still read-only" not in output
+        assert "keep all files, accounts and keys" in output
+        assert "LOSE" not in output
         self._wait_for_nodes()
+
+    def lose_recording(self):
+        for machine in (self._server, self._remote):
+            machine.sh(f"find {DATA}/node_storage_*/ -ignore_readdir_race {shlex.join(DELETE_RECORDING)}")
 
     def lose_and_recover(self, code):
         world = self._world
@@ -94,6 +101,7 @@ class SetupInstallation(Installation):
         assert "was restored to its state on" in output, output
         self.run("admin node remove own --lost --yes")
         self._wait_for_nodes()
+        assert "PostgreSQL" in self.run("admin --status", may_fail=True)
         # The only copies are now on the remote node, so they aren't read until the admin allows it.
         self.wait(lambda: "will be read" in self.run("admin search-index --start --yes"))
 
@@ -111,5 +119,6 @@ class SetupInstallation(Installation):
         self.wait(lambda: self.read_status()["can_write"])
 
 
-def test_setup_from_0_7_0_survives_upgrade_rollback_and_loss(world):
+def test_setup_from_0_8_0_survives_upgrade_rollback_and_loss(world):
+    installed("pg_ctlcluster")
     run_scenario(SetupInstallation(world))

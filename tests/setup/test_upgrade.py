@@ -99,7 +99,11 @@ def test_upgrade_from_0_6_0_can_roll_back_and_upgrade_again(world):
     server.sh("sudo /opt/venv/cloudgrpc upgrade --yes")
     check_state(drive, NEW_STATE)
 
-    assert "uploaded files: 1;" in server.sh("cloudgrpc upgrade --back --yes")
+    output = server.sh("cloudgrpc upgrade --back --yes")
+    assert "uploaded files: 1;" in output
+    assert "keep all payments" in output
+    assert "transferred folders will return to their former owners" in output
+    assert "still read-only" not in output
     drive.stored = stored
     check_state(drive, ("0.6.0", "0021_lasting"))
 

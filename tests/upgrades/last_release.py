@@ -1,4 +1,4 @@
-"""The steps that take a server filled by 0.7.0 through an upgrade, a rollback, another upgrade, its loss and an export.
+"""The steps that take a server filled by 0.8.0 through an upgrade, a rollback, another upgrade, its loss and an export.
 
 The tests for `setup` and `serve` each supply an `Installation`, which types the manual's commands for it.
 """
@@ -13,6 +13,8 @@ import time
 from abc import ABC, abstractmethod
 from datetime import UTC, datetime
 from urllib.parse import quote
+
+import tomlkit
 
 from cloudgrpc import __version__
 from support.clients.seller_phone import NAIROBI, SENDER, FakeMpesaAccount
@@ -31,13 +33,14 @@ SHOP_FLAGS = (
     f"--set=site.time_zone={NAIROBI.key}",
     f"--set=payments.tiers={json.dumps(PLANS)}",
 )
-# A setting that 0.7.0 rejects.
-SEARCH_OFF = "\n[search]\ncontents = false\n"
 PROJECT = "Office/Project"
+# No other file has a similar size, so these `find` arguments delete only this one's chunk.
+RECORDING = random.Random(1).randbytes(2500 << 10)
+DELETE_RECORDING = ("-type", "f", "-size", "+2499k", "-size", "-2600k", "-delete")
 
 
 class Installation(ABC):
-    """A running server that 0.7.0 has installed with `SHOP_FLAGS`."""
+    """A running server that 0.8.0 has installed with `SHOP_FLAGS`."""
 
     url: str
     # The command prefix that runs a program on the users' machine, and a folder there.
@@ -58,7 +61,11 @@ class Installation(ABC):
 
     @abstractmethod
     def roll_back(self):
-        """Add `SEARCH_OFF` to the settings, and then go back to 0.7.0."""
+        """Check that 0.8.0 rejects the result of `add_new_setting`, and then go back to it."""
+
+    @abstractmethod
+    def lose_recording(self):
+        """Apply `DELETE_RECORDING` to every node's disk."""
 
     @abstractmethod
     def lose_and_recover(self, code):
@@ -67,10 +74,6 @@ class Installation(ABC):
     @abstractmethod
     def export(self, code):
         """Export from the server and then from a disk. Yield the SHA-256 digests of each export's files, by path."""
-
-    def recover_files(self):
-        """Bring back the files that the rollback left on the nodes."""
-        self.run("admin recover-files --yes")
 
     def admin(self, line):
         return json.loads(self.run(f"admin {line} --json"))
@@ -143,6 +146,22 @@ class Person:
         self.call("FileService/ShareFile", fileId=entry_id, shareWithEmail=member.email, permission=permission)
         member.call("SharingService/AnswerShares", ownerEmail=self.email, answer="accept")
 
+    def unshare(self, path, member, **fields):
+        self.call("SharingService/UnshareFile", fileId=self.find_id(path), sharedWithEmail=member.email, **fields)
+
+    def add_device_key(self, name):
+        return self.call("AuthService/AddAccessKey", options={"name": name, "forDevice": True})["key"]
+
+    def sync(self, key, method, path, content=b""):
+        """Send a request as the desktop app does."""
+        url = f"{self._server.url}/remote.php/dav/files/{self.email}/{path}"
+        app = ("-u", f"{self.email}:{key}", "-A", "Mozilla/5.0 (Linux) mirall/3.14.0")
+        status, body = self._server.request(url, *app, "-X", method, "--data-binary", "@-", body=content)
+        assert status == 201, body
+
+    def read_notifications(self, kind):
+        return [item["line"] for item in self.call("HistoryService/ListNotices")["notices"] if item["kind"] == kind]
+
     def search_contents(self, words):
         matches = self.call("FileService/SearchFiles", words=words, inContents=True).get("found", ())
         return [match["path"] for match in matches]
@@ -157,48 +176,73 @@ class Shop:
         self._mpesa = FakeMpesaAccount(zone=NAIROBI)
         self._free_bytes = self._read_quota_bytes()
         self._receipt_numbers = {}
+        self._refunded_ids = set()
+        self._unused_ids = set()
         server.run("admin places add M-Pesa 0711000900 --holder Shop --yes")
         self._webhook = server.admin(f"forwarder connect --sender {SENDER} --confirm yes --yes")["url"]
 
     def pay_with_claim(self, transaction_id):
-        payment_id = self._order_and_pay(transaction_id)
+        payment_id = self._order()
+        self._forward_sms(transaction_id)
         self._customer.call("PaymentService/ClaimPayment", paymentId=payment_id, text=transaction_id)
         self._server.run(f"admin payment confirm {transaction_id} --amount {PRICE} --yes")
         self._keep_receipt(transaction_id)
 
     def pay_by_number(self, transaction_id):
         self._server.run("admin forwarder set --storage-only yes --yes")
-        self._order_and_pay(transaction_id, phoneNumber="0712345111")
+        self._order(phoneNumber="0712345111")
+        self._forward_sms(transaction_id)
         self._keep_receipt(transaction_id)
+
+    def attach_late_sms_to_refund(self, claimed_id, transaction_id):
+        payment_id = self._order()
+        self._customer.call("PaymentService/ClaimPayment", paymentId=payment_id, text=claimed_id)
+        self._server.run(f"admin payment confirm {claimed_id} --amount {PRICE} --yes")
+        self._server.run(f"admin payment refund {payment_id} --reason mistake --yes")
+        self._forward_sms(transaction_id)
+        self._server.run(f"admin payment attach {payment_id} {transaction_id} --amount {PRICE} --yes")
+        self._refunded_ids.add(claimed_id)
+
+    def pay_without_order(self, transaction_id):
+        self._forward_sms(transaction_id)
+        self._unused_ids.add(transaction_id)
+        assert "money_without_order" in self._server.read_status()["warning_codes"]
 
     def check(self):
         count = len(self._receipt_numbers)
         assert self._read_receipt_numbers() == self._receipt_numbers
         assert self._read_quota_bytes() == self._free_bytes + count * (PLAN_MB << 20)
+        unused = self._server.admin("transactions")["unused"]
+        assert {item["transaction_id"] for item in unused} == self._unused_ids, unused
 
-    def _order_and_pay(self, transaction_id, **fields):
+    def _order(self, **fields):
         (place,) = self._customer.call("PaymentService/GetStorageTiers")["places"]
         order = {"tierId": "extra", "provider": "transfer", "placeId": place["placeId"], "currency": "KES", **fields}
-        payment_id = self._customer.call("PaymentService/InitiatePayment", **order)["paymentId"]
+        return self._customer.call("PaymentService/InitiatePayment", **order)["paymentId"]
+
+    def _forward_sms(self, transaction_id):
         sms = {"from": SENDER, "text": self._mpesa.receive(transaction_id, PRICE), "sentStamp": int(time.time() * 1000)}
         status, body = self._server.request(self._webhook, "--json", json.dumps(sms))
         assert status in {200, 204}, body
-        return payment_id
 
     def _keep_receipt(self, transaction_id):
         self._receipt_numbers[transaction_id] = self._read_receipt_numbers()[transaction_id]
 
     def _read_receipt_numbers(self):
         payments = self._customer.call("PaymentService/GetPaymentHistory")["payments"]
-        assert {payment["status"] for payment in payments} == {"completed"}, payments
-        return {payment["operatorReference"]: payment["receiptNumber"] for payment in payments}
+        others = {item["operatorReference"]: item["status"] for item in payments if item["status"] != "completed"}
+        assert others == dict.fromkeys(self._refunded_ids, "refunded"), payments
+        return {item["operatorReference"]: item["receiptNumber"] for item in payments if item["status"] == "completed"}
 
     def _read_quota_bytes(self):
         return int(self._customer.call("StorageService/GetStorageInfo")["allocatedBytes"])
 
 
 class Office:
-    """Four colleagues. Anna owns `PROJECT`, Bob can edit it, Carol can view it, and Dave can view its parent folder."""
+    """Four colleagues. Anna owns `PROJECT`, Bob can edit it, Carol can view it, and Dave can view its parent folder.
+
+    Carol and Dave have also joined Anna's Team folder as editors, with an invitation link.
+    """
 
     def __init__(self, server):
         self._server = server
@@ -212,6 +256,9 @@ class Office:
         anna.upload("notes.txt", b"first draft")
         anna.upload("notes.txt", b"second draft")
         anna.upload("film.bin", random.Random(0).randbytes(6 << 20))
+        anna.upload("recording.bin", RECORDING)
+        anna.upload("broken.pdf", b"%PDF-1.7 and nothing else")
+        anna.upload("letter.rtf", rb"{\rtf1\ansi Please return the wheelbarrow.}")
         anna.upload("Noël.jpg", jpeg(position=DOUALA))
         self.bob.upload("empty", b"")
 
@@ -220,18 +267,51 @@ class Office:
         anna.share("Office", self.dave, "read")
         self._link = anna.call("SharingService/CreateLink", fileId=anna.find_id(PROJECT))["link"]["url"]
         self._tablet_browser = Person(server, "anna", "tablet")
-        self._keys = {
-            name: anna.call("AuthService/AddAccessKey", options={"name": name, "forDevice": True})["key"]
-            for name in ("phone", "tablet")
-        }
+        self._keys = {name: anna.add_device_key(name) for name in ("phone", "tablet")}
         self._devices = {"phone", "tablet", "tablet browser"}
         self.shop = Shop(server, anna)
+        self.shop.pay_with_claim("ULTABCQZXA")
+
+        self._team_id = anna.call("FileService/CreateFolder", folderName="Team")["folderId"]
+        invitation = anna.call("SharingService/CreateLink", fileId=self._team_id, options={"access": "join_write"})
+        self._invitation_url = invitation["link"]["url"]
+        self.join_team()
+
+    def join_team(self):
+        for person in (self.carol, self.dave):
+            person.request("/api/SharingService/JoinFolder", "--json", json.dumps({"link": self._invitation_url}))
+
+    def check_team(self, **permissions):
+        shares = self.anna.call("SharingService/ListShares", fileId=self._team_id)["shares"]
+        assert {item["sharedWithEmail"].partition("@")[0]: item["permission"] for item in shares} == permissions, shares
+
+    def check_invitation_limits(self):
+        self.anna.unshare("Team", self.carol)
+        self.join_team()
+        self.check_team(carol="read")
+
+    def change_access_and_pay(self):
+        """Make the changes that go into the journals, which a restore from an older backup has to replay."""
+        self._sign_out_tablet()
+        self.shop.pay_by_number("ULTABCQZXB")
+        self.shop.attach_late_sms_to_refund("X4HEY21MH8K", "ULTABCQZXC")
+        self.shop.pay_without_order("ULTABCQZXD")
+        self.anna.share("Team", self.carol, "read")
+        self.anna.unshare("Team", self.dave, barRejoining=True)
+
+        # A member who syncs a computer gets a deadline in the transfer's notification.
+        self.carol.sync(self.carol.add_device_key("desktop"), "MKCOL", "Drafts")
+        self.transfer_project()
+        assert "unsynced" in self.carol.read_notifications("shared_folder_transferred")[0]
+        for member in (self.anna, self.carol):
+            self.bob.unshare("Project", member)
+        self.bob.upload("Project/minutes.txt", b"written after the upgrade")
 
     def sign_in(self):
         for person in self.people:
             person.sign_in()
 
-    def sign_out_tablet(self):
+    def _sign_out_tablet(self):
         self.anna.call("AuthService/EndSession", others=True)
         self.anna.call("AuthService/EndAccessKey", keyId="tablet")
         self._devices = {"phone"}
@@ -253,6 +333,8 @@ class Office:
         assert self._server.read_status()["version"] == version
         for person in self.people:
             _check_files(hash_files(person.download_folder()), person.files)
+            person.call("HistoryService/ListNotices")
+            person.call("HistoryService/ListHistory")
         assert self.anna.download(self.anna.find_id("notes.txt"), "?version=1") == b"first draft"
         self.shop.check()
 
@@ -267,23 +349,51 @@ class Office:
     def wait_for_search(self):
         self._server.wait(lambda: self.anna.search_contents("warehouse") == ["/lease.pdf"])
 
+    def wait_for_new_readers(self):
+        def list_gaps():
+            response = self.anna.call("FileService/SearchFiles", words="warehouse", inContents=True)
+            return {file["path"]: file["reason"] for file in response.get("partlyRead", ())}
+
+        self.wait_for_search()
+        self._server.wait(lambda: self.anna.search_contents("wheelbarrow") == ["/letter.rtf"])
+        self._server.wait(lambda: list_gaps().get("/broken.pdf") == "unreadable")
+
+
+def add_new_setting(text):
+    settings = tomlkit.parse(text)
+    settings.setdefault("campay", {})["allow_sandbox"] = True
+    return tomlkit.dumps(settings)
+
 
 def hash_files(files):
     return {path: hashlib.sha256(content).hexdigest() for path, content in files.items()}
 
 
-def run_scenario(server):
+def run_scenario(server, *, is_lost_after_rollback=False):
     code = json.loads(server.run("secrets code --json"))["code"]
     server.run("secrets confirm", code)
     office = Office(server)
-    office.shop.pay_with_claim("ULTABCQZXA")
-    office.check("0.7.0")
+    office.wait_for_search()
+    office.check("0.8.0")
     assert office.list_readers(office.anna, PROJECT) == ["anna", "bob", "carol", "dave", "link"]
+    project_id = office.anna.find_id(PROJECT)
 
     _upgrade_and_make_changes(server, office)
-    lost_files = _roll_back(server, office)
-    _upgrade_again(server, office, lost_files)
-    _lose_and_recover(server, office, code)
+    server.roll_back()
+    _check_nothing_lost(office, "0.8.0")
+    assert len(office.anna.read_notifications("own_folder_transferred")) == 2
+    office.wait_for_search()
+    if is_lost_after_rollback:
+        _lose_and_recover(server, office, code, "0.8.0")
+    _use_last_release(office)
+
+    server.upgrade()
+    _check_nothing_lost(office, __version__)
+    _lose_and_recover(server, office, code, __version__)
+    office.check_invitation_limits()
+    office.wait_for_new_readers()
+    bookmark = office.bob.call("SharingService/FindTransferredFolder", folderId=project_id, path="/")
+    assert bookmark.get("ownPath") == "/Project", bookmark
 
     _wait_for_change_log(server)
     files = {f"{person.email}/{path}": content for person in office.people for path, content in person.files.items()}
@@ -298,59 +408,51 @@ def _check_files(digests, files):
 
 
 def _upgrade_and_make_changes(server, office):
+    anna = office.anna
     server.upgrade()
     office.check(__version__)
-    office.wait_for_search()
+    office.wait_for_new_readers()
+    office.change_access_and_pay()
 
-    bob = office.bob
-    office.sign_out_tablet()
-    office.shop.pay_by_number("ULTABCQZXB")
-    office.transfer_project()
-    for member in (office.anna, office.carol):
-        bob.call("SharingService/UnshareFile", fileId=bob.find_id("Project"), sharedWithEmail=member.email)
-    bob.upload("Project/minutes.txt", b"written after the upgrade")
-    office.check(__version__)
-    assert office.list_readers(bob, "Project") == ["bob", "link"]
+    key = anna.add_device_key("desktop")
+    anna.sync(key, "MKCOL", PROJECT)
+    anna.sync(key, "PUT", f"{PROJECT}/late.txt", b"unsynced")
+    anna.files[f"{PROJECT}/late.txt"] = b"unsynced"
+    assert any("unsynced" in line for line in anna.read_notifications("own_folder_transferred"))
+
+    # The repair gives an existing version new chunks and a new key.
+    server.lose_recording()
+    server.run("admin check", may_fail=True)
+    assert anna.call("FileService/ResolvePath", path="/recording.bin")["file"].get("isDamaged")
+    anna.upload("spare.bin", RECORDING)
+    _check_nothing_lost(office, __version__)
 
 
-def _roll_back(server, office):
-    """Check what the manual says about a rollback, and return the files that Bob loses."""
-    anna, bob = office.anna, office.bob
-    server.roll_back()
-    office.sign_in()
-    lost_files = {path: bob.files.pop(path) for path in ("Project/budget.txt", "Project/minutes.txt")}
-    anna.files[f"{PROJECT}/budget.txt"] = lost_files["Project/budget.txt"]
-    office.check("0.7.0")
+def _check_nothing_lost(office, version):
+    office.check(version)
+    office.check_team(carol="read")
+    assert office.list_readers(office.bob, "Project") == ["bob", "link"]
 
-    # Carol stays out, but Anna owns the folder again. Dave's share of its parent never ended, so Anna is warned.
-    readers = office.list_readers(anna, PROJECT)
-    assert readers == ["anna", "bob", "dave"], readers
-    notifications = anna.call("HistoryService/ListNotices")["notices"]
-    assert any(item["kind"] == "shared_again" and "/Office" in item["line"] for item in notifications), notifications
 
+def _use_last_release(office):
+    anna = office.anna
     anna.upload("invoice.txt", b"written after the rollback")
-    office.shop.pay_with_claim("ULTABCQZXC")
-    return lost_files
+    office.shop.pay_with_claim("ULTABCQZXE")
+
+    # As the manual warns, 0.8.0 ignores invitation limits.
+    office.join_team()
+    office.check_team(carol="write", dave="write")
+    anna.unshare("Team", office.dave)
+    anna.share("Team", office.carol, "read")
 
 
-def _upgrade_again(server, office, lost_files):
-    server.upgrade()
-    server.wait(lambda: "timeline_abandoned" in server.read_status()["warning_codes"])
-    server.recover_files()
-    office.bob.files |= {f"Recovered/{path}": content for path, content in lost_files.items()}
-    office.transfer_project()
-    office.check(__version__)
-
-
-def _lose_and_recover(server, office, code):
-    office.anna.upload("last.txt", b"written just before the loss")
+def _lose_and_recover(server, office, code, version):
+    office.anna.upload(f"last-{version}.txt", b"written just before the loss")
     _wait_for_change_log(server)
     server.lose_and_recover(code)
     office.sign_in()
-    office.anna.upload("new.txt", b"written after the recovery")
-    office.check(__version__)
-    assert office.list_readers(office.bob, "Project") == ["anna", "bob"]
-    office.wait_for_search()
+    office.anna.upload(f"new-{version}.txt", b"written after the recovery")
+    _check_nothing_lost(office, version)
     server.run("admin check")
 
 
