@@ -39,7 +39,8 @@ if TYPE_CHECKING:
     from cloudgrpc.servers.demo.plan import DemoPlan
 
 NODE_GB = 2
-READY_TIMEOUT_S = 30.0
+# The first start also compiles every module, which is slow on a busy machine.
+READY_TIMEOUT_S = 120.0
 
 # The prefix of the line in which the gateway prints the web app's URL.
 PAGE = "  web"
