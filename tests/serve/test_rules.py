@@ -160,8 +160,17 @@ def test_closing_home_address_closes_port_unless_proxy_is_elsewhere(tmp_path: Pa
     configure(tmp_path, state, "http://nas.local:8080")
     configure(tmp_path, state, "https://a.example.org", f"gateway.trusted_proxies={proxies}")
     assert configure(tmp_path, state, "", "web.other_urls=[]").web_host == host
-    assert configure(tmp_path, state, "", 'web.other_urls=["http://nas.local:8080"]').web_host == "0.0.0.0"
-    assert configure(tmp_path, state, "", "web.other_urls=[]").web_host == host
+
+
+@pytest.mark.lengthy
+def test_putting_home_address_back_reopens_only_what_was_open(tmp_path: Path) -> None:
+    state = ServerState()
+    configure(tmp_path, state, "http://nas.local:8080")
+    configure(tmp_path, state, "https://a.example.org", "web.host=192.168.1.5")
+    assert configure(tmp_path, state, "", "web.other_urls=[]").web_host == "127.0.0.1"
+    assert configure(tmp_path, state, "", 'web.other_urls=["http://nas.local:8080"]').web_host == "192.168.1.5"
+    assert state.is_home_open
+    assert configure(tmp_path, state, "", "web.host=").web_host == "127.0.0.1"
 
 
 def test_restart_keeps_changed_settings(tmp_path: Path) -> None:
