@@ -360,7 +360,8 @@ def test_payment_step_is_skipped_if_not_selling_and_rejected_email_fails(drive, 
 def test_certificate_is_tested_from_server_then_from_phone(start, tmp_path, is_trusted):
     certificate = smtp.SelfSignedCertificate.make(tmp_path)
     with HTTPServer(HOST, ssl_context=certificate.context()) as page:
-        page.expect_request("/").respond_with_data("page")
+        response = {"nonce": "1", "hasForwardedFor": True, "untrustedSender": ""}
+        page.expect_request(re.compile("/proxy-check/")).respond_with_json(response)
         tester = start(web_public_url=page.url_for("/"), ca_file=str(certificate.file) if is_trusted else "")
         if is_trusted:
             tester.answer("on your phone too?", "y")
