@@ -147,6 +147,8 @@ def test_rewind_closes_preview_even_if_refresh_fails(visit, user):
 def test_failed_rewind_preview_can_be_retried(visit, user):
     user.upload("a", b"added")
     tab = visit(user, "/")
+    # A visible tab also retries automatically, which could remove the button before it's pressed.
+    tab.page.evaluate("void Object.defineProperty(document, 'hidden', { value: true })")
     tab.page.route("**/*HistoryService/PreviewRewind", lambda route: route.abort())
     choose_yesterday(tab)
     tab.sees("Try again")
