@@ -12,11 +12,13 @@ from contextlib import ExitStack, closing, contextmanager, suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+import grpc
 import pytest
 import requests
 
 from cloudgrpc.client.session import Gateway
 from cloudgrpc.errors import DatabaseUnavailable, SchemaNewer
+from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.servers.gateway.proxy_readiness import DRAIN_TIMEOUT_S
 from support.clients.dav_client import DavClient
 from support.clients.file_transfers import new_user
@@ -148,7 +150,8 @@ def test_gateway_stopped_during_database_restart_finishes_upload(postgres_databa
         assert first.gateway.wait() == 0
 
 
-def test_gateway_stops_while_database_hangs(postgres_database: Database, tmp_path: Path) -> None:
+@pytest.mark.parametrize("is_pool_stuck", [False, True])
+def test_gateway_stops_while_database_hangs(postgres_database: Database, tmp_path: Path, is_pool_stuck: bool) -> None:
     with (
         TcpProxy(postgres_database.port) as database,
         closing(LocalCluster(tmp_path, 0, database=replace(postgres_database, port=database.port))) as cluster,
@@ -156,6 +159,11 @@ def test_gateway_stops_while_database_hangs(postgres_database: Database, tmp_pat
         cluster.start()
         database.up.hold_after(0)
         database.up.wait_held()
+        # Once every open connection is stuck, further calls need a new one, so they fail instead of hanging.
+        connections = database.connections
+        while is_pool_stuck and database.connections == connections:
+            with suppress(grpc.RpcError):
+                cluster.files.ListFiles(pb.ListFilesRequest(session_token="unknown"), timeout=1)
         assert cluster.gateway.stop(DRAIN_TIMEOUT_S) == DatabaseUnavailable.exit_code
         assert "it isn't responding" in cluster.gateway.tail()
 

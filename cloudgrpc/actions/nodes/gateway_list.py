@@ -61,11 +61,13 @@ class GatewayList:
             if not self._has_withdrawn:
                 self.serving_hosts = await self._db.run(live_gateways.renew, self._process_id, self.hostname, lease_us)
 
-    async def withdraw(self) -> None:
-        """Record that this gateway is stopping, and refresh `serving_hosts`, if the database is available."""
+    async def withdraw(self) -> bool:
+        """Record that this gateway is stopping, and refresh `serving_hosts`. Return False if the database fails."""
         if not self._address:
-            return
+            return True
         self._has_withdrawn = True
         with suppress(CloudError):
             async with self._lease_lock:
                 self.serving_hosts = await self._db.run(live_gateways.withdraw, self._process_id)
+            return True
+        return False

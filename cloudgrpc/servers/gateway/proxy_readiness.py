@@ -88,8 +88,7 @@ class ProxyReadiness:
         # Unlike `asyncio.timeout`, this doesn't wait for a stuck transaction to be cancelled.
         await asyncio.wait([withdrawal], timeout=WITHDRAW_TIMEOUT_S)
         await self._drain(is_busy, deadline)
-        if not withdrawal.done():
-            _exit_if_stuck(withdrawal)
+        _exit_if_stuck(withdrawal)
 
     async def _drain(self, is_busy: Callable[[], bool], deadline: float) -> None:
         has_remote_gateway = self._has_remote_gateway()
@@ -117,18 +116,23 @@ class ProxyReadiness:
         return len(idle) < gateway_count
 
 
-def _exit_if_stuck(database_call: asyncio.Task[None]) -> None:
-    """End the process unless this call finishes soon. A clean shutdown would wait forever for a hung database."""
+def _exit_if_stuck(database_call: asyncio.Task[bool]) -> None:
+    """End the process unless this call succeeds soon. A clean shutdown would wait forever for a hung database."""
 
     def exit_now() -> None:
         log.error("stopping without waiting for the database, because it isn't responding")
         os._exit(DatabaseUnavailable.exit_code)
 
+    def cancel_on_success(call: asyncio.Task[bool]) -> None:
+        # A call can fail on a new connection while the older connections still hang.
+        if not call.cancelled() and call.result():
+            timer.cancel()
+
     # Use a thread, because closing the database blocks the event loop.
     timer = threading.Timer(HUNG_DATABASE_S, exit_now)
     timer.daemon = True
     timer.start()
-    database_call.add_done_callback(lambda _: timer.cancel())
+    database_call.add_done_callback(cancel_on_success)
 
 
 def idle_gateways(config: Config) -> list[int]:
