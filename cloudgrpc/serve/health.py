@@ -75,12 +75,21 @@ class FileTest:
         if change_count == self._change_count and time.monotonic() < self._due_at:
             return
         self._change_count = change_count
-        wait_s = RETRY_STATUS_S
-        self.problem = find_status_problem(self._config)
-        if not self.problem:
-            self.problem = self._store_and_read()
-            wait_s = RETRY_TEST_S if self.problem else RETEST_S
+        self.problem, wait_s = self._run()
         self._due_at = time.monotonic() + wait_s
+
+    def _run(self) -> tuple[str, float]:
+        """Return the problem, if any, and the seconds until the next test."""
+        if problem := find_status_problem(self._config):
+            return problem, RETRY_STATUS_S
+        failure = self._store_and_read()
+        if not failure:
+            return "", RETEST_S
+        # The gateway may have become read-only during the test, as it does when it notices that the data folder is an
+        # older copy. Only its status says how to recover.
+        if problem := find_status_problem(self._config):
+            return problem, RETRY_STATUS_S
+        return failure, RETRY_TEST_S
 
     def _store_and_read(self) -> str:
         # Imported here, so that `--check` starts faster.
@@ -88,7 +97,9 @@ class FileTest:
 
         try:
             self._remove_leftover_accounts()
-            has_space = smoke_test.check_files(self._config, is_testing_upgrade=False)
+            has_space = smoke_test.check_files(
+                self._config, is_testing_upgrade=False, should_retry=lambda: not find_status_problem(self._config)
+            )
         except CloudError as error:
             reason = error.reason if isinstance(error, SetupFailed) else translate(error).rstrip(".")
             return tr("The file test failed: {reason}.", reason=reason)

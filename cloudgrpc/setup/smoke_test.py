@@ -23,6 +23,8 @@ from cloudgrpc.setup.service_user import PROGRAM, as_user, build_process_options
 from cloudgrpc.terminal.language import tr
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from cloudgrpc.config import Config
 
 # The proxy doesn't forward to these ports, so customers can't reach a gateway that's listening on them.
@@ -128,11 +130,13 @@ def start_gateways(config: Config, timeout_s: float) -> None:
             )
 
 
-def check_files(config: Config, *, is_testing_upgrade: bool = True) -> bool:
+def check_files(
+    config: Config, *, is_testing_upgrade: bool = True, should_retry: Callable[[], bool] = lambda: True
+) -> bool:
     """Upload a file through each gateway using a temporary account, and read it back. Raises: SetupFailed.
 
     Return False if the nodes are full. If `is_testing_upgrade` is false, the gateways are expected on their usual
-    ports.
+    ports. While a gateway is unavailable, `should_retry` can end the wait early.
     """
     run_admin = run_admin_command if is_testing_upgrade else partial(machine.run_cli, "admin")
     port = WEB_PORT if is_testing_upgrade else config.web.port
@@ -141,12 +145,12 @@ def check_files(config: Config, *, is_testing_upgrade: bool = True) -> bool:
     try:
         key = json.loads(run_admin("access-key", "add", email, "check", "--json"))["key"]
         urls = [f"http://{host}:{port}/dav/{host}" for host in config.gateway.hosts]
-        return all(_check_gateway(config, url, credentials=(email, key)) for url in urls)
+        return all(_check_gateway(config, url, (email, key), should_retry) for url in urls)
     finally:
         run_admin("user", "remove", email, "--yes")
 
 
-def _check_gateway(config: Config, url: str, credentials: tuple[str, str]) -> bool:
+def _check_gateway(config: Config, url: str, credentials: tuple[str, str], should_retry: Callable[[], bool]) -> bool:
     """Upload random bytes to `url` over WebDAV, then download and compare them.
 
     `credentials` are the temporary account's email address and access key. The upload is retried while the nodes are
@@ -159,9 +163,8 @@ def _check_gateway(config: Config, url: str, credentials: tuple[str, str]) -> bo
     def upload() -> int | None:
         """Upload the file and return the HTTP status, or None while the nodes are unavailable."""
         response = _request("PUT", url, timeout_s=REQUEST_TIMEOUT_S + freeing_s, auth=credentials, data=content)
-        if response is None or response.status == HTTPStatus.SERVICE_UNAVAILABLE:
-            return None
-        return response.status
+        status = HTTPStatus.SERVICE_UNAVAILABLE if response is None else response.status
+        return None if status == HTTPStatus.SERVICE_UNAVAILABLE and should_retry() else status
 
     status = machine.wait_for(tr("Waiting for the nodes…"), upload, NODES_TIMEOUT_S + config.cluster.offline_after_s)
     if status == HTTPStatus.INSUFFICIENT_STORAGE:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from cloudgrpc.config import Config
-from cloudgrpc.errors import PoolPromised
+from cloudgrpc.errors import PoolPromised, SetupFailed
 from cloudgrpc.setup import smoke_test
 from support.clients.admin_cli import admin, admin_json
 from support.clients.file_transfers import new_user
@@ -31,8 +31,17 @@ def test_smoke_test_stores_and_reads_back_a_file_despite_proxy_variable(make_clu
     site = f"http://127.0.0.1:{cluster.settings['web_port']}"
     monkeypatch.setenv("http_proxy", f"http://127.0.0.1:{free_port()}")
     monkeypatch.setenv("no_proxy", "example.org")
-    assert smoke_test._check_gateway(Config(), f"{site}/dav/check", credentials)
+    assert smoke_test._check_gateway(Config(), f"{site}/dav/check", credentials, should_retry=lambda: True)
     assert smoke_test._request("GET", f"{site}/").is_success
+
+
+@pytest.mark.quick
+def test_smoke_test_stops_waiting_for_a_gateway_when_told_to():
+    answers = [True, False]
+    url = f"http://127.0.0.1:{free_port()}/dav/check"
+    with pytest.raises(SetupFailed, match="couldn't store"):
+        smoke_test._check_gateway(Config(), url, ("anna@example.org", "key"), should_retry=lambda: answers.pop(0))
+    assert not answers
 
 
 @pytest.mark.slow
