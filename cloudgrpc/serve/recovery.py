@@ -64,10 +64,11 @@ def recover(options: ServeOptions, args: argparse.Namespace) -> int:
             return Exit.NOT_NOW
         if result.is_complete:
             report(tr("The recovery is complete."))
-        if result.is_open and not is_running:
-            report(tr("To start the server, run:  {cloudgrpc:serve}"))
         if result.has_changed:
             _show_sign_in(folder, is_asking=missing.is_asking)
+        # This comes last, because the links would push it off the screen, and they don't work until it's done.
+        if result.is_open and not is_running:
+            report(tr("To start the server, run:  {cloudgrpc:serve}"))
     # Scripts start the server after a restore that exits with 0, even if some files are left.
     if not (result.is_open and is_restoring):
         result.check()

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import json
+import random
 import re
 import shutil
+from contextlib import suppress
 
 import pytest
 
@@ -19,6 +21,8 @@ LINK = r"http://\S+/signin#\S+(?=\s)"
 COMPLETE = "The recovery is complete"
 CONTINUE = ("Continue?", "y")
 MENU = "Your choice"
+# One chunk, and larger than anything else on the disk.
+PHOTO_BYTES = 900_000
 
 
 class Household:
@@ -63,6 +67,14 @@ class Household:
         assert "in a terminal" in self.server.run("serve", "--recover", "--yes", exit_code=Exit.NOT_NOW).stdout
 
 
+def find_large_files(folder):
+    for path in folder.rglob("*"):
+        # The node's temporary files come and go.
+        with suppress(FileNotFoundError):
+            if path.stat().st_size >= PHOTO_BYTES:
+                yield path
+
+
 def leave_healthy_server_alone_and_repair_damaged_files(home):
     server = home.server
     server.stop()
@@ -102,6 +114,7 @@ def put_back_older_snapshot(home):
     assert "Files only on the disks: 2" in output
     assert "aren't included" not in output
     assert COMPLETE in output
+    assert "To start the server" in output.rpartition("/signin#")[2]
     server.start()
     owner_link, _lea_link = re.findall(LINK, output)
     server.sign_in(owner_link, "phone")
@@ -173,3 +186,25 @@ def test_both_sides_keep_their_files_and_a_replaced_sheet_is_reported(tmp_path):
         assert "newer recovery code" in output.rpartition("/signin#")[2]
         server.wait_for("(?s)is running at.*newer recovery code.*confirm")
         home.check_files()
+
+
+def test_older_snapshot_names_recover_and_a_lost_file_keeps_it_from_completing(tmp_path):
+    with served_server(tmp_path, [tmp_path / "disk"]) as server:
+        home = Household(server)
+        older = home.copy_data_folder("older")
+        server.start()
+        photo = random.Random(0).randbytes(PHOTO_BYTES)
+        assert server.request_file("PUT", "photo", home.key, photo).ok
+        home.upload("monday")
+        home.put_back(older)
+        server.start(until="(?s)can't store files.*--recover")
+        assert "file test failed" not in server.output
+        assert COMPLETE in server.recover([("Continue from the disks?", "y")])
+
+        (chunk,) = find_large_files(server.disks[0])
+        chunk.unlink()
+        server.run("admin", "check", exit_code=Exit.LOST)
+        output = server.recover([], exit_code=Exit.NOT_NOW)
+        assert "Data has been lost" in output
+        assert COMPLETE not in output
+        assert "working server" not in output
