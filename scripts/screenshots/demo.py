@@ -57,6 +57,8 @@ NAMES = [
 ]
 # The sandbox confirms every payment from this number.
 PAYING_PHONE = "237670000001"
+# High enough for the sandbox to charge each plan's full price instead of a test amount.
+FULL_PRICE_LIMIT_XAF = 10_000
 # The relative traffic in each hour of the day.
 TRAFFIC_WEIGHTS = (9, 6, 3, 2, 3, 6, 15, 27, 36, 30, 24, 27, 42, 36, 24, 21, 27, 39, 54, 72, 81, 63, 36, 18)
 MB = 1 << 20
@@ -66,8 +68,7 @@ MB = 1 << 20
 def run_cluster(folder: Path) -> Iterator[GrpcUser]:
     """Run the demo cluster, and yield the customer whose account appears in the screenshots."""
     with SandboxServer() as campay:
-        # Make the sandbox charge the full price instead of a test amount.
-        settings: dict[str, Any] = campay.variables(demo_max_xaf=10_000)
+        settings: dict[str, Any] = campay.variables(demo_max_xaf=FULL_PRICE_LIMIT_XAF)
         with closing(TlsCluster(folder, nodes=0, production=True, **settings)) as cluster:
             cluster.start()
             save_recovery_kit(cluster)

@@ -19,7 +19,7 @@ from rich.text import Text
 from cloudgrpc.admin.client import AdminClient
 from cloudgrpc.admin.dashboard.app import Dashboard
 from cloudgrpc.client.session import Gateway
-from screenshots.demo import MB, PAYING_PHONE, enroll_users, save_recovery_kit
+from screenshots.demo import FULL_PRICE_LIMIT_XAF, MB, PAYING_PHONE, enroll_users, save_recovery_kit
 from support.clients.admin_cli import admin, admin_key
 from support.clients.shell_user import ShellUser
 from support.clients.terminal_screen import COLUMNS, TerminalScreen
@@ -134,7 +134,8 @@ def draw_shell(folder: Path) -> str:
 
 def draw_dashboard(folder: Path) -> str:
     with SandboxServer() as campay:
-        cluster = LocalCluster(folder, nodes=3, capacity_gb=5, **SLOW_REPAIR, **campay.variables())
+        settings: dict[str, Any] = {**SLOW_REPAIR, **campay.variables(demo_max_xaf=FULL_PRICE_LIMIT_XAF)}
+        cluster = LocalCluster(folder, nodes=3, capacity_gb=5, **settings)
         with closing(cluster), Gateway(cluster.address) as gateway:
             cluster.start()
             save_recovery_kit(cluster)
