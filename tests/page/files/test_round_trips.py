@@ -35,7 +35,8 @@ class PausedNetwork:
         tab.context.route("**/mark.svg", lambda route: route.continue_())
 
     def find(self, name):
-        return next((route for route in self.paused if name in urlsplit(route.request.url).path), None)
+        """Return every paused request with this name, including any that the web app has given up on and retried."""
+        return [route for route in self.paused if name in urlsplit(route.request.url).path]
 
     def wait(self, condition, what):
         # Playwright only delivers requests during one of its own calls.
@@ -44,7 +45,7 @@ class PausedNetwork:
     def round_trip(self, *names):
         """Wait until a request for each name is in flight at the same time, then let only those through."""
         self.wait(lambda: all(map(self.find, names)), f"requests for {names}")
-        for route in [self.find(name) for name in names]:
+        for route in {route for name in names for route in self.find(name)}:
             self.paused.remove(route)
             route.continue_()
 
@@ -89,8 +90,9 @@ def test_round_trips_to_file_list_folder_thumbnails_and_upload(visit, user, tmp_
     network.wait_for_thumbnail()
 
     (tmp_path / "Scan.bin").write_bytes(bytes(50_000))
-    network.paused.clear()
+    # Drop the polls for changes first, so that none can be mistaken for the upload's listing.
     tab.page.route("**/ListFiles", lambda route: None if "knownStamp" in route.request.post_data else route.fallback())
+    network.paused.clear()
     tab.give(tmp_path / "Scan.bin")
     network.round_trip("ListFiles", "FindContents")
     network.round_trip("/files")
