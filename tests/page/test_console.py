@@ -65,6 +65,12 @@ def test_overview_shows_compression_savings(two_nodes, console):
     console(two_nodes).sees("Compression is saving 6 MB on the nodes.")
 
 
+def test_overview_omits_zone_capacity_on_one_machine(two_nodes, console):
+    tab = console(two_nodes)
+    tab.sees("Storage pool")
+    expect(tab.page.get_by_text("different zone")).to_have_count(0)
+
+
 def test_overview_shows_failing_task_until_it_recovers(movable_cluster, console):
     cluster = movable_cluster
     alice = cluster.enroll("alice@example.org")
@@ -80,7 +86,7 @@ def test_overview_shows_failing_task_until_it_recovers(movable_cluster, console)
 
     allow_updates(cluster, "entry")
     cluster.run_round("old trash")
-    expect(row).to_contain_text("Recovered")
+    expect(row).to_have_count(0)
     expect(tab.page.get_by_text("keeps failing")).to_have_count(0)
 
 

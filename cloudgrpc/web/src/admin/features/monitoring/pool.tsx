@@ -45,9 +45,11 @@ export function StoragePool(): JSX.Element {
           </li>
         ))}
       </ul>
-      <p class="quiet">
-        {t("Capacity if each copy is stored in a different zone: {size}", { size: size(zoneSafeBytes) })}
-      </p>
+      {num(zoneSafeBytes) > 0 && (
+        <p class="quiet">
+          {t("Capacity if each copy is stored in a different zone: {size}", { size: size(zoneSafeBytes) })}
+        </p>
+      )}
       {num(disk.savedBytes) > 0 && (
         <p class="quiet">{t("Compression is saving {size} on the nodes.", { size: size(disk.savedBytes) })}</p>
       )}

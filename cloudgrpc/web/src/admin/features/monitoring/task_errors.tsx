@@ -1,4 +1,4 @@
-/** The maintenance tasks that are failing or have recently failed, with their error counts. */
+/** The maintenance tasks that are failing, with their error counts. */
 import type { JSX } from "preact";
 import { t } from "../../../lib/language.ts";
 import { num } from "../../lib/api.ts";
@@ -7,7 +7,10 @@ import { formatCount, formatTimestamp } from "../../lib/texts.ts";
 import { Section, Table } from "../../ui/parts.tsx";
 
 export function TaskErrorList(): JSX.Element | null {
-  const rows = cluster.value.taskErrors?.map((row) => ({ ...row, id: `${row.task} ${row.gateway}` }));
+  // A recovered task needs no action. Even a new server can have one, if its first backup ran before its nodes started.
+  const rows = cluster.value.taskErrors
+    ?.filter((row) => num(row.consecutiveErrors))
+    .map((row) => ({ ...row, id: `${row.task} ${row.gateway}` }));
   if (!rows?.length) return null;
   return (
     <Section isPart title={t("Maintenance errors")}>
@@ -16,13 +19,7 @@ export function TaskErrorList(): JSX.Element | null {
         id="id"
         columns={[
           [t("Task"), (row) => row.task],
-          [
-            t("Status"),
-            (row) =>
-              num(row.consecutiveErrors)
-                ? t("Failing since {time}", { time: formatTimestamp(row.failingSince) })
-                : t("Recovered"),
-          ],
+          [t("Status"), (row) => t("Failing since {time}", { time: formatTimestamp(row.failingSince) })],
           [t("Errors"), (row) => formatCount(row.errorCount), "titled"],
           [t("Gateway"), (row) => row.gateway, "titled"],
           [t("Last error"), (row) => `${formatTimestamp(row.lastErrorAt)} · ${row.lastError}`, "titled"],
