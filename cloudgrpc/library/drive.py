@@ -233,7 +233,8 @@ class Drive:
     ) -> Synced:
         """Upload the new and changed contents of a local folder to the folder `path`.
 
-        `delete`: move anything that doesn't exist locally to the trash. `exclude`: .gitignore-style patterns.
+        `delete`: move anything that doesn't exist locally to the trash. `exclude`: .gitignore-style patterns,
+        or paths inside `local`.
         """
         from cloudgrpc.library.folders import sync_folder
 

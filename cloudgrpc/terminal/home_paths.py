@@ -7,7 +7,9 @@ import re
 from pathlib import Path
 
 # Shells don't expand the ~ in --flag=~/x.
-FLAG_WITH_HOME_PATH = re.compile(r"(--(?:config|ca|data-dir|join|to|from|backup|output)=)(~(?:/.*)?)", re.DOTALL)
+FLAG_WITH_HOME_PATH = re.compile(
+    r"(--(?:config|ca|data-dir|join|to|from|backup|output|exclude-from)=)(~(?:/.*)?)", re.DOTALL
+)
 
 
 def expand_home(arg: str) -> str:

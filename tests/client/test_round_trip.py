@@ -280,6 +280,12 @@ def test_excluded_files_are_neither_transferred_nor_deleted(alice: ShellUser, us
     assert contents("app") == before
     alice.run_in_process("download", "-r", "/app", "back", "--exclude", ".*")
     assert set(contents("back/app")) == {"keep.tmp", "theirs.tmp", "src/build"}
+    write("app/private/pay")
+    for path in ("./private", "app/private/", str(Path("app/private").absolute())):
+        alice.run_in_process("sync", "--delete", "--exclude=*.log", "--exclude", path, "drive:/app", "app")
+        assert "private/pay" in contents("app")
+    alice.run_in_process("download", "-r", "/app", "part", "--exclude", "part/app/src/", "--exclude", "./keep.tmp")
+    assert set(contents("part/app")) == {".cloudgrpcignore", "theirs.tmp"}
     for pattern in ("!", "[z-a]"):
         alice.run_in_process("sync", "app", "drive:/app", "--exclude", pattern, exit_code=Exit.USAGE)
     write("unmounted/Icon\r"), write("unmounted/b.log")

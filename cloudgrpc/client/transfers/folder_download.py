@@ -115,11 +115,12 @@ def tree_into(
             raise UsageWrong(reason=f"two items are named {place.name}, so one would overwrite the other")
         names.add(name_key(place.name))
         entry = RemoteEntry(place, folder / check_name(place.name, "name") if place.name else folder)
-        is_excluded = not place.is_folder and excludes.matches(TOP / place.name, TOP, is_folder=False)
+        is_excluded = excludes.matches_argument(entry.path, is_folder=place.is_folder, is_alone=len(found) == 1)
         (tree.excluded if is_excluded else requested).append(entry)
     for entry in _filter_storable(folder, requested, tree):
         if entry.place.is_folder:
-            walk(places, entry.place, entry.path, tree, excludes, is_new=not os.path.lexists(entry.path))
+            anchored = excludes.anchored_to(entry.path)
+            walk(places, entry.place, entry.path, tree, anchored, is_new=not os.path.lexists(entry.path))
         else:
             tree.files.append(entry)
     return tree.index()

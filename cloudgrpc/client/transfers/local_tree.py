@@ -99,7 +99,7 @@ def plan(
     names: set[str] = set()
     for path in paths:
         name = Path(os.path.abspath(path)).name  # noqa: PTH100 - resolve() would follow the link a person named
-        if excludes.matches(Path(name), Path(), is_folder=False) and not path.is_dir():
+        if excludes.matches_argument(path, is_folder=path.is_dir(), is_alone=len(paths) == 1):
             tree.excluded.append(path)
             continue
         if name_key(name) in names:

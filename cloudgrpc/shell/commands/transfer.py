@@ -35,12 +35,8 @@ def _parse_rate(text: str) -> int:
 
 
 def _add_common_options(parser: CommandParser) -> CommandParser:
-    parser.add_argument(
-        "--exclude",
-        metavar="PATTERN",
-        action="append",
-        help="skip files that match a .gitignore-style pattern, such as '*.tmp' or build/; can be repeated",
-    )
+    exclude_help = "skip a local path, or files that match a .gitignore-style pattern such as '*.tmp'; can be repeated"
+    LOCAL.apply_to(parser.add_argument("--exclude", metavar="PATTERN", action="append", help=exclude_help))
     LOCAL.apply_to(
         parser.add_argument(
             "--exclude-from", metavar="FILE", action="append", help="read exclude patterns from FILE, one per line"

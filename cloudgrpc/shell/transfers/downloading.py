@@ -7,7 +7,7 @@ import sys
 import time
 from dataclasses import replace
 from functools import partial
-from pathlib import Path, PurePosixPath
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from msgspec import Struct
@@ -91,7 +91,8 @@ class DownloadCommand:
             with explain_how_to_resume(self._transfers, command, is_resumable=True):
                 self._download_many(items, target)
             return
-        if self._excludes.matches(PurePosixPath(items[0].name), PurePosixPath(), is_folder=False):
+        folder = target if os.path.isdir(target) else target.parent  # noqa: PTH112 - Path raises without access
+        if self._excludes.matches_argument(folder / items[0].name, is_folder=False):
             print_note(f"{items[0].path} is excluded")
             return
         if output_path.endswith(SEPARATORS) and not target.is_dir():

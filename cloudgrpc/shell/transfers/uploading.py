@@ -100,7 +100,7 @@ class UploadCommand:
             if parser.has_asked
             else self._build_resume_command(words, to)
         )
-        if not is_single or self._excludes.matches(Path(local[0].name), Path(), is_folder=False):
+        if not is_single or self._excludes.matches_argument(local[0], is_folder=False):
             with explain_how_to_resume(self._transfers, command, RESUME_FLAG, is_resumable=True):
                 self._upload_many(local, target)
             return
