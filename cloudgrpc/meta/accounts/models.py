@@ -254,6 +254,8 @@ class AccessKey(Table):
     photo_count = BigIntegerField(default=0)
     # When the owner was last reminded to check for photos that the device skipped.
     reminded_at = BigIntegerField(null=True)
+    # When the owner was emailed that this backup key had deleted files older than the key.
+    deletion_emailed_at = BigIntegerField(null=True)
 
     class Meta:
         indexes = ((("account", "name"), True),)

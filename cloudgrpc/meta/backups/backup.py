@@ -132,7 +132,15 @@ MOVE_ONLY_TABLES: list[type[Table]] = [
 # Migrations that only change tables in `EXCLUDED_TABLES`, or add columns that a replay ignores. They aren't listed in
 # backup files, so that the previous release can still replay the backups and the change log after `upgrade --back`.
 EXCLUDED_MIGRATIONS = frozenset(
-    {"0022_timelines", "0023_oidc", "0024_holds", "0025_folder_offers", "0026_search_index", "0027_places"}
+    {
+        "0022_timelines",
+        "0023_oidc",
+        "0024_holds",
+        "0025_folder_offers",
+        "0026_search_index",
+        "0027_places",
+        "0028_backup_keys",
+    }
 )
 
 

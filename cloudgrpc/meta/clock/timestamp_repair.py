@@ -8,6 +8,7 @@ a limit, because a future value has only the following effect:
     Account.exported_at         is replaced by the next export
     Notice.created_at           delays giving up on an email that can't be sent
     Copy.created_at             counts as old, so it can't hide a missing copy
+    Chunk.released_at           starts the chunk's grace period when its last file is erased
     Chunk.created_at            counts as older than all backups if it is after the chunk's last use
     Event.at                    is shown as written, and the event is kept for `event_days` from then
     Version.created_at          takes up one daily or weekly slot among the extra versions
@@ -42,7 +43,7 @@ a limit, because a future value has only the following effect:
 For these columns, all that matters is whether they are set:
 
     Account.disabled_at, AdminKey.revoked_at, Certificate.revoked_at, Cluster.sealing_since_at, Entry.purged_at,
-    Node.draining_at, Node.scrub_asked_at, StorageGrant.taken_back_at, Stray.doomed_at
+    Node.draining_at, Node.scrub_asked_at, StorageGrant.taken_back_at, Stray.doomed_at, AccessKey.deletion_emailed_at
 
 These columns are only used for display, sorting and searching:
 
@@ -285,6 +286,8 @@ def _build_lifetime_limits(max_durations: MaxDurations) -> list[TimestampLimit]:
         TimestampLimit(LastClaim.claimed_at),
         # The trash would be emptied late.
         TimestampLimit(Entry.trashed_at),
+        # What a backup key deleted would be kept for too long.
+        TimestampLimit(Entry.kept_at, rows=Entry.kept_bytes.is_null(False)),
         # A share that has ended would be listed for too long.
         TimestampLimit(ShareName.ended_at),
         # An offer would stay open for too long.

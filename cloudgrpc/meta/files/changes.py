@@ -86,6 +86,7 @@ def make_folder(
         modified_ns=attributes.modified_ns,
         mode=attributes.mode,
         is_foreign=not parent.is_own,
+        backup_folder_id=tree.get_backup_folder_id(principal, parent.owner_id),
     )
     event = kinds.FolderCreated(path=join_path(parent.owner_path, name), folder_id=entry.entry_id)
     change = FolderHistoryChange("added", parent.path_entries_to(entry.entry_id, name))

@@ -219,7 +219,7 @@ def _copy_file(principal: Principal, source: AccessibleEntry, target: Accessible
     version = Version.get_by_id(source.version_id)
     quota.add_items(target.owner_id, item_limits.NEW_FILE, actor_id=principal.account_id)
     quota.charge(principal, target.owner_id, name, version.size_bytes)
-    entry_id = _create_top_entry(source, target, name, target.entry_id)
+    entry_id = _create_top_entry(principal, source, target, name, target.entry_id)
     wrapped_key = Rewrapper(source.owner_id, target.owner_id).rewrap(version.wrapped_key)
     is_foreign = _is_foreign(source, target)
     versions.add(
@@ -241,7 +241,7 @@ def _copy_folder(
         quota.charge(principal, target.owner_id, name, request.source_bytes)
         raise CopyNeedsSteps(request)
     quota.add_items(target.owner_id, item_limits.NEW_FOLDER, actor_id=principal.account_id)
-    draft = Draft(request, _create_top_entry(source, target, name, target.entry_id))
+    draft = Draft(request, _create_top_entry(principal, source, target, name, target.entry_id))
     for batch in folder_copies.list_originals(source).batches():
         draft.add(folder_copies.fill(draft, batch))
     return _build_result(draft)
@@ -261,7 +261,7 @@ def begin_draft(request: FolderCopy, listing: Listing) -> Draft:
     # The drive may have filled up, or the source grown, while the request was waiting for its turn.
     may_overdraw = quota.charge(request.principal, owner_id, request.name, listing.size_bytes)
     quota.release(owner_id, listing.size_bytes)
-    top_id = _create_top_entry(request.source, request.target, request.name, parent_id=None)
+    top_id = _create_top_entry(request.principal, request.source, request.target, request.name, parent_id=None)
     folder_copies.postpone_discarding(top_id)
     return Draft(request, top_id, may_overdraw=may_overdraw)
 
@@ -279,7 +279,9 @@ def _build_result(draft: Draft) -> EntryCopyResult:
     return EntryCopyResult(draft.top_id, draft.file_count, len(draft.folder_ids) + 1, draft.size_bytes)
 
 
-def _create_top_entry(source: AccessibleEntry, target: AccessibleEntry, name: str, parent_id: str | None) -> str:
+def _create_top_entry(
+    principal: Principal, source: AccessibleEntry, target: AccessibleEntry, name: str, parent_id: str | None
+) -> str:
     """Create the empty entry for the copied file or top-level folder, and return its ID."""
     moment = now()
     original = provenance.get_original_for_copy(source.entry_id)
@@ -295,5 +297,6 @@ def _create_top_entry(source: AccessibleEntry, target: AccessibleEntry, name: st
         mode=original.mode,
         is_hidden=original.is_hidden,
         is_foreign=original.is_foreign or _is_foreign(source, target),
+        backup_folder_id=tree.get_backup_folder_id(principal, target.owner_id),
     )
     return str(entry.entry_id)

@@ -307,6 +307,7 @@ def _choose_twins(draft: Draft, originals: Sequence[Original]) -> tuple[list[Ent
             wrapped_key=rewrapper.rewrap(key),
             like_id=original.entry_id,
             parent_id=folder_ids[original.parent_id],
+            backup_folder_id=tree.get_backup_folder_id(draft.request.principal, draft.request.target.owner_id),
         )
         if kept[original.entry_id].name != original.name:
             clone = replace(clone, **name_columns(original.name))

@@ -73,6 +73,23 @@ class Entry(Table):
     # When the entry was permanently deleted. Not set on its descendants.
     purged_at = BigIntegerField(null=True)
 
+    # The next four columns are only set together with `purged_at`. See `files.kept_items`.
+
+    # When a backup key deleted or replaced the entry. Its chunks' grace period counts from then.
+    kept_at = BigIntegerField(null=True)
+
+    # The quota that restoring the entry would use. Null unless the entry can still be restored.
+    kept_bytes = BigIntegerField(null=True)
+
+    # The number of files and folders that are kept, including this one.
+    kept_entries = BigIntegerField(default=0)
+
+    # The file whose replaced versions this entry contains, or "" if the entry itself was deleted.
+    replaced_file_id = TextField(default="")
+
+    # If a backup key created the entry, that key's folder. See `tree.get_backup_folder_id`.
+    backup_folder_id = TextField(default="")
+
     # These two fields have the same meaning as in Version. Only folders use them, because files store them per version.
     modified_ns = BigIntegerField(null=True)
     mode = IntegerField(null=True)
@@ -277,6 +294,9 @@ class FormerState(Table):
 
     # Whether the change was a transfer of the folder's ownership, from or to this drive. A rewind never undoes that.
     is_by_transfer = BooleanField(default=False)
+
+    # If a backup key made the change, that key's folder. See `tree.get_backup_folder_id`.
+    backup_folder_id = TextField(default="")
 
     class Meta:
         primary_key = CompositeKey("entry_id", "ended_at")

@@ -44,6 +44,8 @@ class EntryClone:
     name: str | None = None
     name_key: str | None = None
     sort_key: str | None = None
+    # See `Entry.backup_folder_id`.
+    backup_folder_id: str = ""
 
 
 _COLUMNS = [field.name for field in fields(EntryClone)]
@@ -156,6 +158,7 @@ def _build_entry_values(copy: Any, owner_id: str, moment: int, *, is_foreign: bo
         Entry.version_id: copy.c.version_id,
         Entry.created_at: moment,
         Entry.modified_at: moment,
+        Entry.backup_folder_id: copy.c.backup_folder_id,
         Entry.is_foreign: provenance.is_copy_foreign(Entry) | is_foreign,
     }
 

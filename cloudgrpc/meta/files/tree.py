@@ -72,6 +72,15 @@ def is_history_disabled(principal: Principal, owner_id: str) -> bool:
     return principal.key is not None and principal.key.is_for_backups and principal.account_id == owner_id
 
 
+def get_backup_folder_id(principal: Principal, owner_id: str) -> str:
+    """Return the mark for what the user writes in a drive: their backup key's folder, or "" without such a key.
+
+    For a key that covers all files, this is the root folder. A member's key leaves no mark, so that it can't put its
+    changes beyond the reach of the owner's rewind.
+    """
+    return principal.root_id if is_history_disabled(principal, owner_id) else ""
+
+
 def get_key_id(principal: Principal) -> str:
     return principal.key.key_id if principal.key else ""
 

@@ -30,7 +30,9 @@ def record_state(principal: Principal, entry_id: str, moment: int, *, is_loss: b
 
     `is_loss` is True if the entry is about to be moved to the trash or overwritten.
     """
-    _insert_state(entry_id, tree.get_device_id(principal), moment, is_loss=is_loss)
+    backup_folder_id = tree.get_backup_folder_id(principal, principal.account_id)
+    device_id = tree.get_device_id(principal)
+    _insert_state(entry_id, device_id, moment, principal.account_id, backup_folder_id, is_loss=is_loss)
 
 
 def mark_as_rewind(account_id: str, since_at: int) -> None:
@@ -90,11 +92,13 @@ def sweep(limit: int) -> int:
 
 
 @prepared.deferred
-def _insert_state(entry_id: str, key_id: str, moment: int, *, is_loss: bool) -> Any:
+def _insert_state(
+    entry_id: str, key_id: str, moment: int, actor_id: str, backup_folder_id: str, *, is_loss: bool
+) -> Any:
     """Copy an entry's current parent, name and version to the undo log, as its state until the given time.
 
     `key_id` identifies the device making the change. `is_loss` is True if the change deletes or replaces content, which
-    counts towards mass change detection.
+    counts towards mass change detection. `backup_folder_id` only applies in the drive of `actor_id`.
     """
     # Nothing is lost if the file is empty. A folder has no version but could contain anything, so it always counts.
     has_content = fn.COALESCE(Version.size_bytes, 1) > 0
@@ -109,6 +113,7 @@ def _insert_state(entry_id: str, key_id: str, moment: int, *, is_loss: bool) -> 
         FormerState.key_id: key_id,
         FormerState.is_by_rewind: Value(False),
         FormerState.is_by_transfer: Value(False),
+        FormerState.backup_folder_id: Case(None, [(Entry.account == actor_id, backup_folder_id)], ""),
         FormerState.is_loss: has_content & is_loss,
     }
     query = (

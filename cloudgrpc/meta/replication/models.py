@@ -29,6 +29,8 @@ class Chunk(Table):
     created_at = BigIntegerField()
     # The time since which no extent has referred to the chunk. Null while the chunk is referenced.
     unreferenced_at = BigIntegerField(null=True, index=True)
+    # When a file last stopped using the chunk while another file still did. `unreferenced_at` is never earlier.
+    released_at = BigIntegerField(null=True)
     # Whether the chunk is encrypted with the data key of its versions.
     is_sealed = BooleanField(default=False)
     # The bytes saved by compression. Only encrypted chunks of files up to 8 MiB are compressed.

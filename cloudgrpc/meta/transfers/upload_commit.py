@@ -28,7 +28,7 @@ from cloudgrpc.meta.accounts.models import Account, MissingFile
 from cloudgrpc.meta.db import is_postgres, locked, now
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import auto_free, damage, entry_updates, freed_names, healing, new_versions, saves
+from cloudgrpc.meta.files import auto_free, damage, entry_updates, freed_names, healing, new_versions, saves, tree
 from cloudgrpc.meta.files.changes import record
 from cloudgrpc.meta.files.entry_updates import SetVersion, VersionCause
 from cloudgrpc.meta.files.names import name_columns
@@ -624,7 +624,13 @@ def _set_newest_version(
         return target.existing_id, number
     entry_id = new_id()
     queries.insert_file(
-        entry_id, upload.owner_id, target.folder_id, version_id, moment=committed_at, **name_columns(upload.name)
+        entry_id,
+        upload.owner_id,
+        target.folder_id,
+        version_id,
+        moment=committed_at,
+        backup_folder_id=tree.get_backup_folder_id(upload, upload.owner_id),
+        **name_columns(upload.name),
     )
     return entry_id, 1
 

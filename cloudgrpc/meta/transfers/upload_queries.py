@@ -82,10 +82,19 @@ def count_chunk_acks() -> Any:
 
 @prepared.change
 def insert_file(
-    entry_id: str, account: str, parent: str, version_id: str, *, moment: int, name: str, name_key: str, sort_key: str
+    entry_id: str,
+    account: str,
+    parent: str,
+    version_id: str,
+    *,
+    moment: int,
+    name: str,
+    name_key: str,
+    sort_key: str,
+    backup_folder_id: str,
 ) -> Any:
     values = {"entry_id": entry_id, "account": account, "parent": parent, "version_id": version_id}
-    values |= {"name": name, "name_key": name_key, "sort_key": sort_key}
+    values |= {"name": name, "name_key": name_key, "sort_key": sort_key, "backup_folder_id": backup_folder_id}
     return Entry.insert(kind="file", created_at=moment, modified_at=moment, **values)
 
 

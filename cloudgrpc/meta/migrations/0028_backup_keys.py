@@ -1,0 +1,24 @@
+"""Keep what a backup key deletes or replaces, and mark what it writes."""
+
+from peewee import Database
+from playhouse.migrate import SchemaMigrator
+
+STATEMENTS = [
+    "ALTER TABLE entry ADD COLUMN kept_at BIGINT",
+    "ALTER TABLE entry ADD COLUMN kept_bytes BIGINT",
+    "ALTER TABLE entry ADD COLUMN kept_entries BIGINT NOT NULL DEFAULT 0",
+    "ALTER TABLE entry ADD COLUMN replaced_file_id TEXT NOT NULL DEFAULT ''",
+    """CREATE INDEX entry_kept ON entry (account_id, kept_at, entry_id, kept_bytes, kept_entries)
+        WHERE kept_bytes IS NOT NULL""",
+    "CREATE INDEX entry_kept_versions ON entry (replaced_file_id) WHERE replaced_file_id <> ''",
+    "CREATE INDEX entry_to_sweep ON entry (purged_at, entry_id) WHERE purged_at IS NOT NULL AND kept_bytes IS NULL",
+    "ALTER TABLE chunk ADD COLUMN released_at BIGINT",
+    "ALTER TABLE entry ADD COLUMN backup_folder_id TEXT NOT NULL DEFAULT ''",
+    "ALTER TABLE former_state ADD COLUMN backup_folder_id TEXT NOT NULL DEFAULT ''",
+    "ALTER TABLE access_key ADD COLUMN deletion_emailed_at BIGINT",
+]
+
+
+def up(_migrator: SchemaMigrator, db: Database) -> None:
+    for statement in STATEMENTS:
+        db.execute_sql(statement)  # type: ignore[no-untyped-call]
