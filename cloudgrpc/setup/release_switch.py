@@ -52,6 +52,9 @@ GUARD_UNIT = UNITS / "cloudgrpc-upgrade.service"
 RELEASE_FILES = [UNITS / gateways.FIRST_UNIT, UNITS / gateways.TEMPLATE_UNIT, UNITS / node.UNIT, server_setup.SITE]
 SAVED_FILES = "left.json"
 
+# The last migration of 0.7.0, the first release with `admin rollback-database`.
+ROLLBACK_COMMAND_MIGRATION = "0023_oidc"
+
 # The minimum migration speed on a small server.
 MIGRATION_BYTES_PER_S = 200_000
 # The maximum time it takes for a stopped gateway's database connections to close.
@@ -234,6 +237,12 @@ def _start_gateways() -> None:
 
 def _start_gateways_from(backup: Path) -> None:
     """Replace the database with a backup, but keep the current keys, which backup files don't include."""
+    if has_rollback_command(backup):
+        # The target can't read this release's change log, so only its own command can keep the later payments and
+        # revocations. After a plain restore, it would stay read-only while it waited to replay them.
+        machine.run_cli("admin", "rollback-database", "--yes")
+        _start_gateways()
+        return
     with open_database():
         keys = snapshots.read_keys()
         database_reset.reset("PostgreSQL")
@@ -340,6 +349,11 @@ def has_server(*, revives_gateway: bool = False) -> bool:
 def get_version(release: Path) -> str:
     """Return the version string of the release in this folder, such as "cloudgrpc 0.5.0"."""
     return machine.try_run(str(release / NAME), "--version").stdout.strip()
+
+
+def has_rollback_command(backup: Path) -> bool:
+    """Return whether the release that this backup is for has `admin rollback-database`."""
+    return backup.stem >= ROLLBACK_COMMAND_MIGRATION
 
 
 def backup_path(schema_step: str) -> Path:

@@ -13,7 +13,7 @@ from cloudgrpc.meta import schema
 from cloudgrpc.meta.backups import snapshots
 from cloudgrpc.meta.payments import downgrade_check
 from cloudgrpc.setup import nightly_export, settings_file
-from cloudgrpc.setup.release_switch import BACKUPS, ReleaseSwitch, get_version, open_database
+from cloudgrpc.setup.release_switch import BACKUPS, ReleaseSwitch, get_version, has_rollback_command, open_database
 from cloudgrpc.setup.releases import NAME
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.language import current_locale, tr, trn
@@ -64,7 +64,8 @@ def _describe_restore_losses(backup: Path) -> list[str]:
         files, accounts, payments = snapshots.count_created_since(made_at_us)
         lost_sales = _describe_lost_sales(backup.stem)
     number = current_locale().number
-    if backup.stem >= REVOCATIONS_MIGRATION and config.upkeep.backup_s > 0:
+    can_replay_from_nodes = backup.stem >= REVOCATIONS_MIGRATION and config.upkeep.backup_s > 0
+    if has_rollback_command(backup) or can_replay_from_nodes:
         payments_and_revocations = [tr("keep all payments, and leave disabled links and removed shares as they are")]
     else:
         payments_and_revocations = [
