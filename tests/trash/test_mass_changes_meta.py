@@ -99,6 +99,34 @@ def test_continuous_deletions_by_guest_device_are_reported_to_owner(database: Me
     assert database.read(mass_changes.list_open_reports, alice) == []
 
 
+def share_folder(database: Meta, owner: Caller, member: Caller, name: str) -> str:
+    folder_id = database.mkdir(owner, name)
+    database.run(sharing.share, owner, folder_id, member.email, sharing.Terms("write", None))
+    return folder_id
+
+
+@pytest.mark.parametrize("order", ["files first", "whole folder"])
+def test_member_emptying_small_shared_folder_is_reported_with_its_name(
+    database: Meta, alice: Caller, bob: Caller, order: str
+) -> None:
+    fill(database, alice, 45, size=10)
+    lessons = database.mkdir(alice, "Lessons", share_folder(database, alice, bob, "Class"))
+    file_ids = fill(database, alice, 11, folder_id=lessons)
+    delete(database, as_device(bob), [*file_ids, lessons] if order == "files first" else [lessons])
+    assert emails_after_pause(database) == [(alice.email, f"{bob.email}: 12 files and folders (11 B) from /Class")]
+    assert [report.entry_count for report in database.read(mass_changes.list_open_reports, alice)] == [12]
+
+
+@pytest.mark.parametrize(("deleter", "kept_count"), [("member", 31), ("owner", 0)])
+def test_shared_folder_alarm_ignores_small_share_of_folder_and_owner_device(
+    database: Meta, alice: Caller, bob: Caller, deleter: str, kept_count: int
+) -> None:
+    fill(database, alice, 35, size=10)
+    file_ids = fill(database, alice, 10 + kept_count, folder_id=share_folder(database, alice, bob, "Class"))
+    delete(database, as_device(bob if deleter == "member" else alice), file_ids[:10])
+    assert emails_after_pause(database) == []
+
+
 @pytest.mark.lengthy
 def test_mass_change_check_does_not_read_folder_contents_in_write(new_database: Meta) -> None:
     def measure_check(file_count: int) -> int:

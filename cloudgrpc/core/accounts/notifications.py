@@ -329,6 +329,7 @@ class ManyFilesDeleted(Notification):
     words = "{device}: {count} files and folders ({bytes:size})"
     singular_words = "{device}: {count} file or folder ({bytes:size})"
     more = (
+        "[ from {shared_folders}]",
         "[, moved to a folder that {all_moved_to} shares with you]",
         "[, some of them moved to a folder that {some_moved_to} shares with you]",
     )
@@ -345,6 +346,8 @@ class ManyFilesDeleted(Notification):
     # The owners of the shares that the files were moved to. At most one of these is set.
     all_moved_to: str = ""
     some_moved_to: str = ""
+    # For a member's device, the paths of the shared folders that it deleted from.
+    shared_folders: str = ""
 
 
 class StorageNearlyFull(Notification):

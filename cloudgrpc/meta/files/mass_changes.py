@@ -26,11 +26,13 @@ from cloudgrpc.meta.db import now, prefer_indexes, refresh_stamps, rows
 from cloudgrpc.meta.files import moved_originals, tree
 from cloudgrpc.meta.files.models import Entry, FormerState, Version
 from cloudgrpc.meta.jobs import queue
+from cloudgrpc.meta.sharing import member_deletions
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Mapping, Sequence
 
     from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.meta.sharing.member_deletions import SharedFolderLoss
 
 # How long a device must pause before its changes are counted, so that the email reports the full number.
 DEBOUNCE_US = 30_000_000
@@ -42,10 +44,13 @@ MAX_WAIT_US = 600_000_000
 WINDOW_US = 3_600_000_000
 
 # A change to fewer than `MIN_ENTRIES` entries is never reported, and a change to `ALWAYS_REPORT_ENTRIES` or more always
-# is. In between, the threshold is a quarter of the drive's entries or bytes.
+# is. In between, the threshold is a quarter of the entries or bytes in the drive, or in a folder that is shared with
+# the device's user.
 MIN_ENTRIES = 10
 ALWAYS_REPORT_ENTRIES = 1000
 LARGE_FRACTION = 1 / 4
+
+MAX_NAMED_FOLDERS = 3
 
 # `BURST_ENTRIES` losses within `BURST_US` start a hold. Fewer count as normal use, for which a full drive frees up
 # storage.
@@ -238,27 +243,32 @@ def _get_window_start(row: DeletingKey) -> int | None:
 
 def _report_if_large(row: DeletingKey, since_at: int, counted: Mapping[str, FolderCount]) -> None:
     """Notify the owner of a device's changes since `since_at`, if there are many. The caller saves the row."""
-    tally = _count_changes(row, since_at, counted)
+    folders = _count_trashed_folders(row, since_at, counted)
+    tally = _count_changes(row, since_at, folders)
+    if tally.total_count < MIN_ENTRIES:
+        return
     account = Account.get_by_id(row.account_id)
-    if not _is_large(tally, account):
+    losses = member_deletions.list_losses(row.account_id, row.key_id, since_at, folders, ALWAYS_REPORT_ENTRIES)
+    if not _is_large(tally, account, losses):
         return
     first_at = tally.change.since_at
     row.since_at = first_at
     row.held_at = min(first_at, row.held_at or first_at)
-    notifications.add(account.email, _build_notification(row.account_id, tally.change))
+    notifications.add(account.email, _build_notification(row.account_id, tally.change, losses))
 
 
-def _is_large(tally: _Tally, account: Account) -> bool:
+def _is_large(tally: _Tally, account: Account, losses: Sequence[SharedFolderLoss]) -> bool:
     """Return whether a device's changes are worth reporting to the owner.
 
-    There must be at least `MIN_ENTRIES` changes, and one of the following must be true:
+    The caller has checked that there are at least `MIN_ENTRIES` changes. One of the following must also be true:
 
     - There are at least `ALWAYS_REPORT_ENTRIES` changes.
     - At least `MIN_ENTRIES` files have lost their previous content.
     - Further overwrites were rejected because the drive is full.
     - The changes affect `LARGE_FRACTION` of the drive's entries or bytes.
+    - A member has deleted at least `MIN_ENTRIES` entries from a shared folder, and `LARGE_FRACTION` of it.
     """
-    if tally.total_count < MIN_ENTRIES or not account.root_id:
+    if not account.root_id:
         return False
     if (
         tally.total_count >= ALWAYS_REPORT_ENTRIES
@@ -268,7 +278,11 @@ def _is_large(tally: _Tally, account: Account) -> bool:
         return True
     lost_bytes = tally.change.size_bytes + tally.overwritten_bytes
     drive_bytes = tally.change.size_bytes + Entry.get_by_id(account.root_id).total_bytes
-    return bool(tally.total_count >= account.entry_count * LARGE_FRACTION or lost_bytes > drive_bytes * LARGE_FRACTION)
+    if tally.total_count >= account.entry_count * LARGE_FRACTION or lost_bytes > drive_bytes * LARGE_FRACTION:
+        return True
+    return any(
+        member_deletions.is_large_for_folder(loss, LARGE_FRACTION) for loss in losses if loss.entry_count >= MIN_ENTRIES
+    )
 
 
 def _update_report(row: DeletingKey, since_at: int, counted: Mapping[str, FolderCount]) -> None:
@@ -319,16 +333,20 @@ def _schedule_check(account_id: str, key_id: str, due_at: int) -> None:
     queue.schedule(jobs.MASS_CHANGE, make_job_subject(account_id, key_id), due_at, account_id=account_id)
 
 
-def _build_notification(account_id: str, change: MassChange) -> Notification:
+def _build_notification(account_id: str, change: MassChange, losses: Sequence[SharedFolderLoss]) -> Notification:
     if change.overwritten_count > change.entry_count:
         return ManyFilesOverwritten(device=change.device, count=change.overwritten_count)
     whereabouts = moved_originals.locate(account_id, change.key_id, change.since_at)
     # The email names the owners, because a folder's name is someone else's text.
     owners = ", ".join(sorted({destination.owner_email for destination in whereabouts.destinations}))
+    paths = [tree.get_owner_path(loss.folder_id) for loss in losses[:MAX_NAMED_FOLDERS]]
+    if len(losses) > MAX_NAMED_FOLDERS:
+        paths.append("…")
     return ManyFilesDeleted(
         device=change.device,
         count=change.entry_count,
         bytes=change.size_bytes,
+        shared_folders=", ".join(paths),
         all_moved_to="" if whereabouts.deletion_marks else owners,
         some_moved_to=owners if whereabouts.deletion_marks else "",
     )
