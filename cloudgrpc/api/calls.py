@@ -229,7 +229,7 @@ class RequestRunner:
         """
         CURRENT_PEER.set(peer)
         if peer.host and not method.startswith(NODE_SERVICE):
-            self._limiter.take(peer)
+            await self._limiter.take(peer)
         if method.startswith(DEFERRABLE_SERVICES):
             # When the gateway is overloaded, these requests are queued or rejected.
             await self._admission_control.admit(peer.host)

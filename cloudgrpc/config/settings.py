@@ -529,7 +529,7 @@ class Limits(Struct, frozen=True, forbid_unknown_fields=True):
     code_reserve_percent: Annotated[int, Meta(ge=0, le=100)] = 50
     tries_per_hour: Rate = 30
     peer_tries_per_hour: Rate = 3000
-    calls_per_second: Rate = 500
+    calls_per_second: Rate = 1500
     peer_calls_per_second: Rate = 2000
     admin_tries_per_hour: Rate = 20
     join_tries_per_hour: Rate = 20

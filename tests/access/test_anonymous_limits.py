@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from contextlib import suppress
 
 import pytest
@@ -29,8 +30,12 @@ def test_device_token_keeps_newest_emails_and_cannot_be_forged() -> None:
 @pytest.mark.lengthy
 def test_flooding_device_does_not_block_other_devices_on_same_ip() -> None:
     limiter = PeerLimiter(2000)
-    for _ in range(40_000):
-        with suppress(TooManyCalls):
-            limiter.take(PeerInfo(host="192.0.2.1", device="abuser"))
-    for number in range(5000):
-        limiter.take(PeerInfo(host="192.0.2.1", device=str(number)))
+
+    async def flood() -> None:
+        for _ in range(40_000):
+            with suppress(TooManyCalls):
+                await limiter.take(PeerInfo(host="192.0.2.1", device="abuser"))
+        for number in range(5000):
+            await limiter.take(PeerInfo(host="192.0.2.1", device=str(number)))
+
+    asyncio.run(flood())

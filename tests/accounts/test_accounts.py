@@ -152,14 +152,25 @@ def test_session_rate_limit_does_not_affect_other_users(make_gateway: Callable[.
     cluster = make_gateway(limits_calls_per_second=1, drive_overcommit=1000, nodes=1)
     alice, bob = someone(cluster), someone(cluster)
 
-    def who(user: GrpcUser) -> None:
-        cluster.auth.WhoAmI(pb.WhoAmIRequest(session_token=user.token), timeout=CALL_S)
+    def start_request(user: GrpcUser) -> grpc.Future:
+        return cluster.auth.WhoAmI.future(pb.WhoAmIRequest(session_token=user.token), timeout=CALL_S)
 
-    for _ in range(10):
-        who(alice)
-    failure = expect_rate_limit(lambda: [who(alice) for _ in range(50)])
-    assert retry_delay_s(failure) == 1
-    who(bob)
+    flood = [start_request(alice) for _ in range(100)]
+    start_request(bob).result()
+    failure = expect_rate_limit(lambda: [request.result() for request in flood])
+    assert retry_delay_s(failure) == 6
+
+
+def test_session_that_ends_while_its_request_is_delayed_is_rejected(make_gateway: Callable[..., LocalCluster]) -> None:
+    cluster = make_gateway(limits_calls_per_second=1, drive_overcommit=1000, nodes=1)
+    token = someone(cluster).token
+    request = pb.WhoAmIRequest(session_token=token)
+    flood = [cluster.auth.WhoAmI.future(request, timeout=CALL_S) for _ in range(100)]
+    # A rejection shows that the queue is full, so its last request has five seconds to wait.
+    cluster.wait(lambda: any(call.done() and call.exception() for call in flood), what="a rejection")
+    cluster.auth.Logout(pb.LogoutRequest(session_token=token), timeout=CALL_S)
+    codes = [rpc.error_of(call.exception(), "the gateway").code for call in flood if call.exception()]
+    assert set(codes) == {"too_many_calls", "session_ended"}
 
 
 def test_peer_rate_limit_applies_to_unauthenticated_requests(make_gateway: Callable[..., LocalCluster]) -> None:

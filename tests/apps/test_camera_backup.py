@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from cloudgrpc.actions.accounts.rate_limiter import BURST_S
 from cloudgrpc.core.webdav.phones import adjust_status
 from support.clients.admin_cli import admin, admin_json
 from support.clients.android import FOLDER, PART_BYTES, USER_AGENT, AndroidAppModel, CameraFile
@@ -122,9 +123,8 @@ class CameraBackupFaults:
         self.cluster.start_gateway()
 
     def rate_limit(self) -> None:
-        for _ in range(100 * CALLS_PER_SECOND):
-            if self.phone.request("OPTIONS", self.phone.files)[0] != 200:
-                break
+        for _ in range((BURST_S + 1) * CALLS_PER_SECOND):
+            self.phone.request("OPTIONS", self.phone.files)
         self.take_photos(4)
 
     def nodes_offline(self) -> None:

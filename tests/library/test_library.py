@@ -11,19 +11,18 @@ import sys
 import tomllib
 import uuid
 import zipfile
-from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-import grpc
 import pytest
 
 from cloudgrpc import AsyncDrive, Drive, errors
 from cloudgrpc.client.remote_file import RemoteFile
 from cloudgrpc.client.session import SessionStore, SignIn, config_folder
 from cloudgrpc.client.uploads import unfinished_uploads
+from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.manual import PAGES, code_blocks
 from support.program import PATIENCE_S, ROOT
 from support.servers.tcp_proxy import TcpProxy
@@ -366,7 +365,7 @@ def test_rate_limited_requests_wait_instead_of_failing(
     cluster = make_cluster(nodes=1, limits_calls_per_second=2)
     busy = sign_in(cluster)
     with Drive(cluster.address) as drive:
-        with suppress(grpc.RpcError):
-            while True:
-                busy.quota()
+        request = pb.WhoAmIRequest(session_token=busy.token)
+        flood = [cluster.auth.WhoAmI.future(request) for _ in range(100)]
+        cluster.wait(lambda: any(call.done() and call.exception() for call in flood), what="a rejection")
         assert [drive.exists(name) for name in "ab"] == [False, False]

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 
 import pyotp
 
-from cloudgrpc.actions.accounts.rate_limiter import RateLimiter
+from cloudgrpc.actions.accounts.rate_limiter import PeerLimiter, RateLimiter
 from cloudgrpc.core import field_errors
 from cloudgrpc.core.accounts import anonymous_limits
 from cloudgrpc.core.accounts.access_keys import is_access_key
@@ -110,6 +110,7 @@ class Accounts:
         budget: EmailBudget | None = None,
         page: str = "",
         gives_codes: bool = True,
+        peer_limiter: PeerLimiter | None = None,
     ) -> None:
         self.devices = DeviceKey(digest_key)
         self._db = database
@@ -126,6 +127,7 @@ class Accounts:
         self._web_app_url = page
         self._gives_codes = gives_codes
         self._rate_limiter = RateLimiter(limits.calls_per_second)
+        self._peer_limiter = peer_limiter
         # When to next record a use, for each session and each (key, IP address) pair.
         self._next_touch_s: dict[str, float] = {}
         self._last_used_tasks: set[asyncio.Task[None]] = set()
@@ -391,10 +393,7 @@ class Accounts:
         """Authenticate an access key, and return its holder. Raises: TooManyCalls, and see `access_key_auth.find`."""
         digest = self.hash_access_key(key)
         peer = CURRENT_PEER.get()
-        caller = await self._db.quick_read(access_key_auth.find, digest)
-        # Attribute the rest of this request to the account, so that queues are shared fairly between accounts.
-        ACCOUNT.set(caller.account_id)
-        self._rate_limiter.take(digest)
+        caller = await self._admit_caller(access_key_auth.find, digest)
         self._record_use(f"{digest} {peer.host}", access_key_auth.touch, digest, peer)
         return caller
 
@@ -414,14 +413,22 @@ class Accounts:
         Raises: SessionEnded, AccountDisabled, TooManyCalls.
         """
         digest = self._hash_session_token(session_token)
-        caller = await self._db.quick_read(accounts.find_caller, digest)
-        # Attribute the rest of this request to the account, so that queues are shared fairly between accounts.
-        ACCOUNT.set(caller.account_id)
-        self._rate_limiter.take(digest)
+        caller = await self._admit_caller(accounts.find_caller, digest)
         # A session opened by `admin import` keeps its short lifetime when it is renewed.
         valid_us = SESSION_US if caller.is_import else get_renewal_us(caller.email, gives_codes=self._gives_codes)
         self._record_use(digest, sessions.touch, digest, valid_us)
         return caller
+
+    async def _admit_caller(self, find: Callable[[str], Caller], digest: str) -> Caller:
+        """Look up the holder of a session or key, and apply its request limit. Raises: TooManyCalls, and see `find`."""
+        caller = await self._db.quick_read(find, digest)
+        # Attribute the rest of this request to the account, so that queues are shared fairly between accounts.
+        ACCOUNT.set(caller.account_id)
+        if self._peer_limiter:
+            self._peer_limiter.mark_signed_in(CURRENT_PEER.get())
+        has_waited = await self._rate_limiter.take_or_wait(digest)
+        # The session or key may have been revoked in the meantime.
+        return await self._db.quick_read(find, digest) if has_waited else caller
 
     async def close(self) -> None:
         """Cancel background emails, and wait for pending last-used times to be written."""

@@ -37,9 +37,15 @@ def per_day(name: str, count: int) -> RateLimit:
 def try_acquire(rule: RateLimit, due_at: int, now: int) -> tuple[int, int]:
     """Return (new `due_at`, 0) if the request is allowed, or else (old `due_at`, microseconds to wait)."""
     # Requests can't push `due_at` more than one burst ahead, so a later value must come from a clock that was fast.
-    due = due_at if now < due_at <= now + rule.at_once * rule.every_us + CLOCK_TOLERANCE_US else now
-    wait = due - (rule.at_once - rule.cost) * rule.every_us - now
-    return (due_at, wait) if wait > 0 else (due + rule.cost * rule.every_us, 0)
+    is_plausible = due_at <= now + rule.at_once * rule.every_us + CLOCK_TOLERANCE_US
+    new_due_at, wait_us = try_reserve(rule, due_at if is_plausible else now, now)
+    return (due_at, wait_us) if wait_us else (new_due_at, 0)
+
+
+def try_reserve(rule: RateLimit, due_at: int, now: int) -> tuple[int, int]:
+    """Return (new `due_at`, microseconds to wait) for a request that waits for its turn if necessary."""
+    new_due_at = max(due_at, now) + rule.cost * rule.every_us
+    return new_due_at, max(0, new_due_at - rule.at_once * rule.every_us - now)
 
 
 def ceil_seconds(wait_us: int) -> int:

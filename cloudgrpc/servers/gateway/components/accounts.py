@@ -66,6 +66,7 @@ class AccountComponents:
             budget=email_budget,
             page=shared.web_url,
             gives_codes=config.mail.can_send_codes,
+            peer_limiter=shared.rate_limiter,
         )
         registry.add(warnings=self.accounts.get_warnings, close=self.accounts.close)
         web_urls = [shared.web_url, *config.web.other_urls] if shared.web_url else []
