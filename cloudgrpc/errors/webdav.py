@@ -52,6 +52,14 @@ class PathLocked(Conflict):
     path: Place
 
 
+class DeleteAfterFailedUpload(Conflict):
+    code = "delete_after_failed_upload"
+    words = "{path} wasn't deleted, because an upload to it has just failed."
+    hint = "If you really want to delete it, try again in a minute."
+    shown_in = Shown.IN_ENGLISH
+    path: Place
+
+
 class ConditionFailed(Conflict):
     code = "condition_failed"
     words = "{path} doesn't meet the request's preconditions. Nothing was changed."

@@ -158,6 +158,9 @@ class ClientSocket(asyncio.Protocol):
     def cancel_when_lost(self, task: asyncio.Task[Any] | None) -> None:
         self._responding = task
 
+    def is_lost(self) -> bool:
+        return self._lost.is_set()
+
     async def wait_lost(self) -> None:
         await self._lost.wait()
 

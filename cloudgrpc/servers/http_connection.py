@@ -194,6 +194,7 @@ class _Exchange:
             # The payment sandbox uses this to simulate lost responses.
             "cloudgrpc.abort": self._client.abort,
             "cloudgrpc.delivered_bytes": self._client.get_delivered_bytes,
+            "cloudgrpc.is_client_gone": self._client.is_lost,
             **self._client.endpoints,
         }
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import math
 from collections import Counter
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
@@ -14,12 +13,10 @@ from cloudgrpc.actions.transfers.small_uploads import SmallFile
 from cloudgrpc.actions.transfers.spool import PIECE_BYTES, open_spool
 from cloudgrpc.actions.transfers.upload_groups import MAX_FILE_BYTES, UploadGroups
 from cloudgrpc.actions.transfers.upload_receiver import ByteReader
-from cloudgrpc.core.files.saves import MAX_STEP_GAP_US
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import PeerSilent, UploadSizeWrong
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.files import change_tokens
-from cloudgrpc.meta.files.tree import get_key_id
 from cloudgrpc.meta.transfers.uploads import UploadRequest
 from cloudgrpc.meta.webdav import checks, read_operations, write_operations
 from cloudgrpc.system import clock
@@ -69,10 +66,6 @@ def make_upload_request(request: DavRequest, target: DavUploadTarget, file: Inco
     )
 
 
-def _is_recent(failed_at: float) -> bool:
-    return failed_at > clock.monotonic_us() - MAX_STEP_GAP_US
-
-
 class PathUploads:
     """Uploads addressed by path. Files of unknown size are spooled in `folder` until they're complete."""
 
@@ -86,8 +79,6 @@ class PathUploads:
         self._folder = folder
         # Spooled bytes per drive. Each total must stay within that drive's free quota.
         self._spooled_bytes: Counter[str] = Counter()
-        # Keyed by access key ID and path.
-        self._failed_at: dict[tuple[str, tuple[str, ...]], float] = {}
 
     async def put(self, request: DavRequest, file: IncomingFile) -> tuple[UploadResult, bool]:
         """Store a file, and return the result and whether the file is new.
@@ -97,22 +88,7 @@ class PathUploads:
         started = clock.monotonic()
         target = await self.resolve_target(request)
         store = self._spool if file.size_bytes is None else self._store
-        upload_key = get_key_id(request.caller), request.names
-        # Treat the upload as failed until it succeeds. The client notices a dead connection before we do, so its next
-        # request can arrive while this upload still seems to be running.
-        self._failed_at[upload_key] = math.inf
-        try:
-            result = await store(request, target, file, started)
-        except BaseException:
-            self._failed_at = {key: at for key, at in self._failed_at.items() if _is_recent(at)}
-            self._failed_at[upload_key] = clock.monotonic_us()
-            raise
-        self._failed_at.pop(upload_key, None)
-        return result, target.is_new
-
-    def has_just_failed(self, request: DavRequest) -> bool:
-        """Return whether the key's last upload to the path via this gateway is unfinished or has just failed."""
-        return _is_recent(self._failed_at.get((get_key_id(request.caller), request.names), -math.inf))
+        return await store(request, target, file, started), target.is_new
 
     async def resolve_target(self, request: DavRequest) -> DavUploadTarget:
         """Return the upload target. Raises: see `read_operations.find_upload_target`."""

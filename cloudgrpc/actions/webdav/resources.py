@@ -102,11 +102,7 @@ class DavResources:
         return await self._db.run(write_operations.reserve, request, mime_type, self._limits)
 
     async def delete(self, request: DavRequest, *, is_retry: bool) -> None:
-        """Move an entry to the trash.
-
-        `is_retry` means that an upload to this path has just failed. In that case, rclone deletes the file and uploads
-        it again.
-        """
+        """Move an entry to the trash. See `write_operations.delete` for `is_retry`."""
         await self._db.run(write_operations.delete, request, self._limits, is_retry=is_retry)
 
     async def copy(self, request: DavRequest, destination: DavDestination) -> bool:

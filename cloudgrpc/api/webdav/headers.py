@@ -73,12 +73,24 @@ def build_dav_request(request: Request, caller: Caller, names: Names, mount: mou
     makes_parents = request.headers.get("x-nc-webdav-auto-mkcol") == "1"
     conditions = parse_conditions(request, names)
     return DavRequest(
-        caller, names, conditions, mount.root, is_by_app, makes_parents, mount.is_for_apps, is_android(request)
+        caller,
+        names,
+        conditions,
+        mount.root,
+        is_by_app,
+        makes_parents,
+        mount.is_for_apps,
+        is_by_android=is_android(request),
+        is_by_rclone=is_rclone(request),
     )
 
 
 def is_sync_app(request: Request) -> bool:
     return _SYNC_APP.search(request.headers.get("user-agent", "")) is not None
+
+
+def is_rclone(request: Request) -> bool:
+    return request.headers.get("user-agent", "").startswith("rclone/")
 
 
 def is_android(request: Request) -> bool:

@@ -40,6 +40,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.photos.previews import PreviewProvider
     from cloudgrpc.actions.transfers.checksums import ContentChecksums
     from cloudgrpc.actions.transfers.downloads import Downloads
+    from cloudgrpc.actions.webdav.failed_uploads import FailedUploads
     from cloudgrpc.actions.webdav.path_uploads import PathUploads
     from cloudgrpc.actions.webdav.resources import DavResources
     from cloudgrpc.api.http.downloads import FileDownloadRoute
@@ -81,9 +82,11 @@ class DavMethods:
         zip_route: ZipDownloadRoute,
         downloads: Downloads,
         listing_guard: ListingGuard,
+        failed_uploads: FailedUploads,
         public_url: str,
     ) -> None:
         self._listing_guard = listing_guard
+        self._failed_uploads = failed_uploads
         self._zip_route = zip_route
         self._downloads = downloads
         self._previews = previews
@@ -147,7 +150,8 @@ class DavMethods:
         return Response(status_code=201, headers=_build_id_header(dav, written) if dav.has_app_prefix else None)
 
     async def delete(self, request: Request, dav: DavRequest) -> Response:
-        await self._resources.delete(dav, is_retry=self._uploads.has_just_failed(dav))
+        is_retry = self._failed_uploads.has_just_failed(headers.get_access_key(request), dav.names)
+        await self._resources.delete(dav, is_retry=is_retry)
         return Response(status_code=204)
 
     async def copy(self, request: Request, dav: DavRequest) -> Response:
@@ -371,8 +375,7 @@ def _downloads_safely(request: Request, requested: bodies.RequestedProperties) -
     Before 1.63, rclone empties its copy of a large file before it requests the first byte. Distributions' builds don't
     send their version, so we recognise a newer one by the permissions that it has requested since 1.66.
     """
-    is_rclone = request.headers.get("user-agent", "").startswith("rclone/")
-    return is_rclone and properties.PERMISSIONS in requested.names
+    return headers.is_rclone(request) and properties.PERMISSIONS in requested.names
 
 
 def _guess_mime_type(dav: DavRequest) -> str:

@@ -45,6 +45,7 @@ class DavRequest:
     # Whether the URL has the sync apps' prefix. This only adds their properties and headers to the response.
     has_app_prefix: bool = False
     is_by_android: bool = False
+    is_by_rclone: bool = False
 
     @property
     def is_cheap(self) -> bool:

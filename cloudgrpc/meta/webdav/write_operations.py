@@ -13,7 +13,7 @@ from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE
 from cloudgrpc.core.transfers.content import ContentDigest
 from cloudgrpc.core.webdav.conditions import NO_CONDITIONS
-from cloudgrpc.errors import ConditionFailed, DavRefused, LockUnknown, NameTaken, PathLocked
+from cloudgrpc.errors import ConditionFailed, DavRefused, DeleteAfterFailedUpload, LockUnknown, NameTaken, PathLocked
 from cloudgrpc.meta.files import change_tokens, changes, copying, favourites, files, folder_copies, freed_names, saves
 from cloudgrpc.meta.files.attributes import set_attributes
 from cloudgrpc.meta.files.models import Version
@@ -21,7 +21,7 @@ from cloudgrpc.meta.links import access_check
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.sharing import past_transfers, share_names, share_tombstones
 from cloudgrpc.meta.transfers import upload_commit, upload_start, uploads
-from cloudgrpc.meta.webdav import locks, properties, shared_files
+from cloudgrpc.meta.webdav import failed_uploads, locks, properties, shared_files
 from cloudgrpc.meta.webdav.app_queries import WrittenEntry, describe_written
 from cloudgrpc.meta.webdav.checks import (
     check_conditions,
@@ -99,14 +99,16 @@ def reserve(request: DavRequest, mime_type: str, limits: DriveLimits) -> tuple[s
 def delete(request: DavRequest, limits: DriveLimits, *, is_retry: bool = False) -> None:
     """Move an entry to the trash. See `saves.delete` and `shared_files` for the exceptions.
 
-    `is_retry` means that this access key's upload to the path has just failed. In that case, rclone deletes the file
-    and uploads it again.
+    `is_retry` means that this access key's upload to the path has just failed, so the program may upload it again. No
+    one asked rclone for that deletion, and its retry may fail too, so it's rejected. Raises: DeleteAfterFailedUpload.
     """
     if request.is_by_app and _delete_old_copy(request):
         return
     (resolved,) = locate_for_update(request.caller, request.names, is_by_app=request.is_by_app)
-    resolved.require_existing()
+    entry_id = resolved.require_existing().entry_id
     check_conditions(request, resolved)
+    if request.is_by_rclone and (is_retry or failed_uploads.has_just_failed(request.caller, entry_id)):
+        raise DeleteAfterFailedUpload(path=resolved.path)
     # An editor may delete a file while saving it. If the file was shared without its folder, only hide it from this
     # access key, and leave it in the owner's drive.
     if resolved.is_single_file_share and shared_files.is_saving(request.caller, resolved.names[1]):
@@ -116,7 +118,7 @@ def delete(request: DavRequest, limits: DriveLimits, *, is_retry: bool = False) 
             request.caller, _release(request, resolved).entry_id, changes.NO_CONDITIONS, limits, resolved.documents
         )
         if is_retry:
-            freed_names.expect_retry(resolved.require_existing().entry_id)
+            freed_names.expect_retry(entry_id)
         _stop_tracking_save(request, resolved)
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.actions.webdav.failed_uploads import FailedUploads
 from cloudgrpc.api.apps import empty_responses, links, pictures, streaming
 from cloudgrpc.api.apps.albums import AlbumFolders
 from cloudgrpc.api.apps.app import AppsApp
@@ -34,6 +35,7 @@ def with_webdav(
     keys = AccessKeyRequestRunner(runner, components.users.accounts, components.users.access_keys)
     resources = components.drive.dav_resources
     public_url = config.web.public_url
+    failed_uploads = FailedUploads(components.dependencies.database, components.users.accounts.hash_access_key)
     dav = DavMethods(
         resources,
         components.transfers.path_uploads,
@@ -43,6 +45,7 @@ def with_webdav(
         zip_route=ZipDownloadRoute(runner, components.transfers.archives, components.transfers.downloads),
         downloads=components.transfers.downloads,
         listing_guard=components.database.listing_guard,
+        failed_uploads=failed_uploads,
         public_url=public_url,
     )
     chunking = ChunkedUploadRoutes(components.transfers.part_uploads, dav, public_url)
@@ -64,4 +67,4 @@ def with_webdav(
         *empty_responses.build_routes(keys),
     ]
     apps = AppsApp(web_app, routes if config.apps.enabled else [])
-    return DavApp(apps, keys, dav, put=chunking.put, report=search.report, has_apps=config.apps.enabled)
+    return DavApp(apps, keys, dav, failed_uploads, put=chunking.put, report=search.report, has_apps=config.apps.enabled)

@@ -1,0 +1,85 @@
+"""Remember which WebDAV uploads have just failed, because some programs respond by deleting the file.
+
+rclone does so after every failed PUT, whatever the reason, and even if the file is the intact previous version. Its
+DELETE is rejected. Any other program's DELETE goes ahead, and its next upload to the path counts as the same file.
+
+A gateway keeps its own uploads in memory, which also works while the database can't be written. It shares rclone's
+failures with the other gateways through the database.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections import Counter
+from contextlib import contextmanager
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.files.saves import MAX_STEP_GAP_US
+from cloudgrpc.errors import CloudError
+from cloudgrpc.meta.accounts import rate_limits
+from cloudgrpc.meta.webdav import failed_uploads
+from cloudgrpc.system import clock
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+    from cloudgrpc.core.webdav.conditions import Names
+    from cloudgrpc.meta.db import Database
+
+log = logging.getLogger(__name__)
+
+# An upload can fail before its key has been checked, so anyone can add to the failures.
+MAX_FAILURES = 100_000
+
+
+class FailedUploads:
+    """The running and recently failed uploads of each access key. `hash_key` returns a key's stored digest."""
+
+    def __init__(self, database: Database, hash_key: Callable[[str], str]) -> None:
+        self._db = database
+        self._hash_key = hash_key
+        # Both are keyed by a hash of the access key and the path. The failures are in chronological order.
+        self._running: Counter[int] = Counter()
+        self._failed_at: dict[int, int] = {}
+
+    @contextmanager
+    def track(self, key: str, names: Names) -> Iterator[None]:
+        """Treat an upload as failed while it's running.
+
+        The client notices a dead connection before we do, so its DELETE can arrive before the upload has ended.
+        """
+        upload = hash((key, names))
+        self._running[upload] += 1
+        try:
+            yield
+        finally:
+            self._running[upload] -= 1
+            if not self._running[upload]:
+                del self._running[upload]
+
+    def record_success(self, key: str, names: Names) -> None:
+        self._failed_at.pop(hash((key, names)), None)
+
+    def record_failure(self, key: str, names: Names) -> None:
+        upload = hash((key, names))
+        self._failed_at.pop(upload, None)
+        self._failed_at[upload] = clock.monotonic_us()
+        while len(self._failed_at) > MAX_FAILURES or not self._is_recent(next(iter(self._failed_at))):
+            del self._failed_at[next(iter(self._failed_at))]
+
+    async def share_failure(self, key: str, names: Names) -> None:
+        """Tell the other gateways about a failure, if the key is valid and the path exists."""
+        try:
+            record = await self._db.read(failed_uploads.find_due_record, self._hash_key(key), names)
+            if record:
+                await self._db.run(rate_limits.exhaust, record)
+        except CloudError as error:
+            log.debug("didn't share a failed upload with the other gateways: %s", error)
+
+    def has_just_failed(self, key: str, names: Names) -> bool:
+        """Return whether the key's last upload to the path via this gateway is unfinished or has just failed."""
+        upload = hash((key, names))
+        return upload in self._running or self._is_recent(upload)
+
+    def _is_recent(self, upload: int) -> bool:
+        return upload in self._failed_at and self._failed_at[upload] > clock.monotonic_us() - MAX_STEP_GAP_US

@@ -1,0 +1,126 @@
+"""Test that rclone can't delete the file that a failed upload was replacing."""
+
+from __future__ import annotations
+
+import copy
+import os
+from contextlib import closing
+
+import pytest
+
+from support.clients.dav_client import DavClient
+from support.clients.file_transfers import CHUNK, count_versions, limit_quota, new_user
+from support.clients.mounts import run
+from support.program import HOST, free_port
+from support.settings import IDLE
+
+REJECTION = "delete_after_failed_upload"
+
+
+class Rclone(DavClient):
+    agent = "rclone/v1.73.0"
+
+
+def list_records(cluster):
+    return cluster.rows("SELECT name, due_at FROM pace WHERE name LIKE 'failed upload %'")
+
+
+@pytest.mark.parametrize("for_backups", [False, True], ids=["ordinary key", "backup key"])
+def test_rclone_copy_to_full_drive_keeps_the_files_it_could_not_replace(user, tmp_path, for_backups):
+    dav = DavClient(user, for_backups=for_backups)
+    local = tmp_path / "Documents"
+    local.mkdir()
+    (local / "plan.txt").write_bytes(b"old")
+    os.utime(local / "plan.txt", (1_500_000_000, 1_500_000_000))
+    options = ("--webdav-url", dav.address, "--webdav-vendor=owncloud", "--webdav-bearer-token", dav.key, "--retries=1")
+    command = ("rclone", "copy", local, ":webdav:", *options)
+    run(tmp_path, *command)
+    file_id = user.resolve("/plan.txt").file.file_id
+    user.link(file_id)
+
+    limit_quota(user, 10)
+    (local / "plan.txt").write_bytes(b"too long for the quota")
+    with pytest.raises(AssertionError, match="quota_exceeded"):
+        run(tmp_path, *command)
+    assert user.download(file_id) == b"old"
+
+    limit_quota(user, 1000)
+    run(tmp_path, *command)
+    assert user.download(file_id) == b"too long for the quota"
+    assert len(user.links()) == 1
+
+
+@pytest.mark.parametrize(
+    ("status", "headers"),
+    [
+        pytest.param(400, {"Content_Range": "bytes 0-2/3"}, id="invalid"),
+        pytest.param(400, {"OC_Checksum": f"SHA1:{'0' * 40}"}, id="corrupted"),
+        pytest.param(412, {"If_None_Match": "*"}, id="condition"),
+    ],
+)
+def test_delete_after_rejected_upload_is_only_refused_for_that_key_and_path(user, status, headers):
+    rclone = Rclone(user)
+    for name in ("plan.txt", "other.txt"):
+        user.upload(name, b"old")
+    rclone("PUT", "/plan.txt", status, b"new", **headers)
+    assert REJECTION in rclone("DELETE", "/plan.txt", 409).text
+    assert (rclone.read("/plan.txt"), count_versions(user, "plan.txt")) == (b"old", 1)
+    rclone("DELETE", "/other.txt", 204)
+    Rclone(user)("DELETE", "/plan.txt", 204)
+
+
+def test_failed_upload_to_folder_path_does_not_delete_folder(user):
+    rclone = Rclone(user)
+    user.upload("plan.txt", b"old", folder=user.mkdir("Work"))
+    rclone("PUT", "/Work", 405, b"new")
+    rclone("DELETE", "/Work", 409)
+    assert rclone.read("/Work/plan.txt") == b"old"
+
+
+def test_failed_upload_of_new_file_writes_nothing_and_its_delete_finds_nothing(user):
+    rclone = Rclone(user)
+    records = list_records(user.cluster)
+    limit_quota(user, 1)
+    rclone("PUT", "/new.txt", 507, b"new")
+    rclone("DELETE", "/new.txt", 404)
+    assert set(list_records(user.cluster)) <= set(records)
+
+
+def test_failed_upload_is_recorded_once_and_outlives_restart_until_it_expires(movable_cluster):
+    cluster = movable_cluster
+    user = new_user(cluster)
+    rclone = Rclone(user)
+    user.upload("plan.txt", b"old")
+    limit_quota(user, 4)
+    rclone("PUT", "/plan.txt", 507, b"too long")
+    ((_, due_at),) = list_records(cluster)
+    rclone("PUT", "/plan.txt", 507, b"too long")
+    ((_, later_due_at),) = list_records(cluster)
+    assert later_due_at == due_at or later_due_at - due_at >= 30_000_000
+
+    cluster.kill_gateway()
+    cluster.start_gateway()
+    rclone("DELETE", "/plan.txt", 409)
+    cluster.advance(61)
+    rclone("DELETE", "/plan.txt", 204)
+
+
+def test_delete_via_other_gateway_is_refused_after_rejection_or_crash(make_cluster, postgres_database):
+    cluster = make_cluster(nodes=2, capacity_gb=200, database=postgres_database, web_port=free_port(), **IDLE)
+    user = new_user(cluster)
+    first = Rclone(user)
+    second = copy.copy(first)
+    port = free_port()
+    second.address = f"http://{HOST}:{port}/dav"
+    cluster.start_second_gateway(web_port=port, http_port=0)
+    for name in ("rejected.txt", "cut.txt"):
+        user.upload(name, b"old")
+
+    first("PUT", "/rejected.txt", 412, b"new", If_None_Match="*")
+    second("DELETE", "/rejected.txt", 409)
+
+    with closing(first.connect(f"PUT /dav/cut.txt HTTP/1.1\r\nContent-Length: {CHUNK}")):
+        cluster.wait(lambda: cluster.used_bytes(user.email)[1], what="the upload's reservation")
+        cluster.kill_gateway()
+    second("DELETE", "/cut.txt", 409)
+    assert second.read("/cut.txt") == second.read("/rejected.txt") == b"old"
