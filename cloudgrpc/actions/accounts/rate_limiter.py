@@ -46,8 +46,8 @@ class RateLimiter:
 
     async def take_or_wait(self, name: str) -> bool:
         """Count a request and wait for its turn. Return whether it had to wait. Raises: TooManyCalls."""
-        has_room = self._waiting[name] < MAX_WAITING_PER_CLIENT and self._waiting_count < MAX_WAITING
-        delay_us = self._reserve(name, may_wait=has_room)
+        can_queue = self._waiting[name] < MAX_WAITING_PER_CLIENT and self._waiting_count < MAX_WAITING
+        delay_us = self._reserve(name, may_wait=can_queue)
         if not delay_us:
             return False
         self._waiting[name] += 1

@@ -95,8 +95,8 @@ def is_large_for_folder(loss: SharedFolderLoss, fraction: float) -> bool:
     remaining_bytes = Entry.get_by_id(loss.folder_id).total_bytes
     if loss.size_bytes > (loss.size_bytes + remaining_bytes) * fraction:
         return True
-    most_remaining = int(loss.entry_count * (1 / fraction - 1))
-    return not tree.has_more_descendants_than([loss.folder_id], most_remaining)
+    max_remaining = int(loss.entry_count * (1 / fraction - 1))
+    return not tree.has_more_descendants_than([loss.folder_id], max_remaining)
 
 
 @prepared.row(str)
