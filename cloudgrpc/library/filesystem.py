@@ -25,6 +25,7 @@ from cloudgrpc.client.transfers.parallel import WORKERS
 from cloudgrpc.library.batch_drive import BatchDrive, FilePair
 from cloudgrpc.library.file_objects import FileReader, FileWriter
 from cloudgrpc.library.folders import raise_first
+from cloudgrpc.library.local_source import LocalSource
 from cloudgrpc.library.patterns import PathPair, expand, pair_up, to_pattern
 from cloudgrpc.network.rpc import SMALL_FILE_BYTES
 
@@ -108,6 +109,8 @@ def _convert_errors() -> Iterator[None]:
         yield
     except errors.CloudError as error:
         number = next((number for kind, number in ERRNOS.items() if isinstance(error, kind)), errno.EIO)
+        if isinstance(error, errors.LocalFile) and isinstance(error.__cause__, OSError):
+            number = error.__cause__.errno or number
         converted = OSError(number, str(error))
         for note in getattr(error, "__notes__", ()):
             converted.add_note(note)
@@ -191,6 +194,7 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
         paths = [path] if isinstance(path, str | os.PathLike) else path
         return list(expand(self, [self._strip_protocol(item) for item in paths], recursive, maxdepth))
 
+    @_convert_errors()
     def copy(
         self, path1: Any, path2: Any, recursive: bool = False, maxdepth: int | None = None, **options: Any
     ) -> None:
@@ -207,7 +211,8 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
         maxdepth: int | None = None,
         **options: Any,
     ) -> None:
-        pairs = pair_up(LocalFileSystem(), lpath, self, rpath, recursive=recursive, maxdepth=maxdepth)
+        local = LocalSource()
+        pairs = local.select_uploads(pair_up(local, lpath, self, rpath, recursive=recursive, maxdepth=maxdepth))
         # Batches don't support options or fsspec transactions. If either is used, every file goes through `put_file`.
         batchable = {}
         if not options and not self._intrans:
@@ -216,6 +221,7 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
                 if source.is_file():
                     batchable[pair.target] = FilePair(source, pair.target, source.stat().st_size)
         _transfer(pairs, batchable, self.drive.upload_pairs, self.put_file, callback, **options)
+        raise_first(local.failures)
 
     @_convert_errors()
     def get(

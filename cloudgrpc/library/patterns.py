@@ -15,7 +15,7 @@ from fsspec.utils import check_contained, other_paths, stringify_path
 
 from cloudgrpc.client.address import is_pattern
 from cloudgrpc.client.transfers.disk_names import DiskFolder, list_names
-from cloudgrpc.errors import CloudError, NameUnfit
+from cloudgrpc.errors import CloudError, NameUnfit, UsageWrong
 from cloudgrpc.system.files import SEPARATORS, SHORT_NAME_REASON, is_short_name
 
 if TYPE_CHECKING:
@@ -84,10 +84,11 @@ def pair_up(
     strip_source: Callable[[Any], Any] = source_fs._strip_protocol  # noqa: SLF001 - part of fsspec's interface
     strip_target: Callable[[Any], Any] = target_fs._strip_protocol  # noqa: SLF001
     if isinstance(source, list) and isinstance(target, list):
-        return [
+        pairs = [
             PathPair(strip_source(path), strip_target(target_path), {})
             for path, target_path in zip(source, target, strict=True)
         ]
+        return _require_distinct_targets(source_fs, pairs)
     is_list = isinstance(source, list | tuple | set)
     entries = expand(source_fs, [strip_source(path) for path in (source if is_list else [source])], recursive, maxdepth)
     if not is_list and (not recursive or maxdepth is not None):
@@ -97,10 +98,11 @@ def pair_up(
     if not entries:
         return []
     if isinstance(target, list):
-        return [
+        pairs = [
             PathPair(name, strip_target(destination), entries[name])
             for name, destination in zip(entries, target, strict=True)
         ]
+        return _require_distinct_targets(source_fs, pairs)
     # `keeps_name`: the source goes into the target under its own name, instead of becoming the target.
     if is_list:
         keeps_name = False
@@ -113,6 +115,16 @@ def pair_up(
     if unfit is not None:
         pairs = _filter_valid_pairs(strip_target(target), pairs, unfit)
     check_contained(strip_target(target), [pair.target for pair in pairs])
+    return _require_distinct_targets(source_fs, pairs)
+
+
+def _require_distinct_targets(source_fs: AbstractFileSystem, pairs: list[PathPair]) -> list[PathPair]:
+    """Return `pairs`. Raises: UsageWrong if two sources have the same target, unless both are folders."""
+    sources: dict[str, str] = {}
+    for source, target, _ in pairs:
+        first = sources.setdefault(target, source)
+        if first != source and not (source_fs.isdir(first) and source_fs.isdir(source)):
+            raise UsageWrong(reason=f"{first} and {source} would both be saved as {target}")
     return pairs
 
 

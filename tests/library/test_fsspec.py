@@ -5,6 +5,8 @@ from __future__ import annotations
 import gzip
 import os
 import pickle
+import subprocess
+import sys
 import uuid
 from contextlib import suppress
 from typing import TYPE_CHECKING
@@ -75,6 +77,49 @@ class TestDrive(FsspecFixtures):
         fs.get("/copy", str(tmp_path / "down"), recursive=True)
         assert (tmp_path / "down/a").read_text() == "text"
         assert (tmp_path / "down/empty").is_dir()
+
+    def test_put_follows_inner_links_and_warns_about_what_it_skips(self, fs, fs_path, tmp_path, caplog) -> None:
+        top = tmp_path / "up"
+        for name in ("up/real/a", "outside/secret"):
+            (tmp_path / name).parent.mkdir(parents=True)
+            (tmp_path / name).write_text(name)
+        os.mkfifo(top / "fifo")
+        links = {"inner": "real", "file": "real/a", "outer": "../outside", "real/loop": "..", "self": "self"}
+        for name, target in links.items():
+            (top / name).symlink_to(target)
+        (tmp_path / "named").symlink_to("up")
+        fs.put(str(tmp_path / "named"), fs_path, recursive=True)
+        stored = {path.removeprefix(fs_path) for path in fs.find(fs_path, withdirs=True)}
+        assert stored == {"", "/real", "/real/a", "/inner", "/inner/a", "/file"}
+        assert fs.cat(f"{fs_path}/inner/a") == b"up/real/a"
+        assert all(f"named/{name} is" in caplog.text for name in ("fifo", "outer", "real/loop", "self"))
+
+    def test_put_uploads_the_rest_and_fails_for_unreadable_folder(self, fs, fs_path, tmp_path) -> None:
+        (tmp_path / "up/locked").mkdir(mode=0, parents=True)
+        (tmp_path / "up/a").write_text("text")
+        without_privileges = ["setpriv", "--bounding-set=-all", "--inh-caps=-all"] if os.geteuid() == 0 else []
+        program = (
+            "import sys; from cloudgrpc.library.filesystem import DriveFileSystem\n"
+            "DriveFileSystem(sys.argv[1], key=sys.argv[2]).put(*sys.argv[3:], recursive=True)"
+        )
+        arguments = [*fs.storage_args, fs.storage_options["key"], tmp_path / "up", fs_path]
+        command = [*without_privileges, sys.executable, "-c", program, *arguments]
+        error = subprocess.run(command, capture_output=True, text=True, check=False).stderr.splitlines()[-1]
+        assert error.startswith("PermissionError")
+        assert "locked" in error
+        assert fs.ls(fs_path, detail=False) == [f"{fs_path}/a"]
+
+    def test_put_never_drops_one_of_two_files_with_the_same_name(self, fs, fs_path, tmp_path) -> None:
+        for name in ("a/x", "b/x", "a/caf\u00e9", "a/cafe\u0301", "a/caf\udce9/y"):
+            (tmp_path / name).parent.mkdir(exist_ok=True)
+            (tmp_path / name).write_text("text")
+        with pytest.raises(OSError, match="would both be saved as"):
+            fs.put([str(tmp_path / "a"), str(tmp_path / "b")], f"{fs_path}/", recursive=True)
+        assert not fs.exists(fs_path)
+        with pytest.raises(OSError, match="different Unicode form") as raised:
+            fs.put(str(tmp_path / "a"), fs_path, recursive=True)
+        assert "isn't valid UTF-8" in raised.value.__notes__[0]
+        assert [(info["type"], info["version"]) for info in fs.ls(fs_path)] == [("file", 1), ("file", 1)]
 
     def test_move_keeps_versions_and_folder_is_trashed_as_one_item(self, fs: DriveFileSystem) -> None:
         fs.pipe({"/m/a": b"old", "/m/b": b"new"})
