@@ -22,6 +22,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
 SHARED = "shared:"
+# Marks a path as being in the drive. `sync` requires it, and most other shell commands accept it.
+DRIVE_PREFIX = "drive:"
 ID = re.compile("[0-9a-fA-F]{32}")
 WILD = re.compile(r"[*?\[]")
 

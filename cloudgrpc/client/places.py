@@ -10,6 +10,7 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.address import (
+    DRIVE_PREFIX,
     ID,
     ROOT,
     SHARED,
@@ -109,6 +110,10 @@ class Places:
     working: WorkingFolder
     # Whether to also match names that differ only in space characters or direction marks.
     matches_loosely: bool = True
+    # Whether a path may start with drive:. See `has_drive_prefix`.
+    accepts_drive_prefix: bool = False
+    # Whether each name that starts with drive: matches an item in the current folder.
+    _is_existing_name: dict[str, bool] = field(default_factory=dict, init=False)
     # Cached shares, keyed by consent state.
     _shares: dict[str, Shares] = field(default_factory=dict, init=False)
     # A listing request to send along with the next lookup.
@@ -123,6 +128,7 @@ class Places:
         Raises: Missing; InvalidField if it isn't a valid path.
         """
         check_word(word)
+        word = self.strip_drive_prefix(word)
         if ID.fullmatch(word):
             with suppress(Missing):
                 return self.by_id(word)
@@ -149,7 +155,7 @@ class Places:
         """
         check_word(word)
         address = self.address(word)
-        last = word.rstrip("/").rpartition("/")[2]
+        last = self.strip_drive_prefix(word).rstrip("/").rpartition("/")[2]
         if last in {"", ".", ".."} or not address.names:
             raise InvalidField(field="path", reason=f"{word} isn't a valid name for a new file or folder")
         check_name(address.name, "path")
@@ -252,7 +258,33 @@ class Places:
 
     def address(self, word: str) -> Address:
         """Parse a path relative to the current folder. The path doesn't have to exist."""
-        return address_of(word, self.working.address)
+        return address_of(self.strip_drive_prefix(word), self.working.address)
+
+    def has_drive_prefix(self, word: str) -> bool:
+        """Return whether a path starts with drive:, and no item in the current folder matches its first component."""
+        if not self.accepts_drive_prefix or not word.startswith(DRIVE_PREFIX):
+            return False
+        check_word(word)
+        name = word.partition("/")[0]
+        if name not in self._is_existing_name:
+            # A separate instance, so that this lookup doesn't use up the request from `expect_listing`.
+            literal = self.without_drive_prefix()
+            try:
+                self._is_existing_name[name] = bool(literal.expand([name]))
+            except (Missing, InvalidField):
+                self._is_existing_name[name] = False
+        return not self._is_existing_name[name]
+
+    def strip_drive_prefix(self, word: str) -> str:
+        """Return a path without its drive: prefix, if it has one. As in `sync`, drive: alone is the current folder."""
+        if not self.has_drive_prefix(word):
+            return word
+        path = word.removeprefix(DRIVE_PREFIX)
+        return f"./{path}" if path.startswith(DRIVE_PREFIX) else path or "."
+
+    def without_drive_prefix(self) -> Places:
+        """Return a copy that always treats drive: as part of a name."""
+        return replace(self, accepts_drive_prefix=False)
 
     def near(self, place: RemotePlace) -> str:
         """Return the path relative to the current folder if the item is under it, otherwise the full path."""
@@ -329,6 +361,7 @@ class Places:
     def _expand(self, word: str) -> list[RemotePlace]:
         """Look up one path or ID, expanding wildcards only if nothing has that literal path."""
         check_word(word)
+        word = self.strip_drive_prefix(word)
         address = self.address(word)
         # Never treat components of the current folder's path as patterns, even if the folder no longer exists.
         typed = set(word.removeprefix(SHARED).split("/"))

@@ -40,8 +40,8 @@ class OperatorUnsupported(UsageWrong):
     code = "operator_unsupported"
     words = "This shell doesn't support {operator}, so the command wasn't run."
     hint = (
-        "Enter one command per line, and use your system shell for pipes. If the symbol is part of a name, put the "
-        "name in quotes."
+        "Enter one command per line. You can use |, > and >> at the prompt, but not in a script. If the symbol is part "
+        "of a name, put the name in quotes."
     )
     shown_in = Shown.IN_ENGLISH
     reason: Cause = ""

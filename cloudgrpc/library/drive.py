@@ -541,13 +541,19 @@ class Drive:
         until: datetime | None = None,
         password: str | None = None,
         max_downloads: int | None = None,
+        hide_position: bool = False,
     ) -> Link:
         """Create a public link.
 
         If `access` is "join_read" or "join_write", create an invitation link to a folder instead.
+        `hide_position`: remove locations from the photos and videos that visitors download.
         """
         options = pb.LinkOptions(
-            access=access, until=_format_time(until) or None, password=password, max_downloads=max_downloads
+            access=access,
+            until=_format_time(until) or None,
+            password=password,
+            max_downloads=max_downloads,
+            hide_position=hide_position or None,
         )
         return records.link_of(sharing.create_link(self._session, self._paths.find(path), options))
 

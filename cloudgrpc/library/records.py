@@ -168,6 +168,8 @@ class Link:
     state: str
     downloads: int
     expires_at: datetime | None
+    # Whether locations are removed from the photos and videos that visitors download.
+    hide_position: bool = False
 
 
 @dataclass(frozen=True)
@@ -283,7 +285,16 @@ def share_of(entry: pb.ShareEntry) -> Share:
 
 
 def link_of(link: pb.LinkInfo) -> Link:
-    return Link(link.path, link.link_id, link.url, link.access, link.state, link.downloads, _parse_time(link.until))
+    return Link(
+        link.path,
+        link.link_id,
+        link.url,
+        link.access,
+        link.state,
+        link.downloads,
+        _parse_time(link.until),
+        link.hide_position,
+    )
 
 
 def event_of(entry: pb.HistoryEntry) -> Event:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import re
 import shlex
+from typing import NamedTuple
 
 from cloudgrpc.errors import OperatorUnsupported, UsageWrong
 from cloudgrpc.system.console import ESCAPE_CHAR
@@ -19,6 +20,16 @@ WORD = re.compile(r"[^ \t\r\n]+")
 # quotes.
 OPERATOR = re.compile(r"&&|\|\||;(?!\S)|(?<!\S)(?:[12&]?>>?|[<|;]|&(?=\s*$))", re.ASCII)
 LOCAL_PATH_COMMANDS = (["upload"], ["download"], ["sync"], ["lcd"], ["account", "export"])
+# A command's name can't contain an operator, so `ls|less` doesn't need spaces.
+REDIRECTION_AFTER_COMMAND = re.compile(r"\s*[a-z]+(?P<operator>>>?|\|(?!\|))")
+REDIRECTIONS = {"|": "|", ">": ">", "1>": ">", ">>": ">>", "1>>": ">>"}
+
+
+class Redirection(NamedTuple):
+    # One of |, > and >>.
+    operator: str
+    # A command for the system shell, or a local file.
+    target: str
 
 
 def split_words(line: str) -> list[str]:
@@ -28,6 +39,41 @@ def split_words(line: str) -> list[str]:
     lexer.commenters = ""
     lexer.escape = ESCAPE_CHAR
     return list(lexer)
+
+
+def find_redirection(line: str) -> tuple[int, int] | None:
+    """Return where the line's first operator starts and ends, if it's an unquoted |, > or >>."""
+    masked = QUOTED.sub(lambda quoted: "_" * len(quoted[0]), line)
+    # While a line is being typed, a quote may still be open.
+    masked = re.split("['\"]", masked)[0]
+    if attached := REDIRECTION_AFTER_COMMAND.match(masked):
+        return attached.span("operator")
+    operator = OPERATOR.search(masked)
+    return operator.span() if operator and operator[0] in REDIRECTIONS else None
+
+
+def split_redirection(line: str) -> tuple[str, Redirection | None]:
+    """Split a line from the prompt into its command and the destination of its output.
+
+    Raises: UsageWrong, OperatorUnsupported.
+    """
+    span = find_redirection(line)
+    if span is None:
+        return line, None
+    start, end = span
+    command, operator, rest = line[:start], REDIRECTIONS[line[start:end]], line[end:]
+    if not command.strip():
+        raise UsageWrong(reason=f"{operator} must come after a command")
+    if operator == "|":
+        if not rest.strip():
+            raise UsageWrong(reason="| must be followed by a command, for example: ls | grep jpg")
+        return command, Redirection(operator, rest)
+    if rest.startswith("&"):
+        raise OperatorUnsupported(operator=f"{operator}&")
+    words = split_line(rest)
+    if len(words) != 1:
+        raise UsageWrong(reason=f"{operator} must be followed by one filename; put a name with spaces in quotes")
+    return command, Redirection(operator, _expand_tilde(words[0], rest.lstrip()))
 
 
 def split_line(line: str) -> list[str]:

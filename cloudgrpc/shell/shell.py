@@ -32,7 +32,7 @@ from cloudgrpc.errors import (
 )
 from cloudgrpc.network import rpc
 from cloudgrpc.shell.command_table import HEADINGS, NAMES, PAY_HEADING, CommandGroup, CommandTable, suggest_command
-from cloudgrpc.shell.line_parser import LOCAL_PREFIX, split_line
+from cloudgrpc.shell.line_parser import LOCAL_PREFIX, split_line, split_redirection
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.completion_hints import COMMAND
 from cloudgrpc.terminal.overview import format_groups
@@ -107,7 +107,7 @@ class Shell:
 
         sign_in = self._require_sign_in()
         session = self._session() if waits_for_connection else Session(self.gateway, sign_in.session_token)
-        return Places(session, self._get_working_folder(sign_in.email))
+        return Places(session, self._get_working_folder(sign_in.email), accepts_drive_prefix=True)
 
     def _retry_s(self) -> float | None:
         """Return how many seconds to keep retrying, even if the gateway hasn't responded yet, or None if unset.
@@ -148,7 +148,16 @@ class Shell:
             from cloudgrpc.shell.commands.local import run_local
 
             run_local(line.strip().removeprefix(LOCAL_PREFIX), is_prompting=self.is_prompting)
-        elif words := split_line(line):
+            return
+        # A script stops at its first failure, which a pipe would hide, so only the prompt supports redirection.
+        command, redirection = split_redirection(line) if self.is_prompting else (line, None)
+        words = split_line(command)
+        if redirection:
+            from cloudgrpc.shell.redirection import redirect_output
+
+            with redirect_output(redirection):
+                self._run_signed_in(words)
+        elif words:
             self._run_signed_in(words)
 
     def _run_and_report(self, command: Callable[[], None]) -> bool:
@@ -339,7 +348,7 @@ class Shell:
     def _load_link_commands(self) -> list[Command]:
         from cloudgrpc.shell.commands.links import LinkCommands
 
-        return LinkCommands(self._session, self.places).build_commands()
+        return LinkCommands(self._session, self.places, lambda: self.is_prompting).build_commands()
 
     def _load_pay_commands(self) -> list[Command]:
         from cloudgrpc.shell.commands.pay import PayCommands
@@ -373,6 +382,8 @@ class Shell:
         summaries = {title: {command.name: command.summary for command in group} for title, group in groups.items()}
         print(format_groups(summaries), end="\n\n")
         print("To run a local command, start the line with !, for example: !ls")
+        if self.is_prompting:
+            print("To filter or save a command's output, use | or >, for example: ls | grep jpg")
         print("For a command's details and examples, type: COMMAND --help")
 
     def _should_hide_pay(self) -> bool:

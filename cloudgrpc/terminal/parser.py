@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import argparse
 import inspect
+import re
 import textwrap
 from typing import TYPE_CHECKING, Any, NoReturn
 
@@ -49,6 +50,23 @@ class CommandParser(argparse.ArgumentParser):
 
     def error(self, message: str) -> NoReturn:
         raise UsageWrong(reason=f"{self.prog}: {message}")
+
+
+class SizeListingParser(CommandParser):
+    """Ignores the -h in `ls -lh` or `du -sh`, which people type out of habit. Sizes are always human-readable.
+
+    As the only argument, -h still shows the help.
+    """
+
+    def parse_args(self, args: Sequence[str] | None = None, namespace: Any = None) -> Any:  # type: ignore[override]  # argparse declares overloads
+        words = list(args or ())
+        if words != ["-h"]:
+            end = words.index("--") if "--" in words else len(words)
+            flags = (word for word in words[:end] if word != "-h")
+            words[:end] = [
+                word.replace("h", "") if re.fullmatch(r"-h*[^\W_h][^\W_]*", word) else word for word in flags
+            ]
+        return super().parse_args(words, namespace)
 
 
 class Command(Struct, frozen=True):

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc import cli
+from cloudgrpc.client import sharing
 from cloudgrpc.client.session import Gateway, SignIn
 from cloudgrpc.client.trusted_gateways import KnownGateways
 from cloudgrpc.errors import Exit
@@ -82,6 +83,83 @@ def test_shell_operators_are_rejected_and_create_nothing(alice: ShellUser, alice
     assert not alice_api.ls().folders
     alice.script_in_process(r"""mkdir '&&' "a | b" \> R&D a;b ~""")
     assert {folder.folder_name for folder in alice_api.ls().folders} == {"&&", "a | b", ">", "R&D", "a;b", "~"}
+
+
+def test_prompt_pipes_and_redirects_output(alice: ShellUser, alice_api: GrpcUser) -> None:
+    for name in ("a > b", "|"):
+        alice_api.mkdir(name)
+    alice_api.upload("large", bytes(1_000_000))
+    alice.write("kept", b"old")
+    alice.write("list", b"old" * 1000)
+    alice.environment["NO_COLOR"] = "1"
+    terminal = alice.terminal()
+    for line in (
+        "ls | grep -c 'a > b' > count",
+        "cat large | head -c 1 > first",
+        "pwd>list",
+        "stat '|' >> list",
+        "ls missing > kept",
+        "mv large > new",
+        "rm large > two words",
+        "cat large > ~/copy",
+    ):
+        terminal.give(line)
+        terminal.expect_exact("\n")
+    terminal.give("exit")
+    assert terminal.wait_for_exit() == Exit.OK
+    saved = {name: (alice.folder / name).read_bytes() for name in ("count", "first", "kept", "home/copy")}
+    assert saved == {"count": b"1\n", "first": b"\0", "kept": b"old", "home/copy": bytes(1_000_000)}
+    listed = (alice.folder / "list").read_text()
+    assert listed.startswith("/\n")
+    assert "/|" in listed
+    assert not (alice.folder / "new").exists()
+
+
+def test_drive_prefix_is_accepted_unless_an_item_has_that_name(alice: ShellUser, alice_api: GrpcUser) -> None:
+    alice.write("plan.txt", b"plan")
+    alice.script_in_process("mkdir -p drive:/x/y", "upload plan.txt drive:/x/y", "cd drive:x", "mv y/plan.txt drive:")
+    assert "plan.txt" in alice.run_in_process("stat", "drive:/x/*.txt")
+    assert alice.run_in_process("ls", "drive:/x") == alice.run_in_process("ls", "/x")
+    for command in (["rm", "-rf"], ["delete"]):
+        assert "If you meant /x," in alice.run_in_process(*command, "drive:/x", exit_code=Exit.NOT_FOUND)
+    alice.script_in_process("rm /x/plan.txt", "restore drive:/x/plan.txt")
+
+    alice.script_in_process("mkdir ./drive:", "cp /x/plan.txt drive:", "stat /drive:/plan.txt", "rm -r drive:")
+    alice.run_in_process("rm", "-r", "drive:", exit_code=Exit.NOT_FOUND)
+    assert [folder.folder_name for folder in alice_api.ls().folders] == ["x"]
+
+
+def test_du_sync_and_rm_accept_common_flags(alice: ShellUser, alice_api: GrpcUser) -> None:
+    alice.write("top/inner/a", b"abc")
+    alice.run_in_process("sync", "-n", "top", "drive:/top")
+    assert not alice_api.ls().folders
+    alice.run_in_process("sync", "top", "drive:/top")
+    assert alice.run_in_process("du", "-sh", "top") == alice.run_in_process("du", "-d", "0", "top")
+    assert "/top/inner" in alice.run_in_process("du", "-h", "top")
+    assert alice.run_in_process("rm", "-f", "missing", "*.tmp") == ""
+    assert alice.run_in_process("rm", "-f", "top", exit_code=None) == alice.run_in_process("rm", "top", exit_code=None)
+    terminal = alice.terminal("rm", "-rf", "--permanent", "top")
+    terminal.expect_exact("[y/N]")
+    terminal.sendline("n")
+    terminal.wait_for_exit()
+    alice.script_in_process("rm -rf missing top", "restore top")
+
+
+def test_link_hides_locations_by_default_only_in_a_terminal(alice: ShellUser, alice_api: GrpcUser) -> None:
+    alice_api.mkdir("trip")
+    alice.run_in_process(said="link trip --name script")
+    assert alice.terminal("link", "trip", "--name", "single").wait_for_exit() == Exit.OK
+    alice.environment["NO_COLOR"] = "1"
+    terminal = alice.terminal()
+    for line in ("--name piped | cat", "--name shown --no-hide-position", "--name invitation --join"):
+        terminal.give(f"link trip {line}")
+        terminal.expect("http")
+    terminal.give("exit")
+    terminal.wait_for_exit()
+    with Gateway(alice.cluster.address) as gateway:
+        links = list(sharing.list_links(Shell(gateway, alice.store).places().session))
+    hidden = {link.label: link.hide_position for link in links}
+    assert hidden == {"script": False, "single": True, "piped": True, "shown": False, "invitation": False}
 
 
 def test_lpwd_and_lcd_show_and_change_local_folder(alice: ShellUser, alice_api: GrpcUser) -> None:

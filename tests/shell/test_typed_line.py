@@ -8,6 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from cloudgrpc.shell.line_parser import split_redirection
 from cloudgrpc.shell.prompt.completer import TypedInput, escape_completion, parse_partial_line
 
 pytestmark = pytest.mark.quick
@@ -33,6 +34,26 @@ words = st.text(st.characters(exclude_categories=["Cc", "Cs"]) | st.sampled_from
 )
 def test_line_is_parsed_up_to_cursor(line: str, meant: TypedInput) -> None:
     assert parse_partial_line(line) == meant
+
+
+@pytest.mark.parametrize(
+    ("line", "meant"),
+    [
+        ("ls | grep 'a b' | wc", ("ls ", ("|", " grep 'a b' | wc"))),
+        ("ls|less", ("ls", ("|", "less"))),
+        ("ls '|' \\> >>'my list'", ("ls '|' \\> ", (">>", "my list"))),
+        ("ls a>b c|d", ("ls a>b c|d", None)),
+        ("ls || b", ("ls || b", None)),
+    ],
+)
+def test_redirection_is_split_from_command(line, meant) -> None:
+    assert split_redirection(line) == meant
+
+
+@given(words, st.sampled_from(["", "'", '"']))
+def test_quoted_or_completed_name_is_never_an_operator(name: str, quote: str) -> None:
+    for line in (f"ls {quote}{escape_completion(name, quote)}{quote}", f"ls {shlex.quote(name)}"):
+        assert split_redirection(line) == (line, None)
 
 
 @given(st.lists(words, max_size=4), words)

@@ -2,20 +2,19 @@
 
 from __future__ import annotations
 
-import re
 import sys
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.client.address import address_of
 from cloudgrpc.errors import Missing, UsageWrong
 from cloudgrpc.shell.files.bulk_operations import BulkOperation
 from cloudgrpc.terminal import render, streams
 from cloudgrpc.terminal.completion_hints import REMOTE, REMOTE_FOLDER
-from cloudgrpc.terminal.parser import Command, CommandParser, parse_whole_number
+from cloudgrpc.terminal.parser import Command, CommandParser, SizeListingParser, parse_whole_number
 
 if TYPE_CHECKING:
     import argparse
-    from collections.abc import Callable, Iterator, Sequence
+    from collections.abc import Callable, Iterator
 
     from cloudgrpc.client.places import Places, RemotePlace
     from cloudgrpc.client.session import Session
@@ -49,21 +48,8 @@ def _build_pwd_parser() -> CommandParser:
     return CommandParser("pwd", "Show the current folder.", "pwd")
 
 
-class ListParser(CommandParser):
-    """Accepts `ls -lh`, which people type out of habit. Sizes are always human-readable, and -h alone still
-    shows help.
-    """
-
-    def parse_args(self, args: Sequence[str] | None = None, namespace: Any = None) -> Any:  # type: ignore[override]  # as in Parser
-        words = list(args or ())
-        end = words.index("--") if "--" in words else len(words)
-        # In combined flags such as -lh, replace h with a, because -a has no effect.
-        words[:end] = [word.replace("h", "a") if re.fullmatch("-[laARh]{2,}", word) else word for word in words[:end]]
-        return super().parse_args(words, namespace)
-
-
 def _build_list_parser(name: str) -> CommandParser:
-    parser = ListParser(
+    parser = SizeListingParser(
         name,
         """
         List the contents of folders in your drive or shared with you. IDs are hidden if
@@ -225,6 +211,7 @@ class BrowseCommands:
 
 def _resolve_cd_target(places: Places, path: str) -> RemotePlace:
     """Return the item that `path` refers to. `~` means the root folder, unless an item has that name."""
+    path = places.strip_drive_prefix(path)
     try:
         return places.find(path)
     except Missing:

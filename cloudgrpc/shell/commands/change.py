@@ -98,6 +98,7 @@ def _build_rm_parser() -> CommandParser:
     )
     REMOTE.apply_to(parser.add_argument("paths", metavar="PATH", nargs="+", help="files and folders to delete"))
     parser.add_argument("-r", "--recursive", action="store_true", help="delete folders and their contents")
+    parser.add_argument("-f", "--force", action="store_true", help="ignore missing items; doesn't skip confirmation")
     parser.add_argument("--permanent", action="store_true", help=PERMANENT_HELP)
     add_yes(parser)
     add_if_version(parser, "delete the file only if its latest version is N")
@@ -160,7 +161,7 @@ class ChangeCommands:
 
     def _rm(self, args: argparse.Namespace) -> None:
         removal = EntryRemover(self._session(), self._places())
-        removal.remove(args.paths, RemoveOptions(args.recursive, args.permanent, args.yes, args.if_version))
+        removal.remove(args.paths, RemoveOptions(args.recursive, args.permanent, args.yes, args.if_version, args.force))
 
     def _delete(self, args: argparse.Namespace) -> None:
         EntryRemover(self._session(), self._places()).delete(args.path, args.permanent)

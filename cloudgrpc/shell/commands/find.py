@@ -14,7 +14,7 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.shell.files.bulk_operations import BulkOperation
 from cloudgrpc.terminal import dates, render
 from cloudgrpc.terminal.completion_hints import REMOTE, REMOTE_FOLDER, suggest
-from cloudgrpc.terminal.parser import Command, CommandParser, parse_whole_number
+from cloudgrpc.terminal.parser import Command, CommandParser, SizeListingParser, parse_whole_number
 from cloudgrpc.terminal.sizes import parse_size
 from cloudgrpc.text.collation import fold, path_key
 
@@ -94,7 +94,7 @@ def _build_find_parser() -> CommandParser:
 
 
 def _build_du_parser() -> CommandParser:
-    parser = CommandParser(
+    parser = SizeListingParser(
         "du",
         """
         Show folder sizes, largest first, with the total on the last line. Only the latest
@@ -104,7 +104,7 @@ def _build_du_parser() -> CommandParser:
         """
         du                      subfolders of the current folder
         du -d 2 /photos         two levels of subfolders
-        du -d 0 /photos /music  totals only
+        du -s /photos /music    totals only
         """,
     )
     REMOTE.apply_to(
@@ -118,6 +118,7 @@ def _build_du_parser() -> CommandParser:
         default=1,
         help="number of folder levels to show (default: 1)",
     )
+    parser.add_argument("-s", "--summarize", dest="depth", action="store_const", const=0, help="show totals only")
     parser.add_argument("--json", action="store_true", help="print as JSON")
     return parser
 

@@ -74,20 +74,30 @@ def run_local(command: str, *, is_prompting: bool) -> None:
         raise UsageWrong(reason="!cd has no lasting effect; use lcd to change the local folder")
     if not words and not is_prompting:
         raise UsageWrong(reason="! must be followed by a command")
-    shell_command = console.build_shell_command(command if words else "", is_interactive=is_prompting)
     # The command mustn't consume the rest of the script from standard input.
     stdin = None if is_prompting else subprocess.DEVNULL
+    process = start_local(command if words else "", stdin, is_prompting=is_prompting)
+    if is_prompting:
+        wait_at_prompt(process)
+    elif process.wait():
+        raise LocalCommandFailed(returncode=process.returncode)
+
+
+def start_local(command: str, stdin: int | None, *, is_prompting: bool) -> subprocess.Popen[bytes]:
+    """Start a command in the system shell. Raises: LocalFile."""
+    shell_command = console.build_shell_command(command, is_interactive=is_prompting)
     sys.stdout.flush()
     try:
-        process = subprocess.Popen(shell_command, stdin=stdin)  # noqa: S603 - the user typed it
+        return subprocess.Popen(shell_command, stdin=stdin)  # noqa: S603 - the user typed it
     except OSError as error:
         raise LocalFile(path=error.filename or "System shell", reason=error.strerror or error) from error
-    while is_prompting and process.returncode is None:
+
+
+def wait_at_prompt(process: subprocess.Popen[bytes]) -> None:
+    while process.returncode is None:
         # Ctrl-C is meant for the command, which may keep running (an editor, for example).
         with suppress(KeyboardInterrupt):
             process.wait()
-    if process.wait() and not is_prompting:
-        raise LocalCommandFailed(returncode=process.returncode)
 
 
 def _get_current_folder() -> str:

@@ -193,7 +193,7 @@ def _build_sync_parser() -> CommandParser:
         parser.add_argument("target", metavar="TARGET", help="folder to copy to; created if it doesn't exist")
     )
     parser.add_argument("--delete", action="store_true", help="delete items that exist only in TARGET")
-    parser.add_argument("--dry-run", action="store_true", help="show what would happen without making changes")
+    parser.add_argument("-n", "--dry-run", action="store_true", help="show what would happen without making changes")
     parser.add_argument(
         "--checksum", action="store_true", help="read local files even if they haven't changed since the last sync"
     )
@@ -271,7 +271,7 @@ class TransferCommands:
         from cloudgrpc.shell.transfers.syncing import SyncCommand, SyncOptions
 
         options = SyncOptions(args.delete, args.dry_run, args.checksum, args.yes, args.json)
-        SyncCommand(self._session(), self._places(), options, _build_common_options(args)).sync(
+        SyncCommand(self._session(), self._places().without_drive_prefix(), options, _build_common_options(args)).sync(
             args.source, args.target
         )
 

@@ -16,7 +16,8 @@ if TYPE_CHECKING:
 
 
 class BulkOperation:
-    def __init__(self) -> None:
+    def __init__(self, *, ignores_missing: bool = False) -> None:
+        self._ignores_missing = ignores_missing
         self._made = 0
         self._failures: list[CloudError] = []
 
@@ -32,7 +33,7 @@ class BulkOperation:
         except (NotSignedIn, Unavailable, OutputFailed):
             raise
         except CloudError as error:
-            self._failures.append(error)
+            self._record(error)
 
     @contextmanager
     def catch_lookup_errors(self) -> Iterator[None]:
@@ -41,6 +42,10 @@ class BulkOperation:
             yield
         except (Missing, BadInput, UsageWrong) as error:
             self._made += 1
+            self._record(error)
+
+    def _record(self, error: CloudError) -> None:
+        if not (self._ignores_missing and isinstance(error, Missing)):
             self._failures.append(error)
 
     def resolve(self, places: Places, words: Sequence[str]) -> list[RemotePlace]:

@@ -114,6 +114,7 @@ class ShellFileOperations:
 
     def _resolve_target(self, path: str, source: RemotePlace) -> MoveOrCopyTarget:
         """Return the target for a single item. If `path` isn't an existing folder, it's the item's new name."""
+        path = self._places.strip_drive_prefix(path)
         try:
             existing = self._places.find(path)
         except Missing:

@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client import changes, history
-from cloudgrpc.client.address import ID
+from cloudgrpc.client.address import DRIVE_PREFIX, ID
 from cloudgrpc.client.places import RemotePlace
-from cloudgrpc.errors import CloudError
+from cloudgrpc.errors import CloudError, Missing
 from cloudgrpc.shell.files.bulk_operations import BulkOperation
 from cloudgrpc.shell.files.changes import check_if_version, format_path
 from cloudgrpc.shell.files.confirmation import confirm_entries, needs_confirmation
@@ -29,6 +29,7 @@ class RemoveOptions:
     # Whether to delete without asking for confirmation.
     is_confirmed: bool
     if_version: int | None
+    ignores_missing: bool = False
 
 
 class EntryRemover:
@@ -43,7 +44,9 @@ class EntryRemover:
 
         Raises: a single error covering all failures.
         """
-        operation = BulkOperation()
+        for word in words:
+            self._reject_drive_prefix(word)
+        operation = BulkOperation(ignores_missing=options.ignores_missing)
         items = operation.resolve(self._places, words)
         if items:
             check_if_version(options.if_version, items)
@@ -76,6 +79,7 @@ class EntryRemover:
 
         IDs aren't looked up first, because an item in the trash has an ID but no path.
         """
+        self._reject_drive_prefix(path_or_id)
         place = (
             RemotePlace(path_or_id.lower(), path_or_id, path_or_id)
             if ID.fullmatch(path_or_id)
@@ -89,6 +93,14 @@ class EntryRemover:
         else:
             print(f"Moved {label} to the trash, ID {place.entry_id}")
             self._print_restore_hint([place])
+
+    def _reject_drive_prefix(self, word: str) -> None:
+        """Raise Missing for a prefixed path. Deleting a stray item named drive: twice mustn't delete its parent."""
+        if self._places.has_drive_prefix(word):
+            path = terminal.shell_quote(self._places.strip_drive_prefix(word))
+            raise Missing.with_message(
+                f"Nothing was deleted, because no item is named {word}. If you meant {path}, leave out {DRIVE_PREFIX}"
+            )
 
     def _remove(self, place: RemotePlace, options: RemoveOptions, if_match: str) -> bool:
         """Delete a file or folder, and return whether it was moved to the trash."""

@@ -138,9 +138,12 @@ class ShellTrash:
         return matches[choice] if choice is not None and choice < len(newest) else None
 
     def _find_matches(self, query: str, entries: Sequence[pb.TrashEntry]) -> list[pb.TrashEntry]:
-        """Find items by original path, name, ID or ID prefix."""
+        """Find items by original path, name, ID or ID prefix. A name that starts with drive: is tried first."""
+        return self._match(query, entries) or self._match(self._places.strip_drive_prefix(query), entries)
+
+    def _match(self, query: str, entries: Sequence[pb.TrashEntry]) -> list[pb.TrashEntry]:
         if "/" in query:
-            typed = str(self._places.address(query))
+            typed = str(self._places.without_drive_prefix().address(query))
             texts = [entry.path for entry in entries]
         else:
             typed = query

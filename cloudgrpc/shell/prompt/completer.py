@@ -14,13 +14,14 @@ from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.address import SHARED
+from cloudgrpc.client.address import DRIVE_PREFIX, SHARED
 from cloudgrpc.client.history import iter_trash_pages
 from cloudgrpc.client.payments import PaymentClient, tiers
 from cloudgrpc.client.places import PAGE, get_literal_prefix, natural_key
 from cloudgrpc.core.files.paths import make_loose_key, name_key
 from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.errors import CloudError
+from cloudgrpc.shell.line_parser import find_redirection
 from cloudgrpc.shell.prompt.completion_context import find_expected
 from cloudgrpc.system.console import ESCAPE_CHAR
 from cloudgrpc.terminal import render
@@ -35,9 +36,6 @@ if TYPE_CHECKING:
 
     from cloudgrpc.client.places import Places, RemotePlace
     from cloudgrpc.terminal.parser import Command
-
-# The prefix that marks a `sync` argument as a path in the drive.
-DRIVE_PREFIX = "drive:"
 
 # The maximum number of completions in a menu.
 MAX_COMPLETIONS = 500
@@ -139,9 +137,15 @@ class Completer:
 
         The text they append is quoted or escaped as needed.
         """
-        line_so_far = parse_partial_line(line)
+        redirection = find_redirection(line)
+        line_so_far = parse_partial_line(line[redirection[1] :] if redirection else line)
         try:
-            candidates = list(self._find_candidates(line_so_far.words, line_so_far.word))
+            if redirection:
+                # What follows runs or is saved on this computer. Names of programs aren't completed.
+                is_program = line[redirection[0]] == "|" and not line_so_far.words
+                candidates = [] if is_program else list(_complete_local(line_so_far.word))
+            else:
+                candidates = list(self._find_candidates(line_so_far.words, line_so_far.word))
         except (CloudError, OSError):
             return []
         suffix = f"{line_so_far.quote} " if len(candidates) == 1 and candidates[0].is_whole else ""
@@ -269,6 +273,10 @@ class Completer:
         Each candidate contains only the text to append. `is_whole=False` means that the path can continue, so no space
         is added.
         """
+        places = self._places()
+        # A name that starts with drive: takes precedence over the prefix, even while it's unfinished.
+        if word.startswith(DRIVE_PREFIX) and places.has_drive_prefix(word if "/" in word else f"{word}*"):
+            word = word.removeprefix(DRIVE_PREFIX)
         head, slash, prefix = word.rpartition("/")
         if word.startswith(SHARED) and not slash:
             head = SHARED
@@ -277,7 +285,6 @@ class Completer:
             yield CompletionCandidate(SHARED[len(word) :], SHARED, "items shared with you", is_whole=False)
         if prefix == "..":
             yield CompletionCandidate("/", "../", is_whole=False)
-        places = self._places()
         folder = places.at(places.address(head + slash))
         matches = sorted(islice(_list_by_prefix(places, folder, prefix), MAX_COMPLETIONS + 1), key=natural_key)
         for number, place in enumerate(matches):

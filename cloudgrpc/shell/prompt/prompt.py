@@ -12,7 +12,7 @@ from cmd2.exceptions import Cmd2ShlexError, EmptyStatement
 from cmd2.parsing import StatementParser
 
 from cloudgrpc import __version__
-from cloudgrpc.shell.line_parser import LOCAL_PREFIX, split_words
+from cloudgrpc.shell.line_parser import LOCAL_PREFIX, find_redirection, split_words
 from cloudgrpc.shell.prompt.completer import Completer
 from cloudgrpc.system.executable import debounce_signal
 
@@ -37,7 +37,7 @@ class ParsedCommand(cmd2.Statement):
 
     @property
     def argv(self) -> list[str]:
-        return [LOCAL_PREFIX] if self.command == LOCAL_PREFIX else split_words(self.raw)
+        return [LOCAL_PREFIX] if self.command == LOCAL_PREFIX else _split_command(self.raw)
 
 
 class CommandLineParser(StatementParser):
@@ -45,7 +45,7 @@ class CommandLineParser(StatementParser):
         if line.lstrip().startswith(LOCAL_PREFIX):
             return ParsedCommand("", raw=line, command=LOCAL_PREFIX)
         try:
-            words = split_words(line)
+            words = _split_command(line)
         except ValueError as error:
             raise Cmd2ShlexError(str(error)) from error
         if not words:
@@ -144,6 +144,12 @@ class ShellPrompt(cmd2.Cmd):
             self.prompt = f"{who} {where}> " if where else f"{who}> "
         else:
             self.prompt = f"\x1b[32m{who}\x1b[0m \x1b[1;34m{where}\x1b[0m> " if where else f"{who}> "
+
+
+def _split_command(line: str) -> list[str]:
+    """Return the words before any redirection, since the system shell has its own rules. Raises: ValueError."""
+    span = find_redirection(line)
+    return (span and split_words(line[: span[0]])) or split_words(line)
 
 
 def _format_greeting(shell: Shell) -> Iterator[str]:
