@@ -97,9 +97,9 @@ class EntryRemover:
     def _reject_drive_prefix(self, word: str) -> None:
         """Raise Missing for a prefixed path. Deleting a stray item named drive: twice mustn't delete its parent."""
         if self._places.has_drive_prefix(word):
-            path = terminal.shell_quote(self._places.strip_drive_prefix(word))
+            path = terminal.shell_quote(str(self._places.address(word)))
             raise Missing.with_message(
-                f"Nothing was deleted, because no item is named {word}. If you meant {path}, leave out {DRIVE_PREFIX}"
+                f"{word} doesn't exist, so nothing was deleted. If you meant {path}, type it without {DRIVE_PREFIX}"
             )
 
     def _remove(self, place: RemotePlace, options: RemoveOptions, if_match: str) -> bool:
