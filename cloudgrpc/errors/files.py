@@ -194,6 +194,18 @@ class RewindSuperseded(Conflict):
     )
 
 
+class RewindIncomplete(CloudError):
+    code = "rewind_incomplete"
+    words = "{count} items couldn't be restored."
+    singular_words = "{count} item couldn't be restored."
+    counted_by = "count"
+    status = Status.ABORTED
+    exit_code = Exit.FAILED
+    hint = "Check the list above. The rest of the rewind is complete."
+    shown_in = Shown.IN_ENGLISH
+    count: int
+
+
 class TooManyHiddenDays(Limit):
     code = "too_many_hidden_days"
     words = "You can hide up to {most} days from “On this day”."

@@ -135,7 +135,11 @@ class TrashItem:
 
 @dataclass(frozen=True)
 class Rewind:
-    """The changes in a rewind, by action: "reverted", "restored", "moved", "trashed", "lost", "withheld" or "kept"."""
+    """The changes in a rewind, by action.
+
+    These are "reverted", "restored", "moved", "trashed" and "lost", or "withheld", "kept" and "backup" for skipped
+    items.
+    """
 
     counts: dict[str, int]
     # Up to 100 paths for each action.

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 183e1375ab6d1ceebad67862980e69c9bb5bab6f0fd6bba62fd7d8f8814990ba
+# sha256 of the proto: 6b7bfeb4232111368f5f2a6614c3d1229aaf2b3ff60adf9b0a89da5cf9af4067

@@ -5620,7 +5620,8 @@ class RewindChange(_message.Message):
     action: _builtins.str
     """One of "reverted" (to its earlier content), "restored" (from the trash), "moved" (back to where it was), "trashed"
     or "lost" (the item or its earlier content was permanently deleted). Items reported as "withheld" or "kept" are
-    left unchanged. See RewindOptions.
+    left unchanged. See RewindOptions. "backup" is an item in the rewound folder that has a backup key's changes in it,
+    which aren't undone.
     """
     path: _builtins.str
     is_folder: _builtins.bool

@@ -62,6 +62,29 @@ def test_rewind_from_shell_and_library_undoes_ransomware_and_device_sees_it(idle
         idle_cluster.history.Rewind(pb.RewindRequest(session_token=token, moment=an_hour_ago().isoformat()))
 
 
+def test_shell_rewind_fails_after_doing_the_rest_if_something_is_lost_but_not_if_skipped(idle_cluster, tmp_path):
+    ada = new_user(idle_cluster)
+    shell = make_shell(ada, tmp_path)
+    gone_id = ada.upload("gone", b"good").file_id
+    essay_id = ada.upload("essay", b"good").file_id
+    backup_app = DavClient(ada, folder="/restic", for_backups=True)
+    with idle_cluster.transaction("rw") as cursor:
+        cursor.execute(f"UPDATE entry SET created_at = 1 WHERE account_id = '{ada.user_id}'")
+    backup_app("PUT", "/pack", 201, "new")
+    ada.upload("essay", b"encrypted")
+    output = shell.run_in_process("rewind", "/", "--to", "1h")
+    assert "could break its backups: 1 (1 file, 3 B)\n  /restic/\n" in output
+    assert backup_app.read("/pack") == b"new"
+
+    ada.upload("essay", b"encrypted")
+    ada.delete(gone_id)
+    ada.delete(gone_id, permanent=True)
+    shell.run_in_process("rewind", "/", "--to", "1h", "--dry-run")
+    for _ in range(2):
+        shell.run_in_process("rewind", "/", "--to", "1h", exit_code=Exit.FAILED)
+        assert ada.download(essay_id) == b"good"
+
+
 def test_shell_rewind_lists_skipped_files_and_options_include_them(idle_cluster, tmp_path):
     ada = new_user(idle_cluster)
     shell = make_shell(ada, tmp_path)

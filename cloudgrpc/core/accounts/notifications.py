@@ -528,6 +528,21 @@ class ManyFilesOverwritten(Notification):
     count: int
 
 
+class OlderFilesDeletedByBackupKey(Notification):
+    code = "backup_key_deleted_older_files"
+    words = "{device}: deleted {path}, and possibly more"
+    page = "/trash"
+    follows_account = False
+    subject = "A backup app deleted some of your older files"
+    closing = (
+        "These files were in your drive before you created the app's access key. If you didn't expect this, revoke "
+        "the key. Then open the trash in the web app and select “Deleted by backup apps”. Do this soon, because these "
+        "files are only kept for a few days, and only while you have free storage."
+    )
+    device: str
+    path: str
+
+
 class FilesRewoundByDevice(Notification):
     code = "rewound_by_device"
     words = "{device}: {path} was rewound to {moment:minute}"

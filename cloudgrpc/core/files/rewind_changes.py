@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.files.rewind_planner import RewindSimulation
 
-Action = Literal["reverted", "restored", "moved", "trashed", "lost", "withheld", "kept"]
+Action = Literal["reverted", "restored", "moved", "trashed", "lost", "withheld", "kept", "backup"]
 
 # The other actions leave the entry unchanged.
 CHANGING_ACTIONS = frozenset({"reverted", "restored", "moved", "trashed"})
@@ -57,7 +57,26 @@ def list_changes(simulation: RewindSimulation, unchanged: Mapping[str, RewindAmo
             else:
                 amounts[action, listed_id] += RewindAmount(1, state.size_bytes)
     changes = [_build_change(simulation, action, entry_id, amount) for (action, entry_id), amount in amounts.items()]
+    changes += _list_skipped_backups(simulation, unchanged)
     return sorted(changes, key=lambda change: (change.path, change.action))
+
+
+def _list_skipped_backups(simulation: RewindSimulation, unchanged: Mapping[str, RewindAmount]) -> list[RewindChange]:
+    """Return one line for each item in the rewound folder that has a backup app's changes in it."""
+    changes: dict[str, RewindChange] = {}
+    for entry in simulation.skipped_backups:
+        if not entry.state.is_folder:
+            amount = RewindAmount(1, entry.state.size_bytes)
+        elif entry.is_deleted:
+            amount = unchanged.get(entry.state.entry_id, RewindAmount())
+        else:
+            amount = RewindAmount()
+        if earlier := changes.get(entry.top.entry_id):
+            amount += earlier.amount
+        changes[entry.top.entry_id] = RewindChange(
+            "backup", entry.top.entry_id, entry.top_path, entry.top.is_folder, amount
+        )
+    return list(changes.values())
 
 
 def list_affected_states(simulation: RewindSimulation) -> list[tuple[object, ...]]:

@@ -13,7 +13,7 @@ Three invariants hold after every step, so they hold even if a rewind is interru
 The owner can override the first two with `RewindOptions`.
 
 A rewind never undoes a transfer of ownership. A folder received since the restore point returns to how it arrived, and
-the original of a folder given away since then is left alone.
+the original of a folder given away since then is left alone. See `rewind_backups` for a backup app's changes.
 """
 
 from __future__ import annotations
@@ -23,12 +23,13 @@ from dataclasses import dataclass, replace
 from enum import IntEnum, auto
 from typing import TYPE_CHECKING, Literal
 
-from cloudgrpc.core.files import paths
+from cloudgrpc.core.files import paths, rewind_backups
 from cloudgrpc.core.files.timeline import DELETED_VERSION, DriveTree
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Set
 
+    from cloudgrpc.core.files.rewind_backups import SkippedEntry
     from cloudgrpc.core.files.timeline import DriveTimeline, EntryState
 
 REWIND_DAYS = 30
@@ -68,6 +69,8 @@ class RewindContext:
     # For each entry with a link or share, the time since which its newest link or share has given access to it.
     audiences: Mapping[str, int]
     new_photo_ids: Set[str]
+    # For each entry that a backup key has created since the restore point, that key's folder.
+    created_by_backup_keys: Mapping[str, str]
     # Entries whose steps have failed and won't be retried.
     failed_ids: Set[str]
     # Returns the ID of the entry that currently has a given name in a folder. Needed because the timeline doesn't
@@ -99,6 +102,7 @@ class RewindSimulation:
     reaches_others: bool
     # The folders transferred to this drive since the restore point.
     received_ids: Set[str]
+    skipped_backups: list[SkippedEntry]
 
 
 class _Stage(IntEnum):
@@ -118,7 +122,7 @@ class RewindPlanner:
 
         `_before` is the drive as it is now, `_target` is the drive at the restore point, and `_tree` is the copy that
         the steps modify. Spared entries are left alone, either because others have changed them since the rewind
-        started, because their steps have failed, or because they've been given away.
+        started, because their steps have failed, or because they've been given away or belong to a backup.
         """
         self._timeline = timeline
         self._request = request
@@ -134,6 +138,10 @@ class RewindPlanner:
             self._target.put(timeline.present[entry_id])
 
         self._spared_ids = self._find_changed_by_others() | context.failed_ids | self._find_given_away()
+        self._backups = rewind_backups.add_to_target(
+            timeline, context.created_by_backup_keys, request.folder_id, before=self._before, target=self._target
+        )
+        self._spared_ids |= self._backups.spared_ids
         self._rewound_ids = self._find_rewound() - self._spared_ids
 
         self._goals: dict[str, EntryState] = {}
@@ -171,6 +179,7 @@ class RewindPlanner:
             self._left_out,
             self._reaches_others,
             self._received_ids,
+            self._backups.skipped,
         )
 
     # Choosing the entries to rewind

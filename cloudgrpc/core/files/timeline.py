@@ -54,6 +54,8 @@ class PreviousEntryState(EntryState):
     is_by_rewind: bool
     # Whether the change transferred the folder's ownership, from or to this drive.
     is_by_transfer: bool = False
+    # If a backup key made the change, that key's folder.
+    backup_folder_id: str = ""
 
     @property
     def is_arrival(self) -> bool:

@@ -13,7 +13,7 @@ from cloudgrpc.errors import FolderCycle, FolderNotEmpty, Missing, NameTaken, Ot
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import entry_updates, preconditions, totals, tree
+from cloudgrpc.meta.files import backup_deletions, entry_updates, preconditions, totals, tree
 from cloudgrpc.meta.files.descriptions import Folder
 from cloudgrpc.meta.files.entry_updates import DropEntries, MoveEntry, PurgeEntry, TrashEntry
 from cloudgrpc.meta.files.models import Entry, Version
@@ -135,6 +135,7 @@ def trash(principal: Principal, entry_id: str, conditions: DeleteConditions = NO
     entry = lock_entry(principal, entry_id, conditions.kind_label).check_movable("file_id")
     # A backup access key bypasses the trash in its owner's drive.
     if tree.is_history_disabled(principal, entry.owner_id):
+        backup_deletions.report_if_older_than_key(principal, entry)
         purge(principal, entry_id, conditions)
         return False
     check_removal(Entry.get_by_id(entry.entry_id), conditions)

@@ -322,6 +322,7 @@ def _simulate(job: RewindJob, failed_ids: Set[str]) -> RewindSimulation:
     context = RewindContext(
         audiences=audiences.find_for_drive(job.account_id),
         new_photo_ids=set(_list_new_photo_ids(job.account_id, job.target_at)),
+        created_by_backup_keys=dict(_list_created_by_backup_keys(job.account_id, job.target_at)),
         failed_ids=failed_ids,
         child_id=find_child_id,
     )
@@ -449,6 +450,12 @@ def _list_new_photo_ids(account_id: str, moment: int) -> Any:
         .join(Media, on=(Media.version == Entry.version_id))
         .where(Entry.account == account_id, Entry.created_at >= moment, Media.kind.in_(("picture", "video")))
     )
+
+
+@prepared.rows(tuple[str, str])
+def _list_created_by_backup_keys(account_id: str, moment: int) -> Any:
+    query = Entry.select(Entry.entry_id, Entry.backup_folder_id)
+    return query.where(Entry.account == account_id, Entry.created_at >= moment, Entry.backup_folder_id != "")
 
 
 @prepared.rows(tuple[str, int, prepared.Sum])

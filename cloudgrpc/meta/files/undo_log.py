@@ -153,6 +153,7 @@ def _select_previous_states(account_id: str, moment: int) -> Any:
             FormerState.ended_at,
             FormerState.is_by_rewind,
             FormerState.is_by_transfer,
+            FormerState.backup_folder_id,
         )
         .join(Version, JOIN.LEFT_OUTER, on=is_state_version)
         .where(FormerState.account == account_id, FormerState.ended_at >= moment)

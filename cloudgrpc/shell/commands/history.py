@@ -65,7 +65,8 @@ def _build_rewind_parser() -> CommandParser:
         Rewind a folder's contents, names and locations to a point in the last 30 days.
         Anything added since then is moved to the trash, except photos and videos. Nothing
         is permanently deleted. Links and shares won't reveal anything they haven't shown
-        before.
+        before. A backup key's changes are skipped, unless you rewind that key's own folder.
+        The command fails, after doing the rest, if something couldn't be restored.
         """,
         """
         rewind / --to 2h                   rewind your whole drive by two hours

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client import history
 from cloudgrpc.core.units import format_size
-from cloudgrpc.errors import PreconditionFailed
+from cloudgrpc.errors import PreconditionFailed, RewindIncomplete
 from cloudgrpc.terminal import render, terminal
 
 if TYPE_CHECKING:
@@ -22,6 +22,7 @@ CHANGE_HEADINGS = {
 SKIPPED_HEADINGS = {
     "kept": "New photos and videos (kept unless you add --trash-photos)",
     "withheld": "Skipped because a link or share would expose them for the first time (add --reveal to rewind them)",
+    "backup": "Skipped because undoing a backup app's changes could break its backups",
     "lost": "Can't be restored",
 }
 
@@ -30,6 +31,8 @@ def rewind(session: Session, preview: pb.PreviewRewindResponse, *, is_dry_run: b
     """Print a preview, then run the rewind.
 
     Only interactive users are asked to confirm. They're asked again if the preview has become outdated.
+
+    Raises: RewindIncomplete after doing the rest, if something couldn't be restored. Skipped items don't count.
     """
     while True:
         try:
@@ -53,6 +56,8 @@ def _rewind_once(session: Session, preview: pb.PreviewRewindResponse, *, is_dry_
     moment = render.local_time(preview.moment)
     if not any(change.action in CHANGE_HEADINGS for change in preview.changes):
         print(f"There's nothing {'else ' if preview.changes else ''}to undo since {moment}.")
+        if not is_dry_run:
+            _check_complete(preview, failed_count=0)
         return
     if is_dry_run:
         return
@@ -67,6 +72,12 @@ def _rewind_once(session: Session, preview: pb.PreviewRewindResponse, *, is_dry_
             "long."
         )
     print(f"Rewound to {moment}. To undo this, run: rewind --undo")
+    _check_complete(preview, failed_count)
+
+
+def _check_complete(preview: pb.PreviewRewindResponse, failed_count: int) -> None:
+    if count := preview.counts.get("lost", 0) + failed_count:
+        raise RewindIncomplete(count=count)
 
 
 def _print_changes(preview: pb.PreviewRewindResponse, action: str, heading: str) -> None:

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import shlex
 from dataclasses import replace
 
 import pytest
 from playwright.sync_api import expect
 
 from support.clients.grpc_user import rejected
+from support.clients.mounts import run
 
 pytestmark = pytest.mark.slow
 
@@ -27,7 +29,7 @@ def test_access_key_can_be_created_shows_usage_and_can_be_revoked(visit, user):
     with rejected("PERMISSION_DENIED"):
         program.mkdir("new")
     dialog = tab.page.get_by_role("dialog")
-    dialog.locator("summary").click()
+    dialog.locator("summary").first.click()
     dialog.locator("select").select_option("macOS")
     expect(dialog.locator("ol textarea")).to_have_value(tab.page.url.replace("/account", "/dav/"))
     tab.assert_accessible()
@@ -42,3 +44,22 @@ def test_access_key_can_be_created_shows_usage_and_can_be_revoked(visit, user):
     expect(listed).to_have_count(0)
     with rejected("UNAUTHENTICATED"):
         program.ls()
+
+
+@pytest.mark.parametrize("size", ["phone", "desktop"])
+def test_backup_key_gets_new_folder_and_working_commands(visit, user, tmp_path, size):
+    user.upload("photo.jpg", b"x", folder=user.mkdir("Backups"))
+    tab = visit(user, "/account", size, "en")
+    tab.expand("Access keys")
+    tab.press("New key")
+    tab.field("What's this key for?").fill("Ada's laptop")
+    expect(tab.page.locator("#key-folders option")).to_have_count(1)
+    tab.field("Use with a backup app").check()
+    expect(tab.field("Limit to folder")).to_have_value("/Backups 2")
+    tab.press("Create key")
+
+    for label in ("rclone command", "restic command"):
+        command = tab.page.get_by_label(label).input_value()
+        run(tmp_path, *shlex.split(command), RESTIC_PASSWORD="secret")
+    tab.assert_accessible()
+    assert user.resolve("/Backups 2/restic/config").file.file_id

@@ -11,6 +11,7 @@ import { Disclosure } from "../../../ui/disclosure.tsx";
 import { submitHandler, useAsyncAction } from "../../../ui/forms.ts";
 import { FieldError, Icon } from "../../../ui/parts.tsx";
 import { WebDavInstructions } from "./webdav_setup.tsx";
+import { RcloneInstructions } from "./rclone_setup.tsx";
 import { revokeKeys } from "./revoke_keys.tsx";
 import { KeyFields, KeyList, readKeyOptions, showKey } from "./parts.tsx";
 
@@ -61,9 +62,16 @@ function NewKeyDialog({ close }: { close: () => void }): JSX.Element {
   const top = useLoaded(() => call("FileService/ListFiles", { pageSize: 100, naturalOrder: true }));
   const submit = submitHandler((fields) =>
     work.run(async () => {
-      const { key } = await call("AuthService/AddAccessKey", { options: readKeyOptions(fields) });
+      const options = readKeyOptions(fields);
+      const { key = "" } = await call("AuthService/AddAccessKey", { options });
+      const instructions = (
+        <>
+          {!options.forBackups && <WebDavInstructions />}
+          <RcloneInstructions accessKey={key} options={options} />
+        </>
+      );
       close();
-      setTimeout(() => showKey(key, <WebDavInstructions />)); // wait until this dialog has restored focus
+      setTimeout(() => showKey(key, instructions)); // wait until this dialog has restored focus
     })
   );
   return (

@@ -9,6 +9,7 @@ import { Copyable } from "../../../ui/copyable.tsx";
 import { openDialog } from "../../../ui/dialogs.tsx";
 import { End, Option } from "../../../ui/options.tsx";
 import { Icon } from "../../../ui/parts.tsx";
+import { suggestBackupFolder } from "./suggestions.ts";
 
 export function KeyList(
   { keys = [], button }: { keys?: AccessKeyInfo[]; button: (key: AccessKeyInfo) => JSX.Element },
@@ -48,6 +49,12 @@ function describeKey({ folder, readOnly, forBackups, until, state, byOperator }:
 export function KeyFields({ folders = [] }: { folders?: string[] }): JSX.Element {
   const [until, setUntil] = useState("");
   const [access, setAccess] = useState("write");
+  const [folder, setFolder] = useState("");
+  const backupFolder = suggestBackupFolder(t("Backups"), folders);
+  const suggestFolder = (isForBackups: boolean) => {
+    if (isForBackups && !folder.trim()) setFolder(backupFolder);
+    if (!isForBackups && folder === backupFolder) setFolder("");
+  };
   return (
     <>
       <div class="field">
@@ -68,6 +75,8 @@ export function KeyFields({ folders = [] }: { folders?: string[] }): JSX.Element
           class="input"
           id="key-folder"
           name="folder"
+          value={folder}
+          onInput={(event) => setFolder(event.currentTarget.value)}
           list="key-folders"
           autocomplete="off"
           autocapitalize="off"
@@ -99,7 +108,12 @@ export function KeyFields({ folders = [] }: { folders?: string[] }): JSX.Element
       {access === "write" && (
         <div>
           <label class="check">
-            <input type="checkbox" name="backups" aria-describedby="key-backups-hint" />
+            <input
+              type="checkbox"
+              name="backups"
+              aria-describedby="key-backups-hint"
+              onChange={(event) => suggestFolder(event.currentTarget.checked)}
+            />
             {t("Use with a backup app")}
           </label>
           <p class="hint" id="key-backups-hint">

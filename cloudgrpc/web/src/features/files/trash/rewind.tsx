@@ -33,6 +33,7 @@ const HEADINGS = {
   lost: msg("Can't be restored: {what}"),
   kept: msg("New photos and videos will be kept: {what}"),
   withheld: msg("Will be skipped for privacy: {what}"),
+  backup: msg("Changes by backup apps will be kept: {what}"),
 } as const;
 
 /** The actions that change something. The others leave the file as it is. */
@@ -116,6 +117,7 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
           <p class="hint">{t("People who have access through a link or share will see some of these changes.")}</p>
         )}
         {list("lost")}
+        {list("backup")}
         {list("kept")}
         {(trashPhotos || preview?.counts?.kept) && (
           <ConsentCheckbox

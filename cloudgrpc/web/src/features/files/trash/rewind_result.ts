@@ -6,11 +6,12 @@ type Counts = Responses["HistoryService/PreviewRewind"]["counts"];
 
 /** `counts` has the preview's number of files and folders per action. `failed` is the number of rejected changes. */
 export function resultText(counts: Counts, failed: number): string {
-  const { withheld = 0, lost = 0, kept = 0 } = counts ?? {};
+  const { withheld = 0, lost = 0, kept = 0, backup = 0 } = counts ?? {};
   const sentences = [withheld || lost || failed ? t("Rewind partly completed.") : t("Rewind complete.")];
   if (withheld) sentences.push(t("Items skipped to keep them private: {n}.", { n: withheld }));
   if (lost) sentences.push(t("Items that couldn't be restored: {n}.", { n: lost }));
   if (failed) sentences.push(t("Changes that failed: {n}.", { n: failed }));
   if (kept) sentences.push(t("New photos and videos were kept."));
+  if (backup) sentences.push(t("Changes by backup apps were kept."));
   return sentences.join(" ");
 }
