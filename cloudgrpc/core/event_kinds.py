@@ -247,6 +247,9 @@ class FolderRewound(EntryEvent):
 class EntryPurged(EntryEvent, SizeEvent):
     code = "entry.purged"
     words = "{path} was permanently deleted"
+class EntryKept(EntryPurged):
+    code = "entry.purged/kept"
+    words = "{path} was deleted by a backup app"
 class TemporaryFilePurged(EntryEvent):
     code = "entry.purged/temporary"
     words = "the temporary file {path} was permanently deleted"

@@ -33,15 +33,17 @@ class QuotaExceeded(Limit):
             "[{is_held:if} Replacing or deleting files won't free up space right now. The trash and previous versions "
             "are temporarily protected because a device changed many files or your drive was rewound.]"
         ),
+        "[{is_protected:if} Someone else saved the current version, so it won't be deleted to make room.]",
         (
             "[ The trash is using {trash} and previous versions are using {versions}.][ Unfinished uploads are using "
             "{uploads}.]"
         ),
         "[ Another {enough} of storage would be enough for all your files, including upcoming photo uploads.]",
     )
-    # These six facts are only sent to the drive's owner.
+    # These seven facts are only sent to the drive's owner.
     ended: str | None = None
     is_held: bool | None = None
+    is_protected: bool | None = None
     trash: Entry | None = None
     versions: Entry | None = None
     uploads: Entry | None = None

@@ -418,27 +418,28 @@ class Drive:
         """Count what `remove_older_versions` would destroy."""
         return records.calculate_loss_of(losses.preview_previous_versions(self._session, self._paths.find(path)))
 
-    def trash(self) -> Iterator[TrashItem]:
-        """Yield the items in the trash, newest first."""
-        return (records.trash_item_of(entry) for page in history.iter_trash_pages(self._session) for entry in page)
+    def trash(self, *, kept: bool = False) -> Iterator[TrashItem]:
+        """Yield the items in the trash, newest first. With `kept`, yield what backup keys deleted or replaced."""
+        pages = history.iter_trash_pages(self._session, kept=kept)
+        return (records.trash_item_of(entry) for page in pages for entry in page)
 
     def restore(self, item: TrashItem, target: StrPath | None = None) -> str:
         """Restore an item from the trash to its original location or to `target`, and return its path.
 
-        Raises: NameTaken, PlaceGone.
+        Raises: NameTaken, PlaceGone; QuotaExceeded for a kept item.
         """
         if target is None:
             return history.restore(self._session, item.id, None, "")
         destination = self._paths.prepare_target(parse_path(target, parse_path(item.path).name))
         return history.restore(self._session, item.id, destination.folder, destination.name)
 
-    def restore_since(self, since: datetime) -> int:
+    def restore_since(self, since: datetime, *, kept: bool = False) -> int:
         """Restore everything deleted since the given time, and return the number of items restored.
 
         If an item's name is already taken, a number is added to it. If its folder no longer exists, it's restored to
-        the root folder. If its path would be too long, it stays in the trash.
+        the root folder. If its path would be too long, it stays in the trash. For `kept`, see `trash`.
         """
-        return history.restore_since(self._session, _format_time(since)).restored
+        return history.restore_since(self._session, _format_time(since), kept=kept).restored
 
     def rewind(
         self,

@@ -131,6 +131,8 @@ class TrashItem:
     size_bytes: int
     deleted_at: datetime | None
     expires_at: datetime | None
+    # Whether a backup key replaced the file instead of deleting it.
+    is_replaced: bool = False
 
 
 @dataclass(frozen=True)
@@ -272,6 +274,7 @@ def trash_item_of(entry: pb.TrashEntry) -> TrashItem:
         entry.file_size,
         _parse_time(entry.deleted_at),
         _parse_time(entry.ends_at),
+        entry.is_replaced,
     )
 
 

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 6b7bfeb4232111368f5f2a6614c3d1229aaf2b3ff60adf9b0a89da5cf9af4067
+# sha256 of the proto: 6f668affc8f4c6c9a70ecf8101b38c589d8aa3de0279cb77e7d9587627f29ba0

@@ -1188,7 +1188,7 @@ class AccessKeyOptions(_message.Message):
     until: _builtins.str
     """expiry time; "" if the key never expires"""
     for_backups: _builtins.bool
-    """anything the key deletes or replaces in its owner's drive is permanently deleted"""
+    """anything the key deletes or replaces in its owner's drive skips the trash; see ListTrashRequest"""
     for_device: _builtins.bool
     """Creates a key for a sync app. The key can also manage links, and expires if it isn't used within 30 minutes. If the
     name is already taken, a number is added to it. Can't be combined with the other options.
@@ -2338,6 +2338,7 @@ class UploadOutcome(_message.Message):
     CHECKSUM_FIELD_NUMBER: _builtins.int
     VERSION_FIELD_NUMBER: _builtins.int
     FACTS_FIELD_NUMBER: _builtins.int
+    DROPPED_VERSIONS_FIELD_NUMBER: _builtins.int
     error_code: _builtins.str
     """as in "cloudgrpc-error"; empty if the file was stored, with the same durability as UploadFile"""
     status: _builtins.str
@@ -2350,6 +2351,8 @@ class UploadOutcome(_message.Message):
     version: _builtins.int
     facts: _builtins.str
     """error details, as in "cloudgrpc-facts" """
+    dropped_versions: _builtins.int
+    """see UploadFileResponse"""
     def __init__(
         self,
         *,
@@ -2361,10 +2364,11 @@ class UploadOutcome(_message.Message):
         checksum: _builtins.str = ...,
         version: _builtins.int = ...,
         facts: _builtins.str = ...,
+        dropped_versions: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["checksum", b"checksum", "chunks_stored", b"chunks_stored", "error_code", b"error_code", "facts", b"facts", "file_id", b"file_id", "message", b"message", "status", b"status", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["checksum", b"checksum", "chunks_stored", b"chunks_stored", "dropped_versions", b"dropped_versions", "error_code", b"error_code", "facts", b"facts", "file_id", b"file_id", "message", b"message", "status", b"status", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -2463,6 +2467,7 @@ class UploadFileResponse(_message.Message):
     CHUNKS_STORED_FIELD_NUMBER: _builtins.int
     CHECKSUM_FIELD_NUMBER: _builtins.int
     VERSION_FIELD_NUMBER: _builtins.int
+    DROPPED_VERSIONS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     message: _builtins.str
     file_id: _builtins.str
@@ -2470,6 +2475,8 @@ class UploadFileResponse(_message.Message):
     checksum: _builtins.str
     """content checksum, as "blake3:<hex>" """
     version: _builtins.int
+    dropped_versions: _builtins.int
+    """how many of the file's previous versions were deleted because storage was full"""
     def __init__(
         self,
         *,
@@ -2479,10 +2486,11 @@ class UploadFileResponse(_message.Message):
         chunks_stored: _builtins.int = ...,
         checksum: _builtins.str = ...,
         version: _builtins.int = ...,
+        dropped_versions: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["checksum", b"checksum", "chunks_stored", b"chunks_stored", "file_id", b"file_id", "message", b"message", "success", b"success", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["checksum", b"checksum", "chunks_stored", b"chunks_stored", "dropped_versions", b"dropped_versions", "file_id", b"file_id", "message", b"message", "success", b"success", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -5141,20 +5149,27 @@ class ListTrashRequest(_message.Message):
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
     PAGE_SIZE_FIELD_NUMBER: _builtins.int
     PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    KEPT_ONLY_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     page_size: _builtins.int
     """1 to 1,000; defaults to 1,000"""
     page_token: _builtins.str
+    kept_only: _builtins.bool
+    """List the kept items instead of the trash: what backup keys have deleted or replaced in the last 7 days. They don't
+    count towards the quota until they're restored, and are erased early if it runs short. RestoreFile, DeleteFile
+    (with permanent) and PreviewDeletion accept their IDs, and EmptyTrash erases them all.
+    """
     def __init__(
         self,
         *,
         session_token: _builtins.str = ...,
         page_size: _builtins.int = ...,
         page_token: _builtins.str = ...,
+        kept_only: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["page_size", b"page_size", "page_token", b"page_token", "session_token", b"session_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["kept_only", b"kept_only", "page_size", b"page_size", "page_token", b"page_token", "session_token", b"session_token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -5169,8 +5184,11 @@ class ListTrashResponse(_message.Message):
     SUCCESS_FIELD_NUMBER: _builtins.int
     ENTRIES_FIELD_NUMBER: _builtins.int
     NEXT_PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    KEPT_ONLY_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     next_page_token: _builtins.str
+    kept_only: _builtins.bool
+    """as in the request; an older gateway ignores that field, and lists the trash"""
     @_builtins.property
     def entries(self) -> _containers.RepeatedCompositeFieldContainer[Global___TrashEntry]: ...
     def __init__(
@@ -5179,10 +5197,11 @@ class ListTrashResponse(_message.Message):
         success: _builtins.bool = ...,
         entries: _abc.Iterable[Global___TrashEntry] | None = ...,
         next_page_token: _builtins.str = ...,
+        kept_only: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["entries", b"entries", "next_page_token", b"next_page_token", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["entries", b"entries", "kept_only", b"kept_only", "next_page_token", b"next_page_token", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -5203,6 +5222,7 @@ class TrashEntry(_message.Message):
     CHANGE_TOKEN_FIELD_NUMBER: _builtins.int
     DELETED_BY_EMAIL_FIELD_NUMBER: _builtins.int
     DELETED_BY_NAME_FIELD_NUMBER: _builtins.int
+    IS_REPLACED_FIELD_NUMBER: _builtins.int
     file_id: _builtins.str
     """a file or folder ID"""
     name: _builtins.str
@@ -5224,6 +5244,10 @@ class TrashEntry(_message.Message):
     deleted_by_email: _builtins.str
     """the member who deleted it; "" if the caller did, or if that account is gone"""
     deleted_by_name: _builtins.str
+    is_replaced: _builtins.bool
+    """For a kept item: the file was replaced, not deleted. Restoring it without a target or a new name makes the replaced
+    content the file's latest version again, unless the file has since been deleted, shared or given a link.
+    """
     def __init__(
         self,
         *,
@@ -5238,10 +5262,11 @@ class TrashEntry(_message.Message):
         change_token: _builtins.str = ...,
         deleted_by_email: _builtins.str = ...,
         deleted_by_name: _builtins.str = ...,
+        is_replaced: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["change_token", b"change_token", "deleted_at", b"deleted_at", "deleted_by_email", b"deleted_by_email", "deleted_by_name", b"deleted_by_name", "ends_at", b"ends_at", "file_id", b"file_id", "file_size", b"file_size", "is_folder", b"is_folder", "name", b"name", "owner_email", b"owner_email", "path", b"path"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["change_token", b"change_token", "deleted_at", b"deleted_at", "deleted_by_email", b"deleted_by_email", "deleted_by_name", b"deleted_by_name", "ends_at", b"ends_at", "file_id", b"file_id", "file_size", b"file_size", "is_folder", b"is_folder", "is_replaced", b"is_replaced", "name", b"name", "owner_email", b"owner_email", "path", b"path"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -5322,20 +5347,24 @@ class RestoreSinceRequest(_message.Message):
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
     SINCE_FIELD_NUMBER: _builtins.int
     KEY_ID_FIELD_NUMBER: _builtins.int
+    KEPT_ONLY_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     since: _builtins.str
     key_id: _builtins.str
     """only restore items deleted by the device in this MassDeletion; "" for all"""
+    kept_only: _builtins.bool
+    """restore kept items instead of the trash (see ListTrashRequest); can't be combined with key_id"""
     def __init__(
         self,
         *,
         session_token: _builtins.str = ...,
         since: _builtins.str = ...,
         key_id: _builtins.str = ...,
+        kept_only: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["key_id", b"key_id", "session_token", b"session_token", "since", b"since"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["kept_only", b"kept_only", "key_id", b"key_id", "session_token", b"session_token", "since", b"since"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -5355,7 +5384,7 @@ class RestoreSinceResponse(_message.Message):
     displaced: _builtins.int
     """number of restored items that were renamed or put in the root folder"""
     failed: _builtins.int
-    """number of items left in the trash because their paths would be too deep or too long"""
+    """number of items left in the trash because their paths would be too deep or too long;"""
     def __init__(
         self,
         *,
@@ -5795,6 +5824,7 @@ class Loss(_message.Message):
     FILES_FIELD_NUMBER: _builtins.int
     FOLDERS_FIELD_NUMBER: _builtins.int
     VERSIONS_FIELD_NUMBER: _builtins.int
+    KEPT_ITEMS_FIELD_NUMBER: _builtins.int
     file_id: _builtins.str
     change_token: _builtins.str
     bytes: _builtins.int
@@ -5804,6 +5834,8 @@ class Loss(_message.Message):
     folders: _builtins.int
     versions: _builtins.int
     """only with older_versions_of, where files and folders are 0"""
+    kept_items: _builtins.int
+    """only with trash: the kept items (see ListTrashRequest), which change_token doesn't cover"""
     def __init__(
         self,
         *,
@@ -5813,10 +5845,11 @@ class Loss(_message.Message):
         files: _builtins.int = ...,
         folders: _builtins.int = ...,
         versions: _builtins.int = ...,
+        kept_items: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["bytes", b"bytes", "change_token", b"change_token", "file_id", b"file_id", "files", b"files", "folders", b"folders", "versions", b"versions"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["bytes", b"bytes", "change_token", b"change_token", "file_id", b"file_id", "files", b"files", "folders", b"folders", "kept_items", b"kept_items", "versions", b"versions"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -9191,12 +9224,15 @@ class FinishUploadResponse(_message.Message):
     CHUNKS_STORED_FIELD_NUMBER: _builtins.int
     CHECKSUM_FIELD_NUMBER: _builtins.int
     VERSION_FIELD_NUMBER: _builtins.int
+    DROPPED_VERSIONS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     message: _builtins.str
     file_id: _builtins.str
     chunks_stored: _builtins.int
     checksum: _builtins.str
     version: _builtins.int
+    dropped_versions: _builtins.int
+    """see UploadFileResponse"""
     def __init__(
         self,
         *,
@@ -9206,10 +9242,11 @@ class FinishUploadResponse(_message.Message):
         chunks_stored: _builtins.int = ...,
         checksum: _builtins.str = ...,
         version: _builtins.int = ...,
+        dropped_versions: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["checksum", b"checksum", "chunks_stored", b"chunks_stored", "file_id", b"file_id", "message", b"message", "success", b"success", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["checksum", b"checksum", "chunks_stored", b"chunks_stored", "dropped_versions", b"dropped_versions", "file_id", b"file_id", "message", b"message", "success", b"success", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -9378,20 +9415,24 @@ class CopyContentResponse(_message.Message):
     SUCCESS_FIELD_NUMBER: _builtins.int
     FILE_ID_FIELD_NUMBER: _builtins.int
     VERSION_FIELD_NUMBER: _builtins.int
+    DROPPED_VERSIONS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     file_id: _builtins.str
     """"" if nothing was stored, in which case you need to upload the file"""
     version: _builtins.int
+    dropped_versions: _builtins.int
+    """see UploadFileResponse"""
     def __init__(
         self,
         *,
         success: _builtins.bool = ...,
         file_id: _builtins.str = ...,
         version: _builtins.int = ...,
+        dropped_versions: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_id", b"file_id", "success", b"success", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dropped_versions", b"dropped_versions", "file_id", b"file_id", "success", b"success", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -25,8 +25,8 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     access = parser.add_mutually_exclusive_group()
     access.add_argument("--read-only", action="store_true", help="don't allow changes")
     help_text = (
-        "for tools that keep their own history, such as restic; anything the key deletes or replaces is removed "
-        "immediately and can't be restored"
+        "for tools that keep their own history, such as restic; anything the key deletes or replaces skips the "
+        "trash, and is kept for up to 7 days in unused storage"
     )
     access.add_argument("--for-backups", action="store_true", help=help_text)
     parser.add_argument(
@@ -77,7 +77,7 @@ def _describe_access(key: pb.AccessKeyInfo) -> str:
     scope = {"/": "the entire drive", "": "a deleted folder"}.get(key.folder, render.printable(key.folder))
     until = f" until {render.local_time(key.until)}" if key.until else ""
     warning = (
-        "; anything it deletes or replaces is removed immediately and can't be restored" if key.for_backups else ""
+        "; anything it deletes or replaces skips the trash, and is kept for up to 7 days" if key.for_backups else ""
     )
     return f"{'read' if key.read_only else 'read and write'} {scope}{until}{warning}"
 

@@ -28,10 +28,13 @@ from cloudgrpc.meta.files import (
     file_search,
     files,
     folder_lists,
+    kept_items,
+    kept_restores,
     losses,
     purging,
     recent_files,
     rewinding,
+    spare_space,
     trash,
     trash_and_versions,
     tree,
@@ -60,6 +63,7 @@ from cloudgrpc.meta.webdav import read_operations
 from cloudgrpc.meta.webdav.path_lookup import DavRequest
 from support.large_folder import clone_statements
 from support.metadata import meta_database
+from support.metadata.backup_keys import add_backup_key
 from support.metadata.meta_database import HOUR, KEEP, LIMITS, Meta, fresh_meta, session, upload_request, visitor
 from support.metadata.query_cost import measure_work
 from trash.test_rewind_audiences_meta import create_link
@@ -291,10 +295,10 @@ def test_file_and_folder_changes_avoid_full_scans(database: Meta, statements: Sq
         partial(trash_and_versions.measure, alice.account_id),
         partial(trash_and_versions.find_oldest, alice.account_id, 1 << 60, 100),
         partial(versions.find_files_with_previous, alice, folder),
-        versions.find_accounts_with_excess,
-        partial(versions.sum_oldest_extra, 1, 10),
+        spare_space.find_accounts_with_excess,
+        partial(spare_space.sum_first_to_go, 1, 10),
         partial(reclaiming.sum_unused_bytes, "pool"),
-        partial(versions.drop_extra, alice.account_id, 10),
+        partial(spare_space.free, alice.account_id, 10),
         partial(versions.prune_over_limit, due, 2),
         partial(changes.trash, bob, file_id),
         partial(trash.list_page, bob, (1 << 60, "f"), 10),
@@ -322,6 +326,27 @@ def test_file_and_folder_changes_avoid_full_scans(database: Meta, statements: Sq
         partial(closed_accounts.list_due, 10),
         partial(closed_accounts.remove, alice.account_id),
         partial(closed_accounts.delete_emptied, 10),
+    )
+
+
+def test_kept_item_queries_avoid_full_scans_and_sorts(database: Meta, statements: SqlRecorder) -> None:
+    alice = database.enroll()
+    key = add_backup_key(database, alice)
+    folder = database.mkdir(alice, "f")
+    for person in (alice, key, key):
+        file_id = database.put(person, "a", 10, parent_id=folder)
+    assert_no_full_scans(
+        database,
+        statements,
+        partial(changes.trash, key, file_id),
+        partial(changes.purge, alice, folder),
+        partial(kept_restores.list_page, alice, (1 << 60, "f"), 10),
+        partial(kept_restores.restore_since, alice, 0, None, 2, LIMITS),
+        partial(kept_items.find_expired_owners, HOUR),
+        partial(spare_space.has_excess_kept, alice.account_id),
+        partial(spare_space.free, alice.account_id, 1, 1),
+        partial(trash.empty_kept, alice, 1 << 60),
+        partial(purging.sweep, 1000),
     )
 
 

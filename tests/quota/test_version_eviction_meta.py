@@ -11,8 +11,10 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.errors import QuotaExceeded
-from cloudgrpc.meta.files import auto_free, changes, copying, trash, versions
+from cloudgrpc.meta.files import auto_free, changes, copying, storage_use, trash, versions
+from cloudgrpc.meta.sharing import sharing
 from cloudgrpc.meta.transfers import upload_commit, uploads
+from support.metadata.backup_keys import add_backup_key, version_sizes
 from support.metadata.meta_database import KEEP, LIMITS, Meta
 
 if TYPE_CHECKING:
@@ -21,10 +23,6 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.quick
 
 WITH_AND_WITHOUT_AUTO_FREE = pytest.mark.parametrize("is_on", [False, True], ids=["plain", "auto_free"])
-
-
-def version_sizes(database: Meta, person: Caller, file_id: str) -> list[int]:
-    return [item.size_bytes for item in reversed(database.read(versions.list_page, person, file_id, None, 99)[0])]
 
 
 def create_owner(database: Meta, *, is_on: bool = False) -> Caller:
@@ -69,9 +67,9 @@ def test_auto_free_evicts_trash_and_replaced_version_together(database: Meta) ->
 def test_auto_free_empties_trash_only_with_owners_setting_and_owners_change(database: Meta, bob: Caller) -> None:
     ada = create_owner(database)
     database.run(changes.trash, ada, database.put(ada, "old", 40))
-    database.sql("UPDATE account SET quota_bytes = 30")
     for chooser, changer, used_bytes in ((bob, ada, 40), (ada, bob, 40), (ada, ada, 0)):
         database.run(auto_free.set_enabled, chooser, is_on=True)
+        database.sql("UPDATE account SET quota_bytes = 30, overdrawn_quota_bytes = 30")
         database.run(auto_free.repay_overdraft, changer, ada.account_id, "/new")
         assert database.used(ada.account_id) == (used_bytes, 0)
 
@@ -133,3 +131,67 @@ def test_interleaved_saves_never_exceed_quota(database: Meta, is_on: bool) -> No
         assert max(database.used(ada.account_id)) <= 100
     assert stored > 15
     database.check_consistency(ada)
+
+
+def create_edited_file(database: Meta, bob: Caller, *, is_on: bool) -> tuple[Caller, str, str]:
+    """Return an owner, a shared folder, and a file with 35 bytes by the owner and then 50 by Bob."""
+    ada = create_owner(database, is_on=is_on)
+    folder = database.mkdir(ada, "work")
+    database.run(sharing.share, ada, folder, bob.email, sharing.Terms("write", None))
+    database.put(ada, "plan", 35, parent_id=folder)
+    return ada, folder, database.put(bob, "plan", 50, parent_id=folder)
+
+
+@WITH_AND_WITHOUT_AUTO_FREE
+@pytest.mark.parametrize("has_backup_key", [False, True], ids=["session", "backup_key"])
+def test_overwrite_never_evicts_someone_elses_latest_version(
+    database: Meta, bob: Caller, is_on: bool, has_backup_key: bool
+) -> None:
+    ada, folder, file_id = create_edited_file(database, bob, is_on=is_on)
+    writer = add_backup_key(database, ada) if has_backup_key else ada
+    with pytest.raises(QuotaExceeded, match="Someone else saved the current version"):
+        database.begin(writer, "plan", 55, parent_id=folder)
+    upload_id = database.begin(writer, "plan", 45, parent_id=folder)
+    database.send(upload_id, 0, 45)
+    assert database.commit(upload_id).dropped_versions == 1
+    assert version_sizes(database, ada, file_id) == [50, 45]
+    database.check_consistency(ada)
+
+
+@WITH_AND_WITHOUT_AUTO_FREE
+def test_upload_is_rejected_if_someone_else_saves_while_it_is_sent(database: Meta, bob: Caller, is_on: bool) -> None:
+    ada, folder, file_id = create_edited_file(database, bob, is_on=is_on)
+    database.run(versions.delete, ada, file_id, 1)
+    database.put(ada, "plan", 1, parent_id=folder)
+    by_bob = database.begin(bob, "plan", 45, parent_id=folder)
+    database.send(by_bob, 0, 45)
+    by_ada = database.begin(ada, "plan", 55, parent_id=folder)
+    database.send(by_ada, 0, 55)
+    database.commit(by_bob)
+    database.sql(f"UPDATE account SET quota_bytes = 99 WHERE account_id = '{ada.account_id}'")
+    with pytest.raises(QuotaExceeded):
+        database.commit(by_ada)
+    assert version_sizes(database, ada, file_id) == [50, 1, 45]
+
+
+@WITH_AND_WITHOUT_AUTO_FREE
+def test_restoring_a_version_never_evicts_someone_elses_latest(database: Meta, bob: Caller, is_on: bool) -> None:
+    ada, _, file_id = create_edited_file(database, bob, is_on=is_on)
+    database.sql("UPDATE version SET mime_type = 'text/html' WHERE number = 1")
+    database.run(versions.restore, ada, file_id, 1, None, KEEP)
+    assert version_sizes(database, ada, file_id) == [50, 35]
+
+
+def test_auto_free_deletes_nothing_in_a_drive_that_is_already_over_quota(database: Meta) -> None:
+    ada = create_owner(database, is_on=True)
+    database.run(changes.trash, ada, database.put(ada, "first", 90))
+    # An earlier overdraft must leave no permission behind.
+    database.run(changes.trash, ada, database.put(ada, "old", 45))
+    empty_id = database.put(ada, "empty")
+    database.sql("UPDATE account SET quota_bytes = 12")
+    with pytest.raises(QuotaExceeded):
+        database.put(ada, "byte", 1)
+    database.run(copying.copy, ada, empty_id, copying.CopyTarget("", "copy"), LIMITS, KEEP)
+    assert [item.name for item in database.read(trash.list_page, ada, None, 9)[0]] == ["old"]
+    assert database.read(storage_use.get_summary, ada.account_id).freeable_bytes == 0
+    assert database.rows("SELECT overdrawn_quota_bytes FROM account") == [(None,)]

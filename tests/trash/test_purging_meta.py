@@ -118,7 +118,7 @@ def test_concurrent_release_of_last_two_references_marks_chunk_unreferenced(data
         file_id = database.put(alice, f"file{number}", 5, 5)
         copied = database.run(copying.copy, alice, file_id, CopyTarget("", f"copy{number}"), LIMITS, KEEP)
         extent_lists = [
-            [(extent.version_id, extent.position, extent.chunk_id, alice.account_id) for extent in rows]
+            [(extent.version_id, extent.position, extent.chunk_id, alice.account_id, None) for extent in rows]
             for rows in (database.run(_get_extents, entry_id) for entry_id in (file_id, copied.entry_id))
         ]
         tasks = [
@@ -126,7 +126,7 @@ def test_concurrent_release_of_last_two_references_marks_chunk_unreferenced(data
             for extents in extent_lists
         ]
         database.race(tasks)
-        for _, _, chunk_id, _ in extent_lists[0]:
+        for _, _, chunk_id, *_ in extent_lists[0]:
             assert database.unreferenced_at(chunk_id) is not None
 
 

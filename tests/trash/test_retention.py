@@ -197,7 +197,7 @@ def test_shell_restores_since_timestamp_and_deletes_previous_versions(
     assert version_numbers(ada, file_id) == [2]
 
 
-def test_backup_key_deletes_permanently(ada: GrpcUser) -> None:
+def test_backup_key_bypasses_the_trash(ada: GrpcUser) -> None:
     dav = DavClient(ada, folder="/backup", for_backups=True)
     dav("MKCOL", "/f", 201)
     for path in ("/a", "/f/b"):
@@ -215,7 +215,7 @@ def test_shell_warns_that_backup_key_deletes_permanently(idle_cluster: LocalClus
     save(ada, "a", 1)
     save(ada, "b", 1)
     added = shell.run_in_process("keys", "add", "restic", "--for-backups")
-    assert "removed immediately" in added
+    assert "skips the trash" in added
     shell.write("key", next(word for word in added.split() if word.startswith("cgk_")).encode())
     (tmp_path / "empty").mkdir()
     (tmp_path / "empty/c").write_text("c")

@@ -4,15 +4,17 @@ from __future__ import annotations
 
 import logging
 from dataclasses import dataclass
+from functools import partial
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.files.files import limits_from_settings
 from cloudgrpc.actions.large_operations import finish_deletions
 from cloudgrpc.actions.page_tokens import read_token, write_token
+from cloudgrpc.core.accounts.making_room import get_kept_age_us
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.paging import check_page_size
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.meta.files import losses, purging, trash
+from cloudgrpc.meta.files import kept_items, kept_restores, losses, purging, spare_space, trash
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -52,6 +54,7 @@ class Trash:
         self._db = database
         self._limits = limits_from_settings(settings)
         self._age_us = int(settings.trash_days * DAY_US)
+        self._kept_age_us = get_kept_age_us(self._age_us)
 
     async def list(
         self, principal: Principal, page_size: int, page_token: str, folder_id: str = ""
@@ -64,22 +67,39 @@ class Trash:
         entries = [TrashedEntry(entry, entry.trashed_at + self._age_us) for entry in trashed_entries]
         return entries, write_token(*last) if last else ""
 
+    async def list_kept(
+        self, principal: Principal, page_size: int, page_token: str
+    ) -> tuple[Sequence[TrashedEntry], str]:
+        """Like `list`, but for what backup keys have deleted or replaced."""
+        limit = check_page_size(page_size, MAX_PAGE_SIZE, MAX_PAGE_SIZE)
+        items, last = await self._db.read(kept_restores.list_page, principal, read_token(page_token, int, str), limit)
+        entries = [TrashedEntry(item, item.trashed_at + self._kept_age_us) for item in items]
+        return entries, write_token(*last) if last else ""
+
     async def restore(self, principal: Principal, entry_id: str, target: RestoreTarget) -> str:
-        """Restore an entry, and return its new path. Raises: InvalidField, and see `trash.restore`."""
+        """Restore an entry, and return its new path. Raises: InvalidField, and see `kept_restores.restore`."""
         if target.name:
             paths.check_name(target.name, "new_name")
-        return await self._db.run(trash.restore, principal, entry_id, target, self._limits)
+        return await self._db.run(kept_restores.restore, principal, entry_id, target, self._limits)
 
-    async def restore_since(self, principal: Principal, since: int, key_id: str = "") -> TrashRestoreResult:
+    async def restore_since(
+        self, principal: Principal, since: int, key_id: str = "", *, kept_only: bool = False
+    ) -> TrashRestoreResult:
         """Restore everything that was deleted at or after the timestamp `since`, in batches.
 
-        If `key_id` is given, restore only what was deleted with that access key.
+        If `key_id` is given, restore only what was deleted with that access key. With `kept_only`, restore what backup
+        keys have deleted or replaced, instead of the trash.
+
+        Raises: InvalidField.
         """
+        if key_id and kept_only:
+            raise InvalidField(field="key_id", reason="can't be combined with kept_only")
+        restore_page = kept_restores.restore_since if kept_only else partial(trash.restore_since, key_id=key_id)
         total = trash.TrashRestoreResult()
         after = None
         while True:
             restored, after = await self._db.run(
-                trash.restore_since, principal, since, after, RESTORE_BATCH_SIZE, self._limits, key_id=key_id
+                restore_page, principal, since, after, RESTORE_BATCH_SIZE, self._limits
             )
             total += restored
             if after is None:
@@ -103,23 +123,41 @@ class Trash:
         return await self._db.read(losses.preview_trash, principal)
 
     async def empty(self, principal: Principal, if_match: str = "") -> EmptyTrashResult:
-        """Permanently delete everything that is in the trash now, in batches. Raises: PreconditionFailed."""
+        """Permanently delete everything that is in the trash now, and all kept items. Raises: PreconditionFailed."""
         until = await self._db.read(trash.get_last_trashed_at, principal, if_match)
         entries = 0
         size = 0
         while (emptied := await self._db.run(trash.empty, principal, until, DELETE_BATCH_SIZE)).entries:
             entries += emptied.entries
             size += emptied.size_bytes
+        while await self._db.run(trash.empty_kept, principal, until):
+            pass
         await finish_deletions(self._db, principal.account_id)
         return trash.EmptyTrashResult(entries, size)
 
     async def delete_expired(self) -> None:
-        """Permanently delete expired entries from the trash. Called on every maintenance run."""
+        """Permanently delete expired kept items and entries in the trash. Called on every maintenance run."""
+        for owner_id in await self._db.read(kept_items.find_expired_owners, self._kept_age_us):
+            while await self._db.run(kept_items.erase_expired, owner_id, self._kept_age_us):
+                pass
         deleted_count = 0
         while due := await self._db.read(trash.find_expired, self._age_us, DELETE_BATCH_SIZE):
             deleted_count += await self._db.run(trash.purge_expired, due, self._age_us)
         if deleted_count:
             log.info("permanently deleted %d expired items from the trash", deleted_count)
+
+    async def free_spare_space(self, owner_id: str = "") -> None:
+        """Delete the kept items and extra versions that no longer fit. Called on every maintenance run.
+
+        With `owner_id`, only check whether that drive's kept items have outgrown it.
+        """
+        if owner_id:
+            owner_ids = [owner_id] if await self._db.read(spare_space.has_excess_kept, owner_id) else []
+        else:
+            owner_ids = await self._db.read(spare_space.find_accounts_with_excess)
+        for excess_owner_id in owner_ids:
+            while await self._db.run(spare_space.free, excess_owner_id, DELETE_BATCH_SIZE):
+                pass
 
     async def sweep(self, owner_id: str = "") -> None:
         """Remove the rows of permanently deleted entries, in one drive or all drives.

@@ -75,15 +75,6 @@ class FileVersions:
             sum(batch.versions for batch in batches), sum(batch.freed_bytes for batch in batches)
         )
 
-    async def drop_extra(self) -> None:
-        """Delete extra versions that no longer fit in their owner's unused quota.
-
-        Extra versions are the daily and weekly versions kept beyond the version limit. Called on every maintenance run.
-        """
-        for owner_id in await self._db.read(versions.find_accounts_with_excess):
-            while await self._db.run(versions.drop_extra, owner_id, PRUNE_BATCH_SIZE) == PRUNE_BATCH_SIZE:
-                pass
-
     async def prune_excess(self) -> None:
         """Delete versions that exceed the configured limit. Called on every maintenance run.
 

@@ -14,7 +14,7 @@ from cloudgrpc.core.accounts.item_limits import DELETED_CHUNKS
 from cloudgrpc.core.replication.pool import compute_excess_bytes, compute_pool_excess_bytes, compute_unused_limit_bytes
 from cloudgrpc.errors import DatabaseDamaged
 from cloudgrpc.meta.backups import recent_backups
-from cloudgrpc.meta.files import versions
+from cloudgrpc.meta.files import spare_space
 from cloudgrpc.meta.files.tree import split_batches
 from cloudgrpc.meta.replication import reclaiming
 from cloudgrpc.meta.replication.reclaiming import ChunkRetentionPeriods, ReclaimEstimate
@@ -77,7 +77,7 @@ class SpaceReclaimer:
         if self._db.damage:
             return
         await self._db.run(recent_backups.delete_expired, self._retention_periods.backup_us)
-        await self._drop_extra_versions()
+        await self._free_spare_space()
         for node in (await self._nodes.view()).values():
             excess = compute_excess_bytes(node.used_bytes, node.capacity_bytes, is_read_only=node.is_read_only)
             if excess and node.is_online and self._outdated.get(node.node_id) != node.last_heartbeat_at:
@@ -102,6 +102,7 @@ class SpaceReclaimer:
         if self._db.damage:
             # Nothing can safely be deleted, but that's no reason to reject the account's uploads.
             return True
+        await self._trash.free_spare_space(account_id)
         await self._trash.sweep(account_id)
         if not await self._trim_rows(account_id, DELETED_CHUNKS.for_quota(quota_bytes)):
             return False
@@ -138,8 +139,8 @@ class SpaceReclaimer:
         await self._delete_marked()
         return await self._db.read(reclaiming.sum_pending_bytes)
 
-    async def _drop_extra_versions(self) -> None:
-        """Delete the oldest extra versions if the pool would be nearly full even without its unused chunks."""
+    async def _free_spare_space(self) -> None:
+        """Delete kept items and extra versions if the pool would be nearly full even without its unused chunks."""
         nodes = self._nodes.find_required_nodes(await self._nodes.view())
         # A node's reported usage still includes what it has just deleted until its next heartbeat.
         if any(self._outdated.get(node.node_id) == node.last_heartbeat_at for node in nodes if node.is_online):
@@ -153,10 +154,10 @@ class SpaceReclaimer:
             for node in nodes
         ]
         shares = await self._db.read(
-            versions.sum_oldest_extra, compute_pool_excess_bytes(needed, self._copies), DELETE_BATCH_SIZE
+            spare_space.sum_first_to_go, compute_pool_excess_bytes(needed, self._copies), DELETE_BATCH_SIZE
         )
         for owner_id, size_bytes in shares.items():
-            await self._db.run(versions.drop_extra, owner_id, DELETE_BATCH_SIZE, size_bytes)
+            await self._db.run(spare_space.free, owner_id, DELETE_BATCH_SIZE, size_bytes)
         if shares:
             await self._trash.sweep()
 

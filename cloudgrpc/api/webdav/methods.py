@@ -136,6 +136,8 @@ class DavMethods:
     ) -> Response:
         """Return the response for a completed upload, whether the file was sent whole or in parts."""
         accepted = {} if file.attributes.modified_ns is None else {"X-OC-Mtime": "accepted"}
+        if result.dropped_versions:
+            accepted["X-Dropped-Versions"] = str(result.dropped_versions)
         etag = make_etag(result.digest)
         if dav.has_app_prefix:
             written = await self._resources.describe_written(dav.caller, result.file_id)

@@ -111,7 +111,13 @@ class Batch:
         if outcome.error_code:
             address = self._session.gateway.address
             return rpc.reported_error(outcome.error_code, outcome.status, outcome.message, address, outcome.facts)
-        uploaded = Uploaded(outcome.file_id, outcome.checksum, batch_item.size, outcome.version)
+        uploaded = Uploaded(
+            outcome.file_id,
+            outcome.checksum,
+            batch_item.size,
+            outcome.version,
+            dropped_versions=outcome.dropped_versions,
+        )
         try:
             uploaded.check(batch_item.checksum, batch_item.path.name)
         except CloudError as error:

@@ -54,7 +54,7 @@ class ClientDeduplication:
         reply = self._calls.call_with_retries(lambda: gateway.call(gateway.uploads.CopyContent, request), AWAY)
         if not reply.file_id:
             return None
-        return Uploaded(reply.file_id, checksum, file.file_size, reply.version, kept_bytes=file.file_size)
+        return Uploaded(reply.file_id, checksum, file.file_size, reply.version, file.file_size, reply.dropped_versions)
 
     def _find(self, contents: Sequence[pb.LocalContent]) -> Sequence[bool]:
         request = pb.FindContentsRequest(session_token=self._session.token, contents=contents)

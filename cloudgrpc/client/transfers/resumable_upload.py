@@ -262,7 +262,9 @@ class ResumableUpload:
                 reply = future.result()
             except grpc.RpcError as failure:
                 raise self._session.gateway.error_of(failure) from failure
-        uploaded = Uploaded(reply.file_id, reply.checksum, self._source.size, reply.version, self._kept_bytes)
+        uploaded = Uploaded(
+            reply.file_id, reply.checksum, self._source.size, reply.version, self._kept_bytes, reply.dropped_versions
+        )
         uploaded.check(self._source.checksum, self._status.filename)
         return uploaded
 

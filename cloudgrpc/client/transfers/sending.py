@@ -35,6 +35,8 @@ class Uploaded:
     # The number of bytes that weren't sent because the server already had them, from an interrupted upload or identical
     # content.
     kept_bytes: int = 0
+    # The number of the file's previous versions that the server deleted because storage was full.
+    dropped_versions: int = 0
 
     def check(self, checksum: str, name: str) -> None:
         """Compare the stored checksum with the local file's. Raises: UploadDiffers if they don't match."""

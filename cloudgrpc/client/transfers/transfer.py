@@ -54,6 +54,7 @@ class Transfers:
         *,
         limit_bytes_s: int | None = None,
         on_grown: OnGrown | None = None,
+        on_versions_dropped: Callable[[str, int], None] | None = None,
         owns_process: bool = True,
         flush: bool = False,
         deduplicate: bool = True,
@@ -70,6 +71,9 @@ class Transfers:
 
         `flush`: flush every download to disk. Otherwise only small files are flushed.
 
+        `on_versions_dropped`: called with a file's name and a count, if the server deleted previous versions of the
+        file to make room for it.
+
         `deduplicate`: pass False to send content even if the server says that it already has it.
 
         `prepare`: called with each opened file before it's uploaded. It may rename the file, or reject it by raising a
@@ -83,6 +87,7 @@ class Transfers:
         self._batch_downloads = BatchDownloads(session, self._calls)
         self.limit_bytes_s = limit_bytes_s
         self._on_grown = on_grown
+        self._on_versions_dropped = on_versions_dropped
         self._prepare = prepare
         self._sender = Sender(session, self._calls)
         self._deduplication = ClientDeduplication(session, self._calls, is_on=deduplicate)
@@ -150,12 +155,14 @@ class Transfers:
         if expected_version is not None:
             metadata.expected_version = expected_version
         is_resuming = bool(unfinished) and source.fingerprint(folder_id) in (unfinished or {})
-        copied = None if is_resuming else self._deduplicate(source, metadata, meter)
-        if copied:
-            return copied
-        if source.size > LONG_BYTES:
-            return self._upload_resumable(source, metadata, meter, unfinished or {})
-        return self._calls.call_with_retries(lambda: self._upload(source, metadata, meter), AWAY)
+        if copied := None if is_resuming else self._deduplicate(source, metadata, meter):
+            uploaded = copied
+        elif source.size > LONG_BYTES:
+            uploaded = self._upload_resumable(source, metadata, meter, unfinished or {})
+        else:
+            uploaded = self._calls.call_with_retries(lambda: self._upload(source, metadata, meter), AWAY)
+        self._report_dropped_versions(metadata.filename, uploaded)
+        return uploaded
 
     def upload_together(
         self, files: Sequence[tuple[Path, str]], meter: Meter = UNWATCHED
@@ -184,7 +191,12 @@ class Transfers:
         for batch_item in parcels:
             if isinstance(batch_item.outcome, Uploaded):
                 (meter.kept if batch_item.outcome.kept_bytes else meter.moved)(batch_item.size)
+                self._report_dropped_versions(batch_item.path.name, batch_item.outcome)
         return [result.outcome if isinstance(result, Parcel) else result for result in packed]
+
+    def _report_dropped_versions(self, name: str, uploaded: Uploaded) -> None:
+        if uploaded.dropped_versions and self._on_versions_dropped:
+            self._on_versions_dropped(name, uploaded.dropped_versions)
 
     def download_file(
         self, file_id: str, target: Path, meter: Meter = UNWATCHED, *, version: int = 0, is_exact: bool = False
@@ -321,7 +333,9 @@ class Transfers:
             reply = self._sender.send_small(head, pieces)
         else:
             reply = self._sender.send(self._session.gateway.upload, head, pieces)
-        uploaded = Uploaded(reply.file_id, reply.checksum, source.size, reply.version)
+        uploaded = Uploaded(
+            reply.file_id, reply.checksum, source.size, reply.version, dropped_versions=reply.dropped_versions
+        )
         # If the response to an earlier attempt was lost, the gateway already has the file and responds before we've
         # read all of it.
         if source.hashed == source.size:

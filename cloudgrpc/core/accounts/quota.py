@@ -6,9 +6,9 @@ reserves its full size, and gets a credit for the versions that its commit will 
 file loses a version in any other way. The upload then has an "ended credit": space that it must find when it commits.
 
 A new version uploaded by the owner may exceed the quota by the total size of the file's versions, including the one it
-replaces. With `auto_free`, any change by the owner may also exceed the quota by the size of the trash and all previous
-versions. This overdraft is repaid when the change is stored. Until then, it's recorded on the upload as an ended
-credit.
+replaces unless that is someone else's. With `auto_free`, any change by the owner may also exceed the quota by the size
+of the trash and all previous versions, unless the drive is already over quota. This overdraft is repaid when the change
+is stored. Until then, it's recorded on the upload as an ended credit. `making_room` decides what is deleted.
 """
 
 from __future__ import annotations
@@ -33,6 +33,18 @@ class QuotaBalance:
     # an overdraft.
     ended_credit_bytes: int = 0
     auto_free: bool = False
+    # The quota at the time that `auto_free` granted an overdraft, or None once that has been repaid.
+    overdrawn_quota_bytes: int | None = None
+
+    @property
+    def is_repaying(self) -> bool:
+        """Whether any excess is an overdraft that `auto_free` granted, and not the result of a lowered quota."""
+        return self.auto_free and self.overdrawn_quota_bytes == self.quota_bytes
+
+    @property
+    def may_auto_free(self) -> bool:
+        """Whether `auto_free` applies. If the quota was lowered, one byte would otherwise cost the whole excess."""
+        return self.is_repaying or (self.auto_free and self.used_bytes <= self.quota_bytes)
 
     @property
     def left_bytes(self) -> int:

@@ -26,7 +26,7 @@ from cloudgrpc.meta.backups import revocations
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import authors, entry_updates, tree
+from cloudgrpc.meta.files import authors, entry_updates, kept_items, tree
 from cloudgrpc.meta.files.models import Entry, Favourite, FormerState
 from cloudgrpc.meta.jobs import continuations, queue
 from cloudgrpc.meta.jobs.continuations import ITEMS_PER_STEP, Step
@@ -142,8 +142,9 @@ def erase_contents(account_id: str, root_id: str = "") -> None:
         uploads.abort(upload_id)
     entry_updates.apply([entry_updates.EraseDrive(account_id, root_id)])
     has_trash = Entry.select().where(Entry.account == account_id, Entry.trashed_at.is_null(False)).exists()
+    has_kept_items = kept_items.erase_until(account_id, until_at=None)
     has_jobs = queue.remove_for_account(account_id) == ROWS_PER_STEP
-    if len(upload_ids) == ITEMS_PER_STEP or has_trash or has_jobs:
+    if len(upload_ids) == ITEMS_PER_STEP or has_trash or has_kept_items or has_jobs:
         continuations.add(Step.ERASE_ACCOUNT, account_id)
 
 

@@ -281,7 +281,8 @@ def _active_accounts() -> Any:
 
 def _unreclaimable_bytes() -> Any:
     """Return the SQL for the used space that uploads can't reclaim. With `auto_free`, that's just live files."""
-    return Case(None, [(Account.auto_free, Entry.total_bytes)], Account.used_bytes)
+    may_auto_free = Account.auto_free & (Account.used_bytes <= Account.quota_bytes)
+    return Case(None, [(may_auto_free, Entry.total_bytes)], Account.used_bytes)
 
 
 def _is_newly_full() -> Any:

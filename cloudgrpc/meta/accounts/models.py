@@ -37,6 +37,8 @@ class Account(Table):
     property_bytes = BigIntegerField(default=0)
     # Whether trash and previous versions may be deleted automatically to make space for the owner's changes.
     auto_free = BooleanField(default=False)
+    # The quota that `auto_free` has let a change exceed, until the excess has been freed. See `QuotaBalance`.
+    overdrawn_quota_bytes = BigIntegerField(null=True)
     # The quota at the time the owner was warned that their drive is nearly full.
     warned_quota_bytes = BigIntegerField(null=True)
     # The root folder's ID, or "" if the account has been removed and its rows are being deleted.

@@ -114,6 +114,7 @@ def check_credit(claim: QuotaClaim, freed_bytes: int) -> bool:
     # The upload's size is already reserved, so it adds nothing to the balance.
     if not _can_overdraw(balance, claim, size_bytes=0, credit_bytes=claim.credit_bytes):
         raise _build_claim_error(balance, claim, claim.credit_bytes - freed_bytes)
+    _record_overdraft(claim.owner_id, balance)
     return True
 
 
@@ -171,7 +172,14 @@ def unreserve(owner_id: str, size_bytes: int) -> None:
 
 
 def charge(
-    principal: Principal, owner_id: str, name: str, size_bytes: int, freed_bytes: int = 0, *, file_id: str | None = None
+    principal: Principal,
+    owner_id: str,
+    name: str,
+    size_bytes: int,
+    freed_bytes: int = 0,
+    *,
+    file_id: str | None = None,
+    may_overdraw: bool = True,
 ) -> bool:
     """Add `size_bytes` to the used storage, and return whether this overdraws the quota.
 
@@ -196,10 +204,28 @@ def charge(
     # Release the reservations of any uploads that were just aborted.
     unreserve(owner_id, before.reserved_bytes - balance.reserved_bytes)
     is_overdrawn = not balance.fits(size_bytes - freed_bytes)
-    if is_overdrawn and not _can_overdraw(balance, claim, size_bytes):
-        raise _build_claim_error(balance, claim, size_bytes - freed_bytes)
+    if is_overdrawn:
+        if not (may_overdraw and _can_overdraw(balance, claim, size_bytes)):
+            raise _build_claim_error(balance, claim, size_bytes - freed_bytes)
+        _record_overdraft(owner_id, balance)
     _adjust_usage(owner_id, used_bytes=size_bytes)
     return is_overdrawn
+
+
+def overdraw(owner_id: str, size_bytes: int) -> None:
+    """Add to the used storage without a check, for one step of a copy whose total has already been granted."""
+    _record_overdraft(owner_id, get_balance(owner_id))
+    _adjust_usage(owner_id, used_bytes=size_bytes)
+
+
+def end_overdraft(owner_id: str) -> None:
+    """Record that `auto_free` has nothing left to repay."""
+    prepared.update_row(Account.account_id, owner_id, overdrawn_quota_bytes=None)
+
+
+def _record_overdraft(owner_id: str, balance: QuotaBalance) -> None:
+    if balance.may_auto_free and not balance.is_repaying:
+        prepared.update_row(Account.account_id, owner_id, overdrawn_quota_bytes=balance.quota_bytes)
 
 
 def has_storage_for(owner_id: str, size_bytes: int) -> bool:
@@ -359,7 +385,7 @@ def _can_overdraw(balance: QuotaBalance, claim: QuotaClaim, size_bytes: int, cre
     if open_uploads_fit and balance.can_replace(size_bytes + credit_bytes, all_versions_bytes):
         return True
     # The version being replaced can be deleted too, but `can_free` doesn't count it because it's still current.
-    return balance.auto_free and trash_and_versions.can_free(
+    return balance.may_auto_free and trash_and_versions.can_free(
         claim.owner_id, balance.compute_shortfall_bytes(size_bytes) - newest_version_bytes
     )
 
@@ -376,7 +402,7 @@ def _calculate_shortage(owner_id: str, balance: QuotaBalance, waiting_bytes: int
     excluded so that it isn't counted twice. `past_bytes` covers the trash and previous versions.
     """
     live_bytes, rejected_bytes = _read_live_and_rejected_bytes(owner_id, waiting_name) or (0, 0)
-    past_bytes = max(0, balance.used_bytes - live_bytes)
+    past_bytes = max(0, balance.used_bytes - live_bytes) if replace(balance, auto_free=True).may_auto_free else 0
     # With the `auto_free` setting, these are deleted automatically when an upload needs the space.
     freeable_bytes = past_bytes if balance.auto_free else 0
     kept_bytes = balance.used_bytes + balance.reserved_bytes - freeable_bytes
@@ -405,8 +431,9 @@ def _build_quota_error(
     enough_bytes = _calculate_shortage(owner_id, balance, claim.size_bytes, name).needed_bytes
     # Only mention a hold if space would have been freed without it. That requires either `auto_free`, or an upload that
     # replaces a file, whose own versions can be deleted.
-    usually_frees_storage = balance.auto_free or claim.file_id is not None
+    usually_frees_storage = balance.may_auto_free or claim.file_id is not None
     is_held = usually_frees_storage and bool(holds.list_timestamps(owner_id))
+    is_protected = bool(claim.file_id and trash_and_versions.list_protected_ids(claim.file_id, is_replaced=False))
     return QuotaExceeded(
         name=name,
         needed=needed,
@@ -414,6 +441,7 @@ def _build_quota_error(
         quota=quota,
         ended=format_day(ended_at) if ended_at else None,
         is_held=is_held or None,
+        is_protected=is_protected or None,
         trash=SizeFact(size_bytes=trash_bytes) if trash_bytes or past_usage.version_bytes else None,
         versions=SizeFact(size_bytes=past_usage.version_bytes),
         uploads=SizeFact(size_bytes=balance.reserved_bytes) if balance.reserved_bytes else None,
@@ -457,6 +485,7 @@ def _read_balance(owner_id: str) -> Any:
         _select_credit_sum(Upload.entry_id.is_null(False), owner_id).alias("credit_bytes"),
         _select_credit_sum(Upload.entry_id.is_null(), owner_id).alias("ended_credit_bytes"),
         Account.auto_free,
+        Account.overdrawn_quota_bytes,
     ).where(Account.account_id == owner_id)
 
 

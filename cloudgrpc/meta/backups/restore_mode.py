@@ -20,6 +20,7 @@ from cloudgrpc.meta.backups.models import Backup
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.events.models import Event
+from cloudgrpc.meta.files import kept_items
 from cloudgrpc.meta.models import Cluster, new_id
 from cloudgrpc.meta.nodes.models import Node
 from cloudgrpc.meta.payments import payment_rebuild
@@ -228,6 +229,7 @@ def _start_grace_periods(restored_at: int) -> None:
     now_us = now()
     Stray.update(first_seen_at=now_us).where(Stray.doomed_at.is_null()).execute()
     Chunk.update(unreferenced_at=now_us).where(Chunk.unreferenced_at >= restored_at).execute()
+    kept_items.reconcile(now_us)
     adopt_unknown_files()
 
 

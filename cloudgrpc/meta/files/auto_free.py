@@ -8,12 +8,11 @@ nothing.
 
 from __future__ import annotations
 
-from bisect import bisect_left
 from collections import defaultdict
-from itertools import accumulate
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
+from cloudgrpc.core.accounts import making_room
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.events import events
@@ -32,7 +31,7 @@ MAX_QUEUED_PATH_LENGTH = 400
 def set_enabled(principal: Principal, *, is_on: bool) -> None:
     """Turn `auto_free` on or off for the person's drive, and record an event if the setting changed."""
     if (
-        Account.update(auto_free=is_on)
+        Account.update(auto_free=is_on, overdrawn_quota_bytes=None)
         .where(Account.account_id == principal.account_id, Account.auto_free != is_on)
         .execute()
     ):
@@ -42,47 +41,44 @@ def set_enabled(principal: Principal, *, is_on: bool) -> None:
 def free_file_versions(owner_id: str, file_id: str) -> None:
     """Delete a file's oldest versions if its new version has put a drive without `auto_free` over quota.
 
-    With `auto_free`, this does nothing, because `repay_overdraft` frees storage from the whole drive instead.
+    This does nothing if `repay_overdraft` will free storage from the whole drive instead.
     """
     balance = quota.get_balance(owner_id)
-    if balance.auto_free or not balance.overdraft_bytes:
+    if balance.is_repaying or not balance.overdraft_bytes:
         return
-
-    # Return the shortest prefix of `versions` whose sizes cover the overdraft, or all of them if none does.
-    def take_enough(versions: list[tuple[str, int]]) -> list[tuple[str, int]]:
-        return versions[: bisect_left(list(accumulate(size for _, size in versions)), balance.overdraft_bytes) + 1]
-
-    previous = [
-        (version_id, size)
-        for version_id, size, is_newest in trash_and_versions.list_freeable_versions(file_id)
-        if not is_newest
-    ]
-    # Take the oldest versions that cover the overdraft, then select again among those, newest first. If a large version
-    # has to go anyway, this may spare smaller ones before it.
-    if chosen := take_enough(take_enough(previous)[::-1]):
-        size = changes.delete_versions(owner_id, [version_id for version_id, _ in chosen])
+    versions = trash_and_versions.list_freeable_versions(file_id)
+    if chosen := making_room.choose_file_versions(versions, balance.overdraft_bytes):
+        size = changes.delete_versions(owner_id, [version.version_id for version in chosen])
         event = kinds.VersionsDropped(
             path=tree.get_owner_path(file_id), file_id=file_id, versions=len(chosen), bytes=size
         )
         events.record(event, account_id=owner_id, by="")
 
 
-def repay_overdraft(principal: Principal, owner_id: str, path: str) -> None:
+def repay_overdraft(principal: Principal, owner_id: str, path: str, replaced_ids: Sequence[str] = ()) -> None:
     """Bring a locked drive back within its quota if the person's change at `path` has overdrawn it.
 
     This permanently deletes trash and previous versions, oldest first. It only applies to the owner's own changes, and
-    only if `auto_free` is on. `path` appears in the event. If there are many items to delete, the drive stays overdrawn
-    for a few seconds while later steps delete the rest.
+    only if the quota check granted an overdraft because of `auto_free`. `path` appears in the event, and `replaced_ids`
+    lists the files that got a new version. If there are many items to delete, the drive stays overdrawn for a few
+    seconds while later steps delete the rest.
     """
     balance = quota.get_balance(owner_id)
-    if principal.account_id != owner_id or not balance.auto_free or not balance.overdraft_bytes:
+    if principal.account_id != owner_id or not balance.is_repaying:
         return
-    items = trash_and_versions.find_oldest(owner_id, balance.overdraft_bytes, ITEMS_PER_STEP)
-    is_covered = sum(item.size_bytes for item in items) >= balance.overdraft_bytes
-    # Delete nothing unless the trash and previous versions can cover the whole overdraft. If they can't, the overdraft
-    # comes from a lowered quota, and the change itself needed no storage.
-    if is_covered or (len(items) == ITEMS_PER_STEP and trash_and_versions.can_free(owner_id, balance.overdraft_bytes)):
-        _delete(owner_id, items, balance.overdraft_bytes, path)
+    owed_bytes = balance.overdraft_bytes
+    protected_ids = {
+        version_id
+        for file_id in (replaced_ids if owed_bytes else ())
+        for version_id in trash_and_versions.list_protected_ids(file_id, is_replaced=True)
+    }
+    items = trash_and_versions.find_oldest(owner_id, owed_bytes, ITEMS_PER_STEP, protected_ids)
+    is_covered = sum(item.size_bytes for item in items) >= owed_bytes
+    # Delete nothing unless the trash and previous versions can cover the whole overdraft.
+    if items and (is_covered or (len(items) == ITEMS_PER_STEP and trash_and_versions.can_free(owner_id, owed_bytes))):
+        _delete(owner_id, items, owed_bytes, path)
+    else:
+        quota.end_overdraft(owner_id)
 
 
 def continue_repaying(owner_id: str, owed_bytes: int, path: str) -> None:
@@ -96,9 +92,11 @@ def continue_repaying(owner_id: str, owed_bytes: int, path: str) -> None:
     owed_bytes = min(owed_bytes, quota.get_balance(owner_id).overdraft_bytes)
     if items := trash_and_versions.find_oldest(owner_id, owed_bytes, ITEMS_PER_STEP):
         _delete(owner_id, items, owed_bytes, path)
+    else:
+        quota.end_overdraft(owner_id)
 
 
-def _delete(owner_id: str, items: Sequence[trash_and_versions.FreeableItem], owed_bytes: int, path: str) -> None:
+def _delete(owner_id: str, items: Sequence[making_room.FreeableItem], owed_bytes: int, path: str) -> None:
     """Permanently delete trash and previous versions. Queue another step if they don't cover `owed_bytes`."""
     size = sum(item.size_bytes for item in items)
     by_file = defaultdict[str, list[str]](list)
@@ -114,3 +112,5 @@ def _delete(owner_id: str, items: Sequence[trash_and_versions.FreeableItem], owe
     if size < owed_bytes:
         # Job subjects are indexed, and a full path could be too long for the index.
         continuations.add(Step.FREE_STORAGE, owner_id, owed_bytes - size, path[-MAX_QUEUED_PATH_LENGTH:])
+    else:
+        quota.end_overdraft(owner_id)

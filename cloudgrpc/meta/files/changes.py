@@ -13,7 +13,7 @@ from cloudgrpc.errors import FolderCycle, FolderNotEmpty, Missing, NameTaken, Ot
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import backup_deletions, entry_updates, preconditions, totals, tree
+from cloudgrpc.meta.files import backup_deletions, entry_updates, kept_items, preconditions, totals, tree
 from cloudgrpc.meta.files.descriptions import Folder
 from cloudgrpc.meta.files.entry_updates import DropEntries, MoveEntry, PurgeEntry, TrashEntry
 from cloudgrpc.meta.files.models import Entry, Version
@@ -136,7 +136,7 @@ def trash(principal: Principal, entry_id: str, conditions: DeleteConditions = NO
     # A backup access key bypasses the trash in its owner's drive.
     if tree.is_history_disabled(principal, entry.owner_id):
         backup_deletions.report_if_older_than_key(principal, entry)
-        purge(principal, entry_id, conditions)
+        purge(principal, entry_id, conditions, is_kept=True)
         return False
     check_removal(Entry.get_by_id(entry.entry_id), conditions)
     entry_updates.apply([TrashEntry(principal, entry)])
@@ -145,16 +145,22 @@ def trash(principal: Principal, entry_id: str, conditions: DeleteConditions = NO
     return True
 
 
-def purge(principal: Principal, entry_id: str, conditions: DeleteConditions = NO_CONDITIONS) -> int:
+def purge(
+    principal: Principal, entry_id: str, conditions: DeleteConditions = NO_CONDITIONS, *, is_kept: bool = False
+) -> int:
     """Permanently delete an entry and its contents, whether or not it's in the trash. Return the bytes freed.
 
     The freed storage is available immediately. The `purging` module deletes the rows later in small batches, after
-    which the chunks' grace period starts.
+    which the chunks' grace period starts. With `is_kept`, the owner can still restore the entry (see `kept_items`).
 
     Raises: the same errors as `trash`, and OwnerOnly if the entry belongs to someone else.
     """
     tree.lock([principal.account_id])
     if tree.find_trashed_root(principal, entry_id) is None:
+        if not is_kept and (item := kept_items.find(principal, entry_id)):
+            check_removal(item, conditions)
+            kept_items.erase([entry_id])
+            return 0
         live = tree.resolve_entry(principal, entry_id, conditions.kind_label).check_own().check_movable("file_id")
         path = live.owner_path
         change = FolderHistoryChange("deleted", live.path_entries)
@@ -163,8 +169,9 @@ def purge(principal: Principal, entry_id: str, conditions: DeleteConditions = NO
         path = tree.get_owner_path(entry_id)
         change = None
     check_removal(Entry.get_by_id(entry_id), conditions)
-    size = entry_updates.apply([PurgeEntry(principal, entry_id, live)])[entry_id]
-    record(kinds.EntryPurged(path=path, entry_id=entry_id, bytes=size), principal, principal.account_id, change=change)
+    size = entry_updates.apply([PurgeEntry(principal, entry_id, live, is_kept)])[entry_id]
+    event_kind = kinds.EntryKept if is_kept else kinds.EntryPurged
+    record(event_kind(path=path, entry_id=entry_id, bytes=size), principal, principal.account_id, change=change)
     return size
 
 
@@ -176,17 +183,26 @@ def drop_entries(account_id: str, entry_ids: Sequence[str]) -> dict[str, int]:
     return entry_updates.apply([DropEntries(account_id, entry_ids)])
 
 
-def delete_versions(owner_id: str, version_ids: Sequence[str]) -> int:
+def delete_versions(owner_id: str, version_ids: Sequence[str], *, is_kept: bool = False) -> int:
     """Permanently delete some previous versions of one file. Return the bytes freed.
 
     The versions are moved to a new entry that is marked as permanently deleted. The `purging` module then deletes their
-    rows in small batches. The caller must have locked the drive.
+    rows in small batches. With `is_kept`, that entry is a kept item (see `kept_items`), and `version_ids` must be in
+    order, newest first. The caller must have locked the drive.
     """
+    first = Version.get_by_id(version_ids[0])
     # Unfinished uploads to this file may have been relying on freeing these versions, which they no longer can.
-    quota.cancel_credits(owner_id, Version.get_by_id(version_ids[0]).entry_id)
+    quota.cancel_credits(owner_id, first.entry_id)
     totals.remove_versions(owner_id, version_ids)
+    batches = [Version.version_id.in_(batch) for batch in tree.split_batches(version_ids)]
+    # Extra versions, which are kept beyond the version limit, never count towards the quota.
+    sizes = [
+        size
+        for chosen in batches
+        for (size,) in rows(Version.select(Version.size_bytes).where(chosen & ~Version.is_extra))
+    ]
     moment = now()
-    purged_entry = Entry.create(
+    holder = Entry(
         entry_id=new_id(),
         account=owner_id,
         kind="file",
@@ -196,18 +212,39 @@ def delete_versions(owner_id: str, version_ids: Sequence[str]) -> int:
         modified_at=moment,
         purged_at=moment,
     )
-    count = 0
-    size = 0
-    for batch in tree.split_batches(version_ids):
-        chosen = Version.version_id.in_(batch)
-        # Extra versions, which are kept beyond the version limit, never count towards the quota.
-        counted = rows(Version.select(Version.size_bytes).where(chosen & ~Version.is_extra))
-        count = count + len(counted)
-        size = size + sum(size_bytes for (size_bytes,) in counted)
-        Version.update(entry=purged_entry.entry_id, is_extra=False).where(chosen).execute()
-    quota.release(owner_id, size)
-    quota.adjust_item_counts(owner_id, item_limits.ItemCounts(versions=-count))
-    return size
+    if is_kept and any(sizes):
+        holder = _build_kept_holder(first, sum(sizes), moment)
+    holder.save(force_insert=True)
+    for chosen in batches:
+        is_extra = holder.kept_at is not None and Version.is_extra
+        Version.update(entry=holder.entry_id, is_extra=is_extra).where(chosen).execute()
+    quota.release(owner_id, sum(sizes))
+    quota.adjust_item_counts(owner_id, item_limits.ItemCounts(versions=-len(sizes)))
+    return sum(sizes)
+
+
+def _build_kept_holder(newest: Version, size_bytes: int, moment: int) -> Entry:
+    """Return an unsaved entry for a file's replaced versions. It can also be restored as a file of its own."""
+    file = Entry.get_by_id(newest.entry_id)
+    return Entry(
+        entry_id=new_id(),
+        account=file.account_id,
+        kind="file",
+        **name_columns(file.name),
+        version_id=newest.version_id,
+        created_at=file.created_at,
+        modified_at=newest.created_at,
+        is_foreign=file.is_foreign,
+        is_hidden=file.is_hidden,
+        entered_at=file.entered_at,
+        trashed_from_id=file.parent_id,
+        trashed_path=tree.get_owner_path(file.entry_id).rpartition("/")[0] or "/",
+        purged_at=moment,
+        kept_at=moment,
+        kept_bytes=size_bytes,
+        kept_entries=1,
+        replaced_file_id=file.entry_id,
+    )
 
 
 def lock_entry(principal: Principal, entry_id: str, what: str = "File") -> AccessibleEntry:

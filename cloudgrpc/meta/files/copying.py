@@ -97,7 +97,8 @@ def copy(principal: Principal, entry_id: str, to: CopyTarget, limits: DriveLimit
     if to.is_for_sharing:
         _record_shared_copy(principal, source)
     # With `auto_free`, the copy may have exceeded the quota. If so, delete the oldest trash and versions to make room.
-    auto_free.repay_overdraft(principal, target.owner_id, join_path(target.owner_path, name))
+    replaced_ids = [existing.entry_id] if existing else []
+    auto_free.repay_overdraft(principal, target.owner_id, join_path(target.owner_path, name), replaced_ids)
     return copied
 
 
@@ -171,8 +172,8 @@ def _replace_file(
     principal: Principal, source: AccessibleEntry, existing: ChildEntry, target: AccessibleEntry, keep: int
 ) -> EntryCopyResult:
     number, size_bytes = _add_version(principal, source, existing, target, keep)
-    keep = versions.get_limit(principal, target.owner_id, keep)
-    versions.prune(target.owner_id, existing.entry_id, join_path(target.owner_path, existing.name), number, keep)
+    path = join_path(target.owner_path, existing.name)
+    versions.prune_after_write(principal, target.owner_id, existing.entry_id, path, newest=number, keep=keep)
     return EntryCopyResult(existing.entry_id, 1, 0, size_bytes)
 
 

@@ -10,7 +10,7 @@ everything else consistent:
 - A hidden photo stays hidden when its content replaces another file's, or when it can't return to its hidden folder.
 - `media` queues previews when a new name or version makes a file a photo.
 - `Entry.is_foreign` records who placed a file, because only the owner's sidecar files may affect photos.
-- A permanent deletion frees its quota.
+- A permanent deletion frees its quota, and erases what `kept_items` has of its files.
 
 Triggers maintain change tokens and folder sizes.
 """
@@ -28,7 +28,7 @@ from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import now, prefer_indexes
-from cloudgrpc.meta.files import audiences, large_deletions, mass_changes, tree, undo_log
+from cloudgrpc.meta.files import audiences, kept_items, large_deletions, mass_changes, tree, undo_log
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.names import name_columns
 from cloudgrpc.meta.links import albums, withdrawals
@@ -84,6 +84,23 @@ class PurgeEntry:
     entry_id: str
     # None if the entry is in the trash.
     live_entry: AccessibleEntry | None
+    # True for a live entry that a backup key would otherwise have moved to the trash. See `kept_items`.
+    is_kept: bool = False
+
+
+@dataclass(frozen=True)
+class ReviveEntry:
+    """Move a kept item to the trash. The caller has charged the quota, and added it to the counts and totals."""
+
+    entry_id: str
+    kept_at: int
+
+
+@dataclass(frozen=True)
+class DiscardHolder:
+    """Erase a kept item whose replaced versions have gone back to their file."""
+
+    entry_id: str
 
 
 @dataclass(frozen=True)
@@ -224,6 +241,8 @@ Update = (
     | TrashEntry
     | RestoreEntry
     | PurgeEntry
+    | ReviveEntry
+    | DiscardHolder
     | DropEntries
     | SetVersion
     | RevertVersion
@@ -286,6 +305,10 @@ def _apply_one(update: Update, batch: _Batch) -> None:  # noqa: C901, PLR0912 - 
             _restore(update, batch)
         case PurgeEntry():
             _purge(update, batch)
+        case ReviveEntry():
+            _revive(update)
+        case DiscardHolder():
+            prepared.update_row(Entry.entry_id, update.entry_id, version_id=None, kept_bytes=None)
         case DropEntries():
             _drop(update, batch)
         case SetVersion():
@@ -306,7 +329,7 @@ def _apply_one(update: Update, batch: _Batch) -> None:  # noqa: C901, PLR0912 - 
             columns = name_columns(update.name)
             prepared.update_row(Entry.entry_id, update.entry_id, **columns, trashed_path=update.trashed_path)
         case DetachFolders():
-            _mark_purged(batch.moment, update.folder_ids)
+            _detach_folders(batch.moment, update.folder_ids)
         case EraseDrive():
             _mark_drive_purged(update.account_id, update.root_id, batch.moment)
         case _:
@@ -422,7 +445,42 @@ def _purge(update: PurgeEntry, batch: _Batch) -> None:
         withdrawals.record_deletion(update.live_entry)
     # The undo record lets a rewind list what it can't bring back.
     batch.record_state(update.owner, update.entry_id)
-    _drop(DropEntries(update.owner.account_id, [update.entry_id]), batch)
+    owner_id = update.owner.account_id
+    _drop(DropEntries(owner_id, [update.entry_id]), batch)
+    if update.is_kept and update.live_entry:
+        _keep(update.owner, update.live_entry, batch)
+    else:
+        kept_items.erase_replaced_versions(owner_id, update.entry_id)
+
+
+def _keep(principal: Principal, entry: AccessibleEntry, batch: _Batch) -> None:
+    # `large_deletions.finish` corrects the count for a large folder.
+    limit = large_deletions.MAX_COUNTED_BY_WRITER
+    descendant_count = tree.count_descendants([entry.entry_id], limit) if entry.is_folder else 0
+    prepared.update_row(
+        Entry.entry_id,
+        entry.entry_id,
+        kept_at=batch.moment,
+        kept_bytes=batch.freed_bytes[entry.entry_id],
+        kept_entries=1 + descendant_count,
+        trashed_from_id=entry.parent_id,
+        trashed_path="/" + "/".join(entry.owner_names[:-1]),
+        trashed_by=tree.get_device_id(principal),
+        deleted_by="",
+    )
+
+
+def _revive(update: ReviveEntry) -> None:
+    prepared.update_row(
+        Entry.entry_id,
+        update.entry_id,
+        trashed_at=update.kept_at,
+        purged_at=None,
+        kept_at=None,
+        kept_bytes=None,
+        kept_entries=0,
+        replaced_file_id="",
+    )
 
 
 def _drop(update: DropEntries, batch: _Batch) -> None:
@@ -501,13 +559,16 @@ def _write_version(file_id: str, version_id: str, moment: int, source_id: str) -
     return Entry.update(version_id=version_id, modified_at=moment, is_hidden=is_hidden).where(Entry.entry_id == file_id)
 
 
-def _purge_query(moment: int) -> Any:
-    return Entry.update(parent=None, trashed_at=None, trashed_from_id=None, purged_at=moment)
+def _purge_query(moment: int, kept_at: Any = None) -> Any:
+    return Entry.update(parent=None, trashed_at=None, trashed_from_id=None, purged_at=moment, kept_at=kept_at)
 
 
 @prepared.change
-def _mark_purged(moment: int, ids: Sequence[str]) -> Any:
-    return _purge_query(moment).where(Entry.entry_id.in_(ids))
+def _detach_folders(moment: int, ids: Sequence[str]) -> Any:
+    """Mark folders as purged. They inherit their parent's `kept_at`, from which their chunks' grace period counts."""
+    parent = Entry.alias("purged_parent")
+    kept_at = parent.select(parent.kept_at).where(parent.entry_id == Entry.parent)
+    return _purge_query(moment, kept_at).where(Entry.entry_id.in_(ids))
 
 
 def _mark_drive_purged(account_id: str, root_id: str, moment: int) -> None:

@@ -25,7 +25,7 @@ from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now, prefer_indexes, refresh_stamps
 from cloudgrpc.meta.encryption.sealing import Rewrapper
-from cloudgrpc.meta.files import entry_updates, favourites, purging, tree, undo_log
+from cloudgrpc.meta.files import entry_updates, favourites, kept_items, purging, tree, undo_log
 from cloudgrpc.meta.files.entry_updates import AttachCopy, DetachFolders, DropEntries
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.names import name_columns
@@ -197,11 +197,13 @@ def fill(draft: Draft, originals: Sequence[Original]) -> StepResult:
         owner_id, ItemCounts(entries=len(clones), versions=result.file_count), actor_id=principal.account_id
     )
     if draft.may_overdraw:
-        quota.release(owner_id, -result.size_bytes)
+        quota.overdraw(owner_id, result.size_bytes)
     else:
         quota.charge(principal, owner_id, request.name, result.size_bytes)
     # Each copy also cleans up rows of permanently deleted entries. Otherwise, a loop that copies and deletes would
     # outrun maintenance. The number is doubled because the sweep processes each folder twice.
+    if tree.is_history_disabled(principal, owner_id):
+        kept_items.erase_surplus(owner_id)
     purging.sweep_for_copy(owner_id, 2 * (len(originals) + 1))
     if request.former_owner:
         add_transferred(clones, owner_id, now())
@@ -270,6 +272,7 @@ def discard(top_id: str) -> None:
         # If the account was removed, its counters have already been reset.
         is_removed = not Account.get_by_id(top.account_id).root_id
         entry_updates.apply([DetachFolders([top_id]) if is_removed else DropEntries(top.account_id, [top_id])])
+        quota.end_overdraft(top.account_id)
     queue.remove(jobs.COPY, top_id)
 
 

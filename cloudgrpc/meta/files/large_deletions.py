@@ -36,6 +36,7 @@ class DeletedContents:
     entry_id: str
     items: ItemCounts
     totals: totals.DriveSums
+    purged_at: int
 
 
 def subtract(owner_id: str, entry_ids: Sequence[str]) -> None:
@@ -63,10 +64,10 @@ def count_next(owner_id: str = "") -> DeletedContents | None:
     found = _find_next_queued(owner_id)
     if found is None:
         return None
-    its_owner_id, entry_id = found
+    its_owner_id, entry_id, purged_at = found
     prefer_indexes()
     return DeletedContents(
-        its_owner_id, entry_id, item_counts.count_subtrees([entry_id]), totals.count_subtrees([entry_id])
+        its_owner_id, entry_id, item_counts.count_subtrees([entry_id]), totals.count_subtrees([entry_id]), purged_at
     )
 
 
@@ -75,6 +76,10 @@ def finish(contents: DeletedContents) -> None:
     tree.lock([contents.owner_id])
     if queue.get_state(jobs.DELETION, contents.entry_id) is None:
         return
+    # A kept folder may have been restored, changed and deleted again since it was counted.
+    is_same_deletion = (Entry.entry_id == contents.entry_id) & (Entry.purged_at == contents.purged_at)
+    if not Entry.update(kept_entries=contents.items.entries).where(is_same_deletion).execute():
+        return
     queue.remove(jobs.DELETION, contents.entry_id)
     # If the account was removed, its counters have already been reset.
     if Account.get_by_id(contents.owner_id).root_id:
@@ -82,8 +87,16 @@ def finish(contents: DeletedContents) -> None:
         totals.subtract(contents.owner_id, contents.totals)
 
 
-@prepared.row(tuple[str, str])
+def cancel(entry_id: str) -> bool:
+    """Remove the job of a kept entry that is being restored. Return whether it had one, and so is still counted."""
+    if queue.get_state(jobs.DELETION, entry_id) is None:
+        return False
+    queue.remove(jobs.DELETION, entry_id)
+    return True
+
+
+@prepared.row(tuple[str, str, int])
 def _find_next_queued(owner_id: str) -> Any:
     is_queued = Entry.entry_id.in_(detached.select_entry_ids(jobs.DELETION))
-    query = Entry.select(Entry.account, Entry.entry_id)
+    query = Entry.select(Entry.account, Entry.entry_id, Entry.purged_at)
     return query.where(is_queued, cast("Any", owner_id).in_(["", Entry.account])).limit(1)

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import Missing, OwnerOnly
 from cloudgrpc.meta.db import prefer_indexes
-from cloudgrpc.meta.files import preconditions, totals, trash, tree, versions
+from cloudgrpc.meta.files import kept_items, preconditions, totals, trash, tree, versions
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -28,6 +28,8 @@ class Loss:
     folder_count: int = 0
     # Set only if previous versions are deleted without their files.
     version_count: int = 0
+    # Set only for the whole trash. The change token doesn't cover kept items.
+    kept_count: int = 0
 
 
 def preview_entries(principal: Principal, entry_ids: Sequence[str]) -> list[Loss]:
@@ -36,7 +38,7 @@ def preview_entries(principal: Principal, entry_ids: Sequence[str]) -> list[Loss
     losses = []
     for entry_id in dict.fromkeys(entry_ids):
         with suppress(Missing, OwnerOnly):
-            if tree.find_trashed_root(principal, entry_id) is None:
+            if tree.find_trashed_root(principal, entry_id) is None and not kept_items.find(principal, entry_id):
                 tree.resolve_entry(principal, entry_id).check_own()
             token = preconditions.read_entry_token(entry_id)
             losses.append(_from_totals(entry_id, token, totals.count_subtrees([entry_id])))
@@ -47,9 +49,10 @@ def preview_trash(principal: Principal) -> Loss:
     """Count the person's own trash. Raises: AccessKeyConfined."""
     trash.check_unconfined(principal)
     prefer_indexes()
-    return _from_totals(
-        "", preconditions.read_trash_token(principal.account_id), totals.count_trash(principal.account_id)
-    )
+    token = preconditions.read_trash_token(principal.account_id)
+    kept = kept_items.get_usage(principal.account_id)
+    loss = _from_totals("", token, totals.count_trash(principal.account_id))
+    return replace(loss, kept_count=kept.item_count if kept else 0)
 
 
 def preview_previous_versions(principal: Principal, entry_id: str) -> Loss:

@@ -33,7 +33,8 @@ def check(if_match: str, current_token: Callable[[], str], name: str) -> None:
 def read_entry_token(entry_id: str) -> str:
     """Return the token for deleting a file or folder, which may be in the trash."""
     top_id, _ = tree.get_path_entries(entry_id)[0]
-    trashed_at = Entry.get_by_id(top_id).trashed_at
+    top = Entry.get_by_id(top_id)
+    trashed_at = top.trashed_at or top.kept_at
     return make_entry_token(entry_id, Entry.get_by_id(entry_id).stamp, trashed_at, change_tokens.get_fingerprint())
 
 

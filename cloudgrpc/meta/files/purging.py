@@ -1,7 +1,7 @@
 """Delete the rows of permanently deleted entries in small batches, and start their chunks' grace period.
 
 Drives aren't locked, because clients can't access permanently deleted entries. Only another sweep can change these rows
-concurrently.
+concurrently. Kept items (see `kept_items`) are left alone until they're erased.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from collections import defaultdict
 from functools import partial
 from typing import TYPE_CHECKING, Any, cast
 
-from peewee import chunked, fn
+from peewee import Case, chunked, fn
 
 from cloudgrpc.core import jobs
 from cloudgrpc.meta import prepared
@@ -25,8 +25,8 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.prepared import Row
 
-    # (version ID, position, chunk ID, owner ID)
-    _Extent = tuple[str, int, str, str]
+    # (version ID, position, chunk ID, owner ID, `Entry.kept_at`)
+    _Extent = tuple[str, int, str, str, int | None]
 
 # The maximum number of rows processed in one step.
 MAX_ROWS = 1000
@@ -118,18 +118,23 @@ def _release_extents(extents: Sequence[_Extent], delete: Callable[[], list[str]]
 
     The `delete` callback deletes the extents and returns the IDs of the chunks they referenced.
     """
-    chunks: dict[str, str | None] = {chunk_id: owner_id for _, _, chunk_id, owner_id in extents}
+    moment = now()
+    # Each chunk's owner, and the start of its grace period. A kept item has already had that time since its deletion.
+    chunks: dict[str, tuple[str | None, int]] = {}
+    for _, _, chunk_id, owner_id, kept_at in extents:
+        _, other_at = chunks.get(chunk_id, (None, 0))
+        chunks[chunk_id] = owner_id, max(other_at, min(kept_at or moment, moment))
     # Without these locks, two sweeps deleting a chunk's last two extents would each still see the other's extent, and
     # the chunk's grace period would never start.
     _lock_chunks(sorted(chunks))
     # Background encryption may have replaced some of the chunks before they were locked.
     replacements = set(delete()) - chunks.keys()
     _lock_chunks(sorted(replacements))
-    by_owner = defaultdict(list)
-    for chunk_id, owner_id in (chunks | dict.fromkeys(replacements)).items():
-        by_owner[owner_id].append(chunk_id)
-    for owner_id, chunk_ids in by_owner.items():
-        _mark_unreferenced(now(), owner_id, chunk_ids)
+    groups = defaultdict(list)
+    for chunk_id, group in (chunks | dict.fromkeys(replacements, (None, moment))).items():
+        groups[group].append(chunk_id)
+    for (last_owner_id, released_at), chunk_ids in groups.items():
+        _mark_released(released_at, last_owner_id, chunk_ids)
 
 
 def _delete_extents(extents: Sequence[_Extent]) -> list[str]:
@@ -153,7 +158,11 @@ def _delete_empty_folders(folders: Sequence[str]) -> int:
 
 
 def _select_extents() -> Any:
-    return Extent.select(Extent.version, Extent.position, Extent.chunk, Entry.account).join(Version).join(Entry)
+    folder = Entry.alias("folder")
+    kept_at = fn.COALESCE(Entry.kept_at, folder.select(folder.kept_at).where(folder.entry_id == Entry.parent))
+    return (
+        Extent.select(Extent.version, Extent.position, Extent.chunk, Entry.account, kept_at).join(Version).join(Entry)
+    )
 
 
 def _is_extent_at(version_id: str, position: int) -> Any:
@@ -168,7 +177,7 @@ def _is_extent_of_files(ids: Sequence[str]) -> Any:
 def _lock_purged_roots(limit: int, owner_id: str) -> Any:
     query = Entry.select(Entry.entry_id, Entry.kind)
     query = query.where(Entry.purged_at.is_null(False), cast("Any", owner_id).in_(["", Entry.account]))
-    query = query.where(Entry.entry_id.not_in(detached.select_entry_ids(jobs.DELETION)))
+    query = query.where(Entry.kept_bytes.is_null(), Entry.entry_id.not_in(detached.select_entry_ids(jobs.DELETION)))
     return locked(query.order_by(Entry.purged_at, Entry.entry_id).limit(limit))
 
 
@@ -182,7 +191,7 @@ def _list_non_empty_folders(ids: Sequence[str]) -> Any:
     return Entry.select(Entry.parent).distinct().where(Entry.parent.in_(ids))
 
 
-@prepared.rows(tuple[str, int, str, str])
+@prepared.rows(tuple[str, int, str, str, int | None])
 def _list_extents(ids: Sequence[str], limit: int) -> Any:
     return _select_extents().where(Version.entry.in_(ids)).limit(limit)
 
@@ -198,10 +207,18 @@ def _lock_chunks(ids: Sequence[str]) -> Any:
 
 
 @prepared.change
-def _mark_unreferenced(moment: int, owner_id: str | None, ids: Sequence[str]) -> Any:
-    return Chunk.update(unreferenced_at=moment, account_id=owner_id).where(
-        Chunk.chunk_id.in_(ids) & ~fn.EXISTS(Extent.select(Extent.chunk).where(Extent.chunk == Chunk.chunk_id))
-    )
+def _mark_released(moment: int, owner_id: str | None, ids: Sequence[str]) -> Any:
+    """Start the grace period of the chunks that are now unused, and record `moment` for the others.
+
+    A kept item may be the last user of a chunk that a copy of the file needed long after the item was deleted.
+    """
+    is_used = fn.EXISTS(Extent.select(Extent.chunk).where(Extent.chunk == Chunk.chunk_id))
+    latest_at = Case(None, [(Chunk.released_at > moment, Chunk.released_at)], moment)
+    return Chunk.update(
+        released_at=Case(None, [(is_used, latest_at)]),
+        unreferenced_at=Case(None, [(~is_used, latest_at)]),
+        account_id=Case(None, [(~is_used, owner_id)], Chunk.account_id),
+    ).where(Chunk.chunk_id.in_(ids))
 
 
 # The next two queries read the chunk IDs of extents that are about to be deleted.

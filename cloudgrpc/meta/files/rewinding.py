@@ -33,8 +33,10 @@ from cloudgrpc.errors import (
     NameTaken,
     NotInTrash,
     PathTooLong,
+    QuotaExceeded,
     RewindSuperseded,
     TooDeep,
+    TooManyItems,
 )
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import notifications
@@ -47,6 +49,7 @@ from cloudgrpc.meta.files import (
     changes,
     entry_updates,
     holds,
+    kept_restores,
     mass_changes,
     preconditions,
     trash,
@@ -74,7 +77,7 @@ HOLD_US = DAY_US
 DEVICE_HOLD_US = mass_changes.HOLD_US
 
 # Errors that a step raises before it has changed anything.
-_STEP_ERRORS = (Missing, NotInTrash, NameTaken, FolderCycle, TooDeep, PathTooLong)
+_STEP_ERRORS = (Missing, NotInTrash, NameTaken, FolderCycle, TooDeep, PathTooLong, QuotaExceeded, TooManyItems)
 
 
 @dataclass(frozen=True)
@@ -374,6 +377,7 @@ def _apply_in_order(plan: RewindPlan, steps: Sequence[RewindStep], limits: Drive
         if step.goes_to_trash and _has_changed_contents(step.entry_id, job.began_at):
             return RewindProgress(taken_count, needs_new_plan=True)
         try:
+            kept_restores.prepare_rewind(job, step.entry_id, step.version_id)
             _apply_step(job, step, limits)
         except _STEP_ERRORS:
             return RewindProgress(taken_count, failed_id=step.entry_id, needs_new_plan=True)

@@ -101,7 +101,7 @@ def prune(
     is an empty one that the user has just created, which happens because programs truncate a file before writing to it.
     """
     # Do this first, because the quota check relied on the storage it frees.
-    versions.prune(owner_id, file_id, path, number, versions.get_limit(principal, owner_id, keep))
+    versions.prune_after_write(principal, owner_id, file_id, path, newest=number, keep=keep)
     if write.only_if_changed and number > 1 and _list_newest_sizes(file_id)[1:] == [0]:
         earlier = _list_newest_versions(file_id)[1]
         if _is_truncation(principal, earlier):
@@ -257,7 +257,7 @@ def _finish_save(principal: Principal, file_id: str, limits: DriveLimits, write:
     file = tree.resolve_entry(principal, file_id)
     file_id, number = reconcile_version(principal, file.owner_id, file_id, write)
     prune(principal, file.owner_id, file_id, file.owner_path, number=number, keep=limits.keep_versions, write=write)
-    auto_free.repay_overdraft(principal, file.owner_id, file.owner_path)
+    auto_free.repay_overdraft(principal, file.owner_id, file.owner_path, [file_id])
     return file_id
 
 

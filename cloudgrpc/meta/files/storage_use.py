@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 from peewee import fn
 
 from cloudgrpc.meta import prepared
+from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import prefer_indexes
 from cloudgrpc.meta.files import totals, tree
@@ -56,7 +57,8 @@ class StorageBreakdown:
 def get_summary(account_id: str) -> StorageUsage:
     """Return the account's quota and how much of it is used."""
     account = Account.get_by_id(account_id)
-    freeable_bytes = account.used_bytes - _get_live_bytes(account.root_id) if account.auto_free else 0
+    may_auto_free = account.auto_free and quota.get_balance(account_id).may_auto_free
+    freeable_bytes = account.used_bytes - _get_live_bytes(account.root_id) if may_auto_free else 0
     if account.reserved_bytes:
         freeable_bytes += sum(reservation.unsent_bytes for reservation in reservations.list_reclaimable(account_id))
     return StorageUsage(

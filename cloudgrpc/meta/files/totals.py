@@ -102,6 +102,16 @@ def remove_versions(account_id: str, version_ids: Sequence[str]) -> None:
     subtract(account_id, _sum_groups(_list_version_groups(version_ids)))
 
 
+def add(account_id: str, restored: DriveSums) -> None:
+    """Undo `subtract` for a kept item that is being restored."""
+    _apply_delta(account_id, restored, 1)
+
+
+def add_versions(account_id: str, version_ids: Sequence[str]) -> None:
+    """Undo `remove_versions` for versions that have just returned to their file."""
+    add(account_id, _sum_groups(_list_version_groups(version_ids)))
+
+
 def recount() -> None:
     """Recompute the totals for all drives. Data from an earlier release or a backup doesn't include them."""
     DriveTotal.delete().execute()

@@ -38,6 +38,7 @@ from cloudgrpc.meta.files import (
     changes,
     displaced_entries,
     entry_updates,
+    kept_items,
     large_deletions,
     mass_changes,
     moved_originals,
@@ -80,6 +81,8 @@ class TrashRecord:
     # Set if someone else deleted the entry.
     deleted_by_email: str = ""
     deleted_by_name: str = ""
+    # Whether the entry contains the versions of a file that a backup key replaced. See `kept_items`.
+    is_replaced: bool = False
 
 
 @dataclass(frozen=True)
@@ -311,7 +314,7 @@ def restore_since(
 
 
 def get_last_trashed_at(principal: Principal, if_match: str = "") -> int:
-    """Return the latest timestamp in the person's trash. It can be in the future if the clock was ahead.
+    """Return the latest timestamp in the person's trash or kept items. It's in the future if the clock was ahead.
 
     `if_match` is checked in the same snapshot. `empty` skips anything trashed after the returned timestamp, so each of
     its transactions only deletes what the token covers.
@@ -321,7 +324,8 @@ def get_last_trashed_at(principal: Principal, if_match: str = "") -> int:
     check_unconfined(principal)
     preconditions.check(if_match, lambda: preconditions.read_trash_token(principal.account_id), name="")
     is_own_trash = (Entry.account == principal.account_id) & Entry.trashed_at.is_null(False)
-    return int(Entry.select(fn.MAX(Entry.trashed_at)).where(is_own_trash).scalar() or 0)
+    last_trashed_at = int(Entry.select(fn.MAX(Entry.trashed_at)).where(is_own_trash).scalar() or 0)
+    return max(last_trashed_at, kept_items.get_last_kept_at(principal.account_id))
 
 
 def empty(principal: Principal, until: int, limit: int) -> EmptyTrashResult:
@@ -341,6 +345,13 @@ def empty(principal: Principal, until: int, limit: int) -> EmptyTrashResult:
     size = sum(changes.drop_entries(principal.account_id, ids).values())
     changes.record(kinds.TrashEmptied(entries=len(ids), bytes=size), principal, principal.account_id)
     return EmptyTrashResult(len(ids), size)
+
+
+def empty_kept(principal: Principal, until: int) -> bool:
+    """Erase a batch of the user's items that were kept at or before `until`. Return whether there may be more."""
+    check_unconfined(principal)
+    tree.lock([principal.account_id])
+    return kept_items.erase_until(principal.account_id, until)
 
 
 def find_expired(age_us: int, limit: int) -> list[tuple[str, str]]:

@@ -10,6 +10,8 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import SQL, Tuple, fn
 
+from cloudgrpc.core.accounts import making_room
+from cloudgrpc.core.accounts.making_room import ContentKind, FileVersion, FreeableItem, Shortage
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import rows
@@ -19,7 +21,7 @@ from cloudgrpc.meta.files.holds import covers_trash, covers_version, list_timest
 from cloudgrpc.meta.files.models import Entry, Version
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Set
 
 # The maximum number of items that `can_free` adds up before it falls back to measuring the whole history.
 QUICK_CHECK_ITEMS = 1000
@@ -44,18 +46,6 @@ class TrashAndVersionUsage:
         return self.trash_bytes + self.version_bytes
 
 
-@dataclass(frozen=True, order=True)
-class FreeableItem:
-    """An entry in the trash, or a previous version of a file."""
-
-    # When the item was deleted or replaced.
-    ended_at: int
-    entry_id: str
-    # Empty for an entry in the trash.
-    version_id: str
-    size_bytes: int
-
-
 @dataclass
 class _UsageCache:
     usage: TrashAndVersionUsage | None = None
@@ -66,18 +56,31 @@ def is_freeable() -> Any:
     return ~Version.is_extra & ~covers_version()
 
 
-@prepared.rows(tuple[str, int, bool])
+@prepared.rows(FileVersion)
 def list_freeable_versions(file_id: str) -> Any:
-    """Return (ID, size, is newest) for each version that may be deleted to free storage, oldest first."""
-    query = Version.select(Version.version_id, Version.size_bytes, Version.version_id == Entry.version_id)
-    query = query.join(Entry, on=(Entry.entry_id == Version.entry))
+    """Return a file's versions that may be deleted to free storage, oldest first."""
+    later = Version.alias()
+    later_count = later.select(fn.COUNT(later.number)).where(
+        later.entry == Version.entry, later.number > Version.number
+    )
+    # `made_by` is "" for a link visitor, and for old versions, which date from when only owners could write.
+    is_by_owner = (Version.made_by == Account.email) | ((Version.made_by == "") & ~Version.is_foreign)
+    query = Version.select(
+        Version.version_id, Version.size_bytes, is_by_owner.alias("is_by_owner"), later_count.alias("later_count")
+    )
+    query = query.join(Entry, on=(Entry.entry_id == Version.entry)).join(Account)
     return query.where(Version.entry == file_id, is_freeable()).order_by(Version.number)
 
 
 def get_replaceable_bytes(file_id: str | None) -> tuple[int, int]:
     """Return the bytes that could be freed for a file's next version: (newest version, all versions)."""
-    versions = list_freeable_versions(file_id) if file_id else []
-    return sum(size for _, size, is_newest in versions if is_newest), sum(size for _, size, _ in versions)
+    return making_room.sum_replaceable_bytes(list_freeable_versions(file_id) if file_id else [])
+
+
+def list_protected_ids(file_id: str, *, is_replaced: bool) -> list[str]:
+    """Return the IDs of a file's versions for which `making_room.is_protected` is true."""
+    versions = list_freeable_versions(file_id)
+    return [version.version_id for version in versions if making_room.is_protected(version, is_replaced=is_replaced)]
 
 
 def measure(owner_id: str) -> TrashAndVersionUsage:
@@ -99,22 +102,20 @@ def measure(owner_id: str) -> TrashAndVersionUsage:
     return cache.usage
 
 
-def find_oldest(owner_id: str, needed_bytes: int, limit: int) -> list[FreeableItem]:
-    """Return up to `limit` items, earliest deleted or replaced first, stopping once they cover `needed_bytes`.
+def iter_oldest(owner_id: str) -> Iterator[FreeableItem]:
+    """Yield the trash entries and previous versions that no hold protects, earliest deleted or replaced first."""
+    return heapq.merge(_iter_trash(owner_id), _iter_previous_versions(owner_id))
 
-    The items are trash entries and previous versions, for `auto_free` to delete. They may add up to less if there
-    aren't enough. Anything protected by a rewind hold is left out.
+
+def find_oldest(
+    owner_id: str, needed_bytes: int, limit: int, protected_ids: Set[str] = frozenset()
+) -> list[FreeableItem]:
+    """Return up to `limit` items for `auto_free` to delete, except the versions in `protected_ids`.
+
+    They add up to less than `needed_bytes` if there aren't enough.
     """
-    selected: list[FreeableItem] = []
-    items = heapq.merge(_iter_trash(owner_id), _iter_previous_versions(owner_id))
-    while needed_bytes > 0 and len(selected) < limit:
-        item = next(items, None)
-        if not item:
-            break
-        # Include empty items too, or every later call would read them again.
-        selected.append(item)
-        needed_bytes -= item.size_bytes
-    return selected
+    history = (item for item in iter_oldest(owner_id) if item.version_id not in protected_ids)
+    return making_room.choose(Shortage.AUTO_FREE, {ContentKind.HISTORY: history}, needed_bytes, limit)
 
 
 def can_free(owner_id: str, needed_bytes: int) -> bool:

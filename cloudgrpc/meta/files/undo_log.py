@@ -14,6 +14,7 @@ from cloudgrpc.core.files.timeline import DELETED_VERSION, DriveTimeline, EntryS
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.files.kept_items import IS_KEPT
 from cloudgrpc.meta.files.models import Entry, FormerState, Version
 
 if TYPE_CHECKING:
@@ -138,8 +139,12 @@ def _select_previous_states(account_id: str, moment: int) -> Any:
     A state whose version no longer exists gets DELETED_VERSION, so that a rewind can list what it can't bring back.
     """
     # Match the entry as well as the version ID. A permanently deleted version keeps its row for a while under a
-    # different, purged entry, and must count as missing here.
-    is_state_version = (Version.version_id == FormerState.version_id) & (Version.entry == FormerState.entry_id)
+    # different, purged entry, and must count as missing here unless that entry is a kept item.
+    is_kept_for_file = Entry.select(Entry.entry_id).where(
+        Entry.entry_id == Version.entry, Entry.replaced_file_id == FormerState.entry_id, IS_KEPT
+    )
+    is_of_file = (Version.entry == FormerState.entry_id) | fn.EXISTS(is_kept_for_file)
+    is_state_version = (Version.version_id == FormerState.version_id) & is_of_file
     is_file = FormerState.version_id.is_null(False)
     version_id = Case(None, [(is_file, fn.COALESCE(Version.version_id, DELETED_VERSION))])
     return (
@@ -170,7 +175,8 @@ def _select_current_states(account_id: str, moment: int) -> Any:
         .join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
         .where(
             Entry.account == account_id,
-            Entry.purged_at.is_null(),
+            # A kept entry can be restored like one in the trash.
+            Entry.purged_at.is_null() | (IS_KEPT & (Entry.replaced_file_id == "")),
             (Entry.kind == "folder") | is_changed_since(moment),
         )
     )

@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from dataclasses import dataclass
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 
-from peewee import JOIN, fn
+from peewee import fn
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.accounts import item_limits
+from cloudgrpc.core.accounts import item_limits, making_room
 from cloudgrpc.core.files import retention, saves
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.core.files.folder_history import FolderHistoryChange
@@ -156,12 +155,12 @@ def restore(principal: Principal, file_id: str, number: int, expected_version: i
     new_number = add(principal, file.owner_id, file.entry_id, version.version_id, version.wrapped_key)
     restored = kinds.VersionRestored(path=file.owner_path, file_id=file.entry_id, restored=number, version=new_number)
     record(restored, principal, file.owner_id, file.seen_path, change=FolderHistoryChange("changed", file.path_entries))
-    prune(file.owner_id, file.entry_id, file.owner_path, new_number, get_limit(principal, file.owner_id, keep))
+    prune_after_write(principal, file.owner_id, file.entry_id, file.owner_path, newest=new_number, keep=keep)
     # The owner may exceed the quota if the excess can be freed by deleting this file's previous versions or, with
     # `auto_free`, the drive's oldest trash and versions.
     if is_overdrawn:
         auto_free.free_file_versions(file.owner_id, file.entry_id)
-    auto_free.repay_overdraft(principal, file.owner_id, file.owner_path)
+    auto_free.repay_overdraft(principal, file.owner_id, file.owner_path, [file.entry_id])
     return new_number
 
 
@@ -310,7 +309,7 @@ def inherit_mode(version: Version, earlier: Version) -> None:
         version.is_foreign = earlier.is_foreign
 
 
-def prune(owner_id: str, file_id: str, path: str, newest: int, keep: int) -> int:
+def prune(owner_id: str, file_id: str, path: str, newest: int, keep: int, *, is_kept: bool = False) -> int:
     """Limit a file to `keep` versions that count towards the quota. Return how many versions were deleted.
 
     Among the surplus versions, the last one from certain days and weeks is kept as an extra version outside the quota,
@@ -318,7 +317,7 @@ def prune(owner_id: str, file_id: str, path: str, newest: int, keep: int) -> int
     rewind.
 
     The caller must hold the drive lock. `newest` is the newest version's number, and `path` is the file's path in the
-    owner's drive.
+    owner's drive. With `is_kept`, the deleted versions become a kept item.
     """
     # Version numbers start at 1, so in this case the file has at most `keep` versions.
     if newest <= keep:
@@ -330,7 +329,7 @@ def prune(owner_id: str, file_id: str, path: str, newest: int, keep: int) -> int
         quota.release(owner_id, sum(version.size_bytes for version in extra))
         quota.adjust_item_counts(owner_id, item_limits.ItemCounts(versions=-len(extra)))
     if old:
-        size = delete_versions(owner_id, [version.version_id for version in old])
+        size = delete_versions(owner_id, [version.version_id for version in old], is_kept=is_kept)
         pruned = kinds.VersionsPruned(path=path, file_id=file_id, versions=len(old), bytes=size)
         events.record(pruned, account_id=owner_id, by="")
     return len(old)
@@ -339,7 +338,8 @@ def prune(owner_id: str, file_id: str, path: str, newest: int, keep: int) -> int
 def get_bytes_freed_by_next(owner_id: str, file_id: str, principal: Principal, keep: int) -> int:
     """Return the number of bytes that `prune` will free if the user adds a version now."""
     versions = _list_newest_first(owner_id, file_id)
-    keep = get_limit(principal, owner_id, keep)
+    if tree.is_history_disabled(principal, owner_id) and versions and making_room.may_bypass_versions(versions[0]):
+        keep = 1
     if len(versions) < keep:
         return 0
     added = StoredVersion("", 0, now(), principal.account_id == owner_id, is_extra=False)
@@ -349,9 +349,11 @@ def get_bytes_freed_by_next(owner_id: str, file_id: str, principal: Principal, k
     )
 
 
-def get_limit(principal: Principal, owner_id: str, keep: int) -> int:
-    """Return the version limit that applies when the user adds a version to one of this owner's files."""
-    return 1 if tree.is_history_disabled(principal, owner_id) else keep
+def prune_after_write(principal: Principal, owner_id: str, file_id: str, path: str, *, newest: int, keep: int) -> None:
+    """Call `prune` after the user has added a version. All that a backup key replaces becomes a kept item."""
+    is_kept = newest > 1 and tree.is_history_disabled(principal, owner_id)
+    is_kept = is_kept and all(map(making_room.may_bypass_versions, _list_newest_first(owner_id, file_id)[1:2]))
+    prune(owner_id, file_id, path, newest, 1 if is_kept else keep, is_kept=is_kept)
 
 
 @prepared.rows(StoredVersion)
@@ -386,58 +388,6 @@ def prune_over_limit(files: Sequence[tuple[str, str]], keep: int) -> int:
             # Pass `keep + 1` as the newest version number, so that `prune` doesn't return early.
             pruned += prune(owner_id, file_id, tree.get_owner_path(file_id), keep + 1, keep)
     return pruned
-
-
-@prepared.rows(str)
-def find_accounts_with_excess() -> Any:
-    """Return the accounts whose extra versions don't fit in their unused quota."""
-    return (
-        Version.select(Account.account_id)
-        # CROSS JOIN makes SQLite start with the index on extra versions.
-        .join(Entry, JOIN.CROSS)
-        .join(Account, JOIN.CROSS)
-        .where(Version.is_extra, Version.entry == Entry.entry_id, Entry.account == Account.account_id)
-        .group_by(Account.account_id)
-        .having(fn.SUM(Version.size_bytes) > Account.quota_bytes - Account.used_bytes)
-    )
-
-
-def sum_oldest_extra(needed_bytes: int, limit: int) -> dict[str, int]:
-    """Sum the sizes of the oldest extra versions across all drives, by owner.
-
-    Stop after `limit` versions, or once the total reaches `needed_bytes`.
-    """
-    sizes = Counter[str]()
-    for owner_id, size in _list_all_extra(limit) if needed_bytes else ():
-        if sizes.total() < needed_bytes:
-            sizes[owner_id] += size
-    return sizes
-
-
-def drop_extra(owner_id: str, limit: int, min_bytes: int = 0) -> int:
-    """Delete up to `limit` of a drive's oldest extra versions, and return how many were deleted.
-
-    Extra versions are the daily and weekly versions kept beyond the version limit. They don't count towards the quota,
-    and may only occupy its unused part. Deletion stops once at least `min_bytes` have been freed and the remaining
-    extra versions fit in the unused quota.
-    """
-    tree.lock([owner_id])
-    extra_versions = _list_extra(owner_id)
-    account = Account.get_by_id(owner_id)
-    excess = max(min_bytes, account.used_bytes + sum(size for _, _, size in extra_versions) - account.quota_bytes)
-    dropped = 0
-    for version_id, file_id, size in extra_versions:
-        if excess <= 0 or dropped == limit:
-            break
-        excess -= size
-        # Leave the rows of a permanently deleted file to the sweep.
-        if not tree.is_retained(file_id):
-            continue
-        delete_versions(owner_id, [version_id])
-        dropped += 1
-        event = kinds.VersionsDropped(path=tree.get_owner_path(file_id), file_id=file_id, versions=1, bytes=0)
-        events.record(event, account_id=owner_id, by="")
-    return dropped
 
 
 def _lock_file(principal: Principal, file_id: str) -> AccessibleEntry:
@@ -510,17 +460,3 @@ def _list_over_limit(after: str, last: str, keep: int) -> Any:
 @prepared.rows(str)
 def _list_next_file_ids(after: str, limit: int) -> Any:
     return Version.select(Version.entry).where(Version.entry > after).order_by(Version.entry).limit(limit)
-
-
-@prepared.rows(tuple[str, str, int])
-def _list_extra(owner_id: str) -> Any:
-    query = Version.select(Version.version_id, Version.entry, Version.size_bytes).join(Entry, JOIN.CROSS)
-    query = query.where(Version.is_extra, Version.entry == Entry.entry_id, Entry.account == owner_id)
-    return query.order_by(Version.created_at, Version.number)
-
-
-@prepared.rows(tuple[str, int])
-def _list_all_extra(limit: int) -> Any:
-    query = Version.select(Entry.account, Version.size_bytes).join(Entry, JOIN.CROSS)
-    query = query.where(Version.is_extra, Version.entry == Entry.entry_id, Version.size_bytes > 0)
-    return query.order_by(Version.created_at).limit(limit)

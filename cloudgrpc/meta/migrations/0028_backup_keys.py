@@ -1,4 +1,4 @@
-"""Keep what a backup key deletes or replaces, and mark what it writes."""
+"""Keep what a backup key deletes or replaces, mark what it writes, and record overdrafts."""
 
 from peewee import Database
 from playhouse.migrate import SchemaMigrator
@@ -10,11 +10,13 @@ STATEMENTS = [
     "ALTER TABLE entry ADD COLUMN replaced_file_id TEXT NOT NULL DEFAULT ''",
     """CREATE INDEX entry_kept ON entry (account_id, kept_at, entry_id, kept_bytes, kept_entries)
         WHERE kept_bytes IS NOT NULL""",
+    "CREATE INDEX entry_kept_age ON entry (kept_at, entry_id) WHERE kept_bytes IS NOT NULL",
     "CREATE INDEX entry_kept_versions ON entry (replaced_file_id) WHERE replaced_file_id <> ''",
     "CREATE INDEX entry_to_sweep ON entry (purged_at, entry_id) WHERE purged_at IS NOT NULL AND kept_bytes IS NULL",
     "ALTER TABLE chunk ADD COLUMN released_at BIGINT",
     "ALTER TABLE entry ADD COLUMN backup_folder_id TEXT NOT NULL DEFAULT ''",
     "ALTER TABLE former_state ADD COLUMN backup_folder_id TEXT NOT NULL DEFAULT ''",
+    "ALTER TABLE account ADD COLUMN overdrawn_quota_bytes BIGINT",
     "ALTER TABLE access_key ADD COLUMN deletion_emailed_at BIGINT",
 ]
 

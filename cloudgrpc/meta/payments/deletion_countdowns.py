@@ -13,6 +13,8 @@ from typing import TYPE_CHECKING, Any
 from peewee import SQL, fn
 
 from cloudgrpc.core import event_kinds as kinds
+from cloudgrpc.core.accounts import making_room
+from cloudgrpc.core.accounts.making_room import ContentKind, FreeableItem, Shortage
 from cloudgrpc.core.accounts.notifications import IDLE, OVER_QUOTA, IdleAccountClosing, OverQuota
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments.offers import TRANSFER
@@ -30,7 +32,7 @@ from cloudgrpc.meta.payments.models import Countdown, Payment
 from cloudgrpc.meta.sharing.models import Share
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterator, Mapping
 
 # How many days before the deletion each warning is sent.
 WARNING_DAYS = (30, 14, 3)
@@ -152,20 +154,21 @@ def _delete_excess(account: Account) -> bool:
     # A hold preserves previous versions after a mass change. Release it, or current files would be deleted before those
     # versions.
     holds.release_all(account_id)
-    if items := trash_and_versions.find_oldest(account_id, excess_bytes, FILES_AT_ONCE):
-        freed = sum(changes.delete_versions(account_id, [item.version_id]) for item in items if item.version_id)
-        entry_ids = [item.entry_id for item in items if not item.version_id]
-    else:
-        live = tree.subtree_cte(Entry.entry_id == account.root_id)
-        files = Entry.select(Entry.entry_id, Version.size_bytes).join(live, on=live.c.entry_id == Entry.entry_id)
-        files = files.join_from(Entry, Version, on=Version.version_id == Entry.version_id).where(Version.size_bytes > 0)
-        freed = 0
-        entry_ids = []
-        for entry_id, size_bytes in rows(files.order_by(Version.created_at.desc()).limit(FILES_AT_ONCE).with_cte(live)):
-            if excess_bytes > 0:
-                entry_ids.append(entry_id)
-                excess_bytes -= size_bytes
-    freed += sum(changes.drop_entries(account_id, entry_ids).values())
+    candidates = {
+        ContentKind.HISTORY: trash_and_versions.iter_oldest(account_id),
+        ContentKind.LIVE_FILE: _iter_newest_files(account.root_id),
+    }
+    items = making_room.choose(Shortage.COUNTDOWN, candidates, excess_bytes, FILES_AT_ONCE)
+    freed = sum(changes.delete_versions(account_id, [item.version_id]) for item in items if item.version_id)
+    freed += sum(changes.drop_entries(account_id, [item.entry_id for item in items if not item.version_id]).values())
     if freed:
         events.record(kinds.ExcessDeleted(bytes=freed), account_id=account_id, by="")
-    return bool(items or entry_ids)
+    return bool(items)
+
+
+def _iter_newest_files(root_id: str) -> Iterator[FreeableItem]:
+    live = tree.subtree_cte(Entry.entry_id == root_id)
+    files = tree.select_entries(live, Version.created_at, Entry.entry_id, Version.size_bytes)
+    files = files.join(Version, on=Version.version_id == Entry.version_id).where(Version.size_bytes > 0)
+    for created_at, entry_id, size_bytes in rows(files.order_by(Version.created_at.desc()).limit(FILES_AT_ONCE)):
+        yield FreeableItem(created_at, entry_id, "", size_bytes)

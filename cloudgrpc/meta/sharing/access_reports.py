@@ -16,6 +16,7 @@ from cloudgrpc.core.sharing.audience import PEOPLE, Grant, GrantKind, ReaderCoun
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.files import authors, trash, tree
 from cloudgrpc.meta.files.ancestry import Ancestry
+from cloudgrpc.meta.files.kept_items import IS_KEPT
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.links import albums
 from cloudgrpc.meta.links.models import AlbumMember
@@ -245,19 +246,21 @@ def _describe(principal: Principal, grants: Iterable[Grant], limit: int = MAX_EX
     )
 
 
-def _select_trashed(owner_id: str) -> Any:
-    query = Entry.select(Entry.entry_id, fn.COALESCE(Entry.trashed_from_id, ""), Entry.trashed_at)
-    return query.where(Entry.account == owner_id, Entry.trashed_at.is_null(False))
+def _select_deleted(owner_id: str) -> Any:
+    deleted_at = fn.COALESCE(Entry.trashed_at, Entry.kept_at)
+    return Entry.select(Entry.entry_id, fn.COALESCE(Entry.trashed_from_id, ""), deleted_at).where(
+        Entry.account == owner_id
+    )
 
 
 @prepared.rows(tuple[str, str, int])
 def _list_all_trashed(owner_id: str) -> Any:
-    return _select_trashed(owner_id)
+    return _select_deleted(owner_id).where(Entry.trashed_at.is_null(False))
 
 
 @prepared.rows(tuple[str, str, int])
 def _list_trashed_among(ids: Sequence[str], owner_id: str) -> Any:
-    return _select_trashed(owner_id).where(Entry.entry_id.in_(ids))
+    return _select_deleted(owner_id).where(Entry.entry_id.in_(ids), Entry.trashed_at.is_null(False) | IS_KEPT)
 
 
 @prepared.rows(str)

@@ -17,6 +17,7 @@ from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.files import audiences, authors
 from cloudgrpc.meta.files.ancestry import Ancestry
+from cloudgrpc.meta.files.kept_items import IS_KEPT
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.sharing import access_reports, sharing
 from cloudgrpc.meta.sharing.models import Share
@@ -100,7 +101,8 @@ def plan_removal(principal: Principal, email: str, entry_id: str, scope: Removal
         elif fate is ShareFate.REMOVED:
             purged_ids.append(share.share_id)
     removed, kept_inside = by_fate[ShareFate.REMOVED], by_fate[ShareFate.KEPT_INSIDE]
-    if not removed:
+    # A share of a kept item (see `files.kept_items`) would work again if the item were restored.
+    if not removed and not purged_ids:
         raise ShareUnknown(what=what)
     affected_ids = {*filter(None, [entry_id]), *(share.entry_id for share in removed + kept_inside)}
     has_folder = scope is RemovalScope.INSIDE or any(share.is_folder for share in removed)
@@ -133,4 +135,4 @@ def _list_trash_origins(ids: Sequence[str]) -> Any:
     """Select the trashed entries among `ids`, each with the folder that it was deleted from, if that still exists."""
     folder = Entry.alias()
     query = Entry.select(Entry.entry_id, folder.entry_id).join(folder, on=(folder.entry_id == Entry.trashed_from_id))
-    return query.where(Entry.entry_id.in_(ids), Entry.trashed_at.is_null(False))
+    return query.where(Entry.entry_id.in_(ids), Entry.trashed_at.is_null(False) | IS_KEPT)

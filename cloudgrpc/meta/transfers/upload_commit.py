@@ -467,8 +467,7 @@ def _write_versions(checked: Sequence[_CheckedUpload], keep: int) -> dict[str, U
             _mark_committed(item, responses[item.upload.upload_id])
     for item in checked:
         _run_post_commit(item, responses[item.upload.upload_id], keep)
-    _repay_overdrafts(checked, responses)
-    return responses
+    return responses | _repay_overdrafts(checked, responses)
 
 
 def _heal_lost_versions(checked: _CheckedUpload) -> _CheckedUpload:
@@ -479,19 +478,33 @@ def _heal_lost_versions(checked: _CheckedUpload) -> _CheckedUpload:
     return replace(checked, version_write=replace(checked.version_write, only_if_changed=True))
 
 
-def _repay_overdrafts(checked: Sequence[_CheckedUpload], responses: Mapping[str, UploadResult]) -> None:
+def _repay_overdrafts(
+    checked: Sequence[_CheckedUpload], responses: Mapping[str, UploadResult]
+) -> dict[str, UploadResult]:
     """If these commits put a drive over quota, delete previous versions or trash to make up for it.
 
-    This must wait until every upload has pruned its previous versions. `credit_bytes` is the space that an upload was
-    expected to free, and `is_overdrawn` means that pruning freed too little. Only the owner may exceed the quota.
+    This must wait until every upload has pruned its previous versions. `is_overdrawn` means that pruning freed less
+    than the upload was counting on. Only the owner may exceed the quota.
+
+    Return new responses, by upload ID, for the uploads whose own file lost versions.
     """
+    replacing = [item for item in checked if item.is_overdrawn and responses[item.upload.upload_id].version > 1]
+    file_ids = {item.upload.upload_id: responses[item.upload.upload_id].file_id for item in replacing}
+    counts_before = {file_id: queries.count_versions(file_id) for file_id in file_ids.values()}
+    replaced_ids = [result.file_id for result in responses.values() if result.version > 1]
+    # Only one of these loops has an effect. Without `auto_free`, only each file's own previous versions are deleted.
     for item in checked:
-        # The drive's `auto_free` setting decides which call has an effect. If it's off, only this file's previous
-        # versions are deleted. If it's on, space is freed from the whole drive.
         if item.is_overdrawn:
             auto_free.free_file_versions(item.upload.owner_id, responses[item.upload.upload_id].file_id)
-        if item.upload.credit_bytes and item.upload.claim.is_by_owner:
-            auto_free.repay_overdraft(item.upload, item.upload.owner_id, item.target.owner_path)
+    for item in checked:
+        if item.is_overdrawn:
+            auto_free.repay_overdraft(item.upload, item.upload.owner_id, item.target.owner_path, replaced_ids)
+    return {
+        upload_id: replace(
+            responses[upload_id], dropped_versions=counts_before[file_id] - queries.count_versions(file_id)
+        )
+        for upload_id, file_id in file_ids.items()
+    }
 
 
 def _describe_stored_file(upload: OpenUpload) -> devices.StoredFile:

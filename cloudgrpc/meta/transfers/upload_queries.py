@@ -99,6 +99,11 @@ def insert_file(
 
 
 @prepared.number
+def count_versions(entry_id: str) -> Any:
+    return Version.select(fn.COUNT(Version.number)).where(Version.entry == entry_id)
+
+
+@prepared.number
 def get_next_version_number(entry_id: str) -> Any:
     return Version.select(fn.COALESCE(fn.MAX(Version.number), 0) + 1).where(Version.entry == entry_id)
 

@@ -77,6 +77,8 @@ class UploadResult:
     chunks_stored: int
     digest: str
     version: int
+    # The number of the file's previous versions that were deleted because the upload didn't fit. 0 for a retry.
+    dropped_versions: int = 0
 
 
 @dataclass(frozen=True)

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.errors import Missing, NameTaken
+from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.files import (
     change_tokens,
     checksums,
@@ -189,7 +190,8 @@ def get_upload_limit(caller: Caller, target: DavUploadTarget, keep: int) -> int:
     usage = storage_use.get_summary(target.drive_id)
     freed = 0 if target.is_new else versions.get_bytes_freed_by_next(target.drive_id, target.parent_id, caller, keep)
     newest_bytes, all_bytes = trash_and_versions.get_replaceable_bytes(None if target.is_new else target.parent_id)
-    kept_bytes = usage.kept_bytes - (newest_bytes if usage.auto_free else all_bytes)
+    may_auto_free = usage.auto_free and quota.get_balance(target.drive_id).may_auto_free
+    kept_bytes = usage.kept_bytes - (newest_bytes if may_auto_free else all_bytes)
     by_freeing = usage.allocated_bytes - kept_bytes if caller.account_id == target.drive_id else 0
     return max(by_freeing, max(0, usage.allocated_bytes - usage.used_bytes) + freed)
 

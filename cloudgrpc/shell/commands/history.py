@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from argparse import SUPPRESS
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.client import history
@@ -24,6 +25,7 @@ if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
 
 TRASH_ITEM_HELP = "the item's name, original path, ID or ID prefix"
+KEPT_HELP = "use what backup keys deleted or replaced in the last 7 days, instead of the trash"
 
 
 def _build_restore_parser() -> CommandParser:
@@ -41,6 +43,7 @@ def _build_restore_parser() -> CommandParser:
         restore cat.jpg --to /animals --as tom.jpg
         restore cat.jpg --anyway           as "cat (2).jpg" if cat.jpg exists
         restore --since 2h                 everything deleted in the last two hours
+        restore --kept --since 2h          undo what backup keys deleted or replaced
         """,
     )
     TRASH.apply_to(parser.add_argument("names", metavar="NAME", nargs="*", help=TRASH_ITEM_HELP))
@@ -48,6 +51,7 @@ def _build_restore_parser() -> CommandParser:
         "instead of NAME, restore everything deleted since DATE: 30m, yesterday, '2026-12-31 18:00'; implies --anyway"
     )
     parser.add_argument("--since", metavar="DATE", help=since_help)
+    parser.add_argument("--kept", action="store_true", help=KEPT_HELP)
     REMOTE_FOLDER.apply_to(parser.add_argument("--to", metavar="FOLDER", help="restore to this existing folder"))
     parser.add_argument("--as", metavar="NAME", dest="name", default="", help="restore with this name")
     parser.add_argument(
@@ -132,20 +136,27 @@ class HistoryCommands:
             """
             trash
             trash --json
+            trash --kept                   what backup keys deleted or replaced
             trash rm old.iso               permanently delete one item
             trash empty                    permanently delete everything in the trash
             """,
         )
         parser.add_argument("--json", action="store_true", help="print as JSON, with full IDs")
+        parser.add_argument("--kept", action="store_true", help=KEPT_HELP)
         actions = SubcommandSet(parser, self._trash)
         empty = actions.add(
-            "empty", self._empty, "Permanently delete everything in the trash.", "trash empty\ntrash empty --yes"
+            "empty",
+            self._empty,
+            "Permanently delete everything in the trash, and all kept items.",
+            "trash empty\ntrash empty --yes",
         )
         add_yes(empty)
         remove = actions.add(
             "rm", self._remove, "Permanently delete items from the trash.", "trash rm old.iso\ntrash rm 3f9c2a17"
         )
         TRASH.apply_to(remove.add_argument("names", metavar="NAME", nargs="+", help=TRASH_ITEM_HELP))
+        # Without a default, so that `trash --kept rm` works too.
+        remove.add_argument("--kept", action="store_true", default=SUPPRESS, help=KEPT_HELP)
         add_yes(remove)
         return parser
 
@@ -205,17 +216,19 @@ class HistoryCommands:
         return parser
 
     def _trash(self, args: argparse.Namespace) -> None:
-        trash = ShellTrash(self._session(), self._places())
+        trash = ShellTrash(self._session(), self._places(), kept=args.kept)
         if args.json:
             trash.print_json()
         else:
             trash.print()
 
     def _empty(self, args: argparse.Namespace) -> None:
+        if args.kept:
+            raise UsageWrong(reason="trash empty deletes both the trash and the kept items, so it doesn't take --kept")
         ShellTrash(self._session(), self._places()).empty(args.yes)
 
     def _remove(self, args: argparse.Namespace) -> None:
-        ShellTrash(self._session(), self._places()).remove(args.names, args.yes)
+        ShellTrash(self._session(), self._places(), kept=args.kept).remove(args.names, args.yes)
 
     def _restore(self, args: argparse.Namespace) -> None:
         if bool(args.names) == (args.since is not None):
@@ -226,10 +239,11 @@ class HistoryCommands:
             )
         places = self._places()
         if args.since is not None:
-            TrashRestorer(self._session(), places).restore_since(args.since)
+            TrashRestorer(self._session(), places, kept=args.kept).restore_since(args.since)
             return
         folder = None if args.to is None else places.folder(args.to)
-        TrashRestorer(self._session(), places).restore(args.names, RestoreOptions(folder, args.name, args.anyway))
+        options = RestoreOptions(folder, args.name, args.anyway)
+        TrashRestorer(self._session(), places, kept=args.kept).restore(args.names, options)
 
     def _rewind(self, args: argparse.Namespace) -> None:
         provided = (args.path is not None, args.to is not None, args.undo)

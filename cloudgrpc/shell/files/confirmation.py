@@ -76,7 +76,11 @@ def delete_if_confirmed(preview: Callable[[], pb.Loss], delete: Callable[[str], 
         items = render.count(loss.versions, "previous version") if loss.versions else ""
         items = items or _format_files_and_folders(loss.files, loss.folders)
         question = f"Permanently delete {items} {where} ({format_size(loss.bytes)})? This can't be undone."
-        if items and not terminal.confirm(question):
+        if loss.kept_items:
+            kept = f"{render.count(loss.kept_items, 'item')} that backup keys deleted or replaced"
+            in_trash = f"{items} {where} ({format_size(loss.bytes)}), and " if items else ""
+            question = f"Permanently delete {in_trash}{kept}? This can't be undone."
+        if (items or loss.kept_items) and not terminal.confirm(question):
             return None
         with suppress(PreconditionFailed):
             return delete(loss.change_token)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from contextlib import suppress
 from datetime import datetime
 from functools import partial
 from itertools import groupby
@@ -12,7 +13,7 @@ from cloudgrpc.client import changes, history, losses
 from cloudgrpc.client.storage import get_storage_usage
 from cloudgrpc.core.files.paths import make_loose_key, name_key
 from cloudgrpc.core.units import format_size
-from cloudgrpc.errors import NotInTrash, OwnerOnly, SeveralInTrash
+from cloudgrpc.errors import NotInTrash, NotOffered, OwnerOnly, SeveralInTrash
 from cloudgrpc.shell.files.bulk_operations import BulkOperation
 from cloudgrpc.shell.files.confirmation import confirm_entries, delete_if_confirmed, needs_confirmation
 from cloudgrpc.terminal import render, terminal
@@ -35,7 +36,10 @@ MAX_CHOICES = 9
 
 
 class ShellTrash:
-    def __init__(self, session: Session, places: Places) -> None:
+    """The trash or, with `kept`, what backup keys have deleted or replaced."""
+
+    def __init__(self, session: Session, places: Places, *, kept: bool = False) -> None:
+        self._kept = kept
         self._session = session
         self._places = places
 
@@ -43,18 +47,19 @@ class ShellTrash:
         """Print the trash by deletion date, newest first, with each day's items in natural sort order."""
         days = groupby(self.entries(), lambda entry: datetime.fromisoformat(entry.deleted_at).astimezone().date())
         rows = [_format_row(entry) for _, day in days for entry in sorted(day, key=lambda entry: path_key(entry.path))]
-        if not rows:
-            print("The trash is empty.")
-            return
-        StreamTable(["ID", "Size", "Deleted", "Expires", "Path"], right=["Size"]).add(rows)
-        if terminal.can_hint():
-            terminal.print_hint(
-                "To restore an item, run: restore NAME_OR_ID",
-                f"To permanently delete everything ({format_size(self._get_total_bytes())}), run: trash empty",
+        if rows:
+            StreamTable(["ID", "Size", "Deleted", "Expires", "Path"], right=["Size"]).add(rows)
+        else:
+            print(
+                "Nothing that a backup key deleted or replaced is being kept." if self._kept else "The trash is empty."
             )
+        if terminal.can_hint() and (hints := self._list_hints(has_rows=bool(rows))):
+            terminal.print_hint(*hints)
 
     def print_json(self) -> None:
-        render.print_json_list(to_json(entry) for entry in self.entries())
+        render.print_json_list(
+            to_json(entry) | ({"replaced": entry.is_replaced} if self._kept else {}) for entry in self.entries()
+        )
 
     def empty(self, is_confirmed: bool) -> None:
         """Empty the user's own trash. At a terminal, ask for confirmation first unless `is_confirmed` is set.
@@ -118,7 +123,19 @@ class ShellTrash:
 
     def entries(self) -> Iterator[pb.TrashEntry]:
         """Yield the items in the trash, newest first."""
-        return (entry for page in history.iter_trash_pages(self._session) for entry in page)
+        return (entry for page in history.iter_trash_pages(self._session, kept=self._kept) for entry in page)
+
+    def _list_hints(self, *, has_rows: bool) -> list[str]:
+        if self._kept:
+            return ["To restore an item, run: restore --kept NAME_OR_ID"] if has_rows else []
+        hints = []
+        if has_rows:
+            hints.append("To restore an item, run: restore NAME_OR_ID")
+            hints.append(f"To permanently delete everything ({format_size(self._get_total_bytes())}), run: trash empty")
+        with suppress(NotOffered):
+            if next(history.iter_trash_pages(self._session, size=1, kept=True), None):
+                hints.append("To list what backup keys have deleted or replaced, run: trash --kept")
+        return hints
 
     def _resolve_one(self, query: str, entries: Sequence[pb.TrashEntry]) -> pb.TrashEntry | None:
         """Return the matching item. If several match, ask the user to choose, and return None if they don't.
@@ -181,6 +198,7 @@ def to_json(entry: pb.TrashEntry) -> dict[str, object]:
     size        size of a file's latest version in bytes; null for a folder
     deleted_at
     ends_at     when the item will be permanently deleted
+    replaced    only with --kept: whether the file was replaced instead of deleted
     """
     return {
         "path": entry.path,
@@ -200,7 +218,8 @@ def format_entry_path(entry: pb.TrashEntry) -> str:
 def _format_row(entry: pb.TrashEntry) -> tuple[str, str, str, str, str]:
     size = "" if entry.is_folder else format_size(entry.file_size)
     expires = render.local_time(entry.ends_at)[: len("2026-12-31")]
-    return _short_id(entry), size, render.local_time(entry.deleted_at), expires, format_entry_path(entry)
+    path = format_entry_path(entry) + (" (replaced)" if entry.is_replaced else "")
+    return _short_id(entry), size, render.local_time(entry.deleted_at), expires, path
 
 
 def _format_choice(entry: pb.TrashEntry) -> str:

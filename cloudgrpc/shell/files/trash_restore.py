@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client import history
-from cloudgrpc.errors import NameTaken, PathTooLong, PlaceGone, UsageWrong
+from cloudgrpc.errors import NameTaken, PathTooLong, PlaceGone, QuotaExceeded, UsageWrong
 from cloudgrpc.shell.files.bulk_operations import BulkOperation
 from cloudgrpc.shell.files.trash import ShellTrash, format_entry_path, format_item_count
 from cloudgrpc.terminal import dates, render, terminal
@@ -38,7 +38,9 @@ class RestoreOptions:
 
 
 class TrashRestorer:
-    def __init__(self, session: Session, places: Places) -> None:
+    def __init__(self, session: Session, places: Places, *, kept: bool = False) -> None:
+        """With `kept`, restore what backup keys have deleted or replaced."""
+        self._kept = kept
         self._session = session
         self._places = places
 
@@ -47,23 +49,29 @@ class TrashRestorer:
         if options.name and len(words) > 1:
             raise UsageWrong(reason="--as only works with a single item")
         operation = BulkOperation()
-        for entry in ShellTrash(self._session, self._places).resolve(words, operation):
+        for entry in ShellTrash(self._session, self._places, kept=self._kept).resolve(words, operation):
             with operation.attempt():
                 self._restore(entry, options)
         operation.finish("restored")
 
     def restore_since(self, when: str) -> None:
-        """Restore everything deleted since the given time, such as 2h. Raises: UsageWrong, PathTooLong."""
+        """Restore everything deleted since a time such as 2h. Raises: UsageWrong, PathTooLong, QuotaExceeded."""
         since = dates.start(when, self._session.now())
-        result = history.restore_since(self._session, since)
+        result = history.restore_since(self._session, since, kept=self._kept)
         if not result.restored and not result.failed:
-            print(f"There are no items in the trash deleted since {render.local_time(since)}.")
+            items = "kept items" if self._kept else "items in the trash"
+            print(f"There are no {items} deleted since {render.local_time(since)}.")
             return
         print(f"Restored {format_item_count(result.restored)} deleted since {render.local_time(since)}.")
         if result.displaced:
             print(
                 f"Restored {result.displaced:,} of them with a numbered name or to the root folder. For details, run: "
                 "history"
+            )
+        if result.failed and self._kept:
+            raise QuotaExceeded.with_message(
+                f"Couldn't restore {format_item_count(result.failed)} because your storage is full or the path would "
+                "be too long. To see what's left, run: trash --kept"
             )
         if result.failed:
             raise PathTooLong.with_message(

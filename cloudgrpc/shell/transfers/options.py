@@ -9,7 +9,7 @@ from msgspec import Struct
 
 from cloudgrpc.client.transfers.excludes import ExcludePatterns, read_patterns
 from cloudgrpc.client.transfers.transfer import Transfers
-from cloudgrpc.shell.transfers.outcomes import warn_file_grew
+from cloudgrpc.shell.transfers.outcomes import warn_file_grew, warn_versions_dropped
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -28,6 +28,7 @@ class TransferOptions(Struct, frozen=True):
             session,
             limit_bytes_s=self.limit_bytes_s,
             on_grown=warn_file_grew,
+            on_versions_dropped=warn_versions_dropped,
             flush=self.flush,
             deduplicate=deduplicate,
         )

@@ -27,6 +27,11 @@ def warn_file_grew(path: Path, size: int) -> None:
     )
 
 
+def warn_versions_dropped(name: str, count: int) -> None:
+    versions = render.count(count, "previous version")
+    print_note(f"Your storage is full, so {versions} of {name} had to be permanently deleted.")
+
+
 def describe_transfer(size: int, kept_bytes: int, where: str, seconds: float) -> str:
     """Describe a transferred file: its size, the speed, and how much of it was already at the destination.
 

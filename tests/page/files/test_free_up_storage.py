@@ -320,4 +320,23 @@ def test_access_key_for_backup_app_can_be_created(visit, user, look):
     tab.field("What's this key for?").fill("restic")
     tab.field("Use with a backup app").check()
     tab.press("Create key")
-    expect(tab.page.locator(".access-keys")).to_contain_text(tab.say("deletes permanently"))
+    expect(tab.page.locator(".access-keys")).to_contain_text(tab.say("skips the trash"))
+
+
+@ON_PHONE_AND_DESKTOP
+def test_what_a_backup_app_deleted_can_be_restored_from_the_trash_page(visit, user, look):
+    for name in ("deleted.txt", "replaced.txt"):
+        user.upload(name, b"mine")
+    dav = DavClient(user, for_backups=True)
+    dav("DELETE", "/deleted.txt", 204)
+    dav("PUT", "/replaced.txt", 204, "x")
+    tab = visit(user, "/trash", *look)
+    tab.sees("Your trash is empty")
+    tab.page.screenshot(path=f"/tmp/keys-{look[0]}-1.png")
+    tab.page.get_by_role("link", name=tab.say("Deleted by backup apps")).click()
+    expect(tab.page.locator(".trash li")).to_have_count(2)
+    tab.page.screenshot(path=f"/tmp/keys-{look[0]}-2.png")
+    tab.assert_accessible()
+    tab.press("Restore all")
+    tab.sees("Nothing to restore")
+    assert [dav("GET", path, 200).content for path in ("/deleted.txt", "/replaced.txt")] == [b"mine", b"mine"]

@@ -85,7 +85,7 @@ def assert_nothing_stored(user: GrpcUser) -> Iterator[None]:
 
 def count_versions(user: GrpcUser, name: str) -> int:
     query = f"SELECT count(*) FROM version JOIN entry USING (entry_id) WHERE entry.account_id = '{user.user_id}'"
-    return int(user.cluster.rows(f"{query} AND name = '{name}'")[0][0])
+    return int(user.cluster.rows(f"{query} AND name = '{name}' AND kept_at IS NULL")[0][0])
 
 
 def get_root_id(user: GrpcUser) -> str:

@@ -79,6 +79,7 @@ class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
             chunks_stored=result.chunks_stored,
             checksum=result.digest,
             version=result.version,
+            dropped_versions=result.dropped_versions,
         )
 
     async def UploadFiles(self, request: pb.UploadFilesRequest, caller: Caller) -> pb.UploadFilesResponse:

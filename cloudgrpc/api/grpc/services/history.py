@@ -41,8 +41,14 @@ class HistoryService(NotificationRpcs):
         self._history = history
 
     async def ListTrash(self, request: pb.ListTrashRequest, caller: Caller) -> pb.ListTrashResponse:
-        entries, token = await self._trash.list(caller, request.page_size, request.page_token)
-        return pb.ListTrashResponse(success=True, entries=map(_serialize_trash_entry, entries), next_page_token=token)
+        list_page = self._trash.list_kept if request.kept_only else self._trash.list
+        entries, token = await list_page(caller, request.page_size, request.page_token)
+        return pb.ListTrashResponse(
+            success=True,
+            entries=map(_serialize_trash_entry, entries),
+            next_page_token=token,
+            kept_only=request.kept_only,
+        )
 
     async def RestoreFile(self, request: pb.RestoreFileRequest, caller: Caller) -> pb.RestoreFileResponse:
         folder_id = (
@@ -53,7 +59,8 @@ class HistoryService(NotificationRpcs):
         return pb.RestoreFileResponse(success=True, message=f"Restored to {path}.", path=path)
 
     async def RestoreSince(self, request: pb.RestoreSinceRequest, caller: Caller) -> pb.RestoreSinceResponse:
-        result = await self._trash.restore_since(caller, parse_timestamp_us(request.since, "since"), request.key_id)
+        since = parse_timestamp_us(request.since, "since")
+        result = await self._trash.restore_since(caller, since, request.key_id, kept_only=request.kept_only)
         return pb.RestoreSinceResponse(
             success=True, restored=result.entries, displaced=result.displaced, failed=result.failed
         )
@@ -187,6 +194,7 @@ def _serialize_trash_entry(entry: TrashedEntry) -> pb.TrashEntry:
         deleted_by_email=trashed.deleted_by_email,
         deleted_by_name=trashed.deleted_by_name,
         change_token=trashed.change_token,
+        is_replaced=trashed.is_replaced,
     )
 
 
@@ -198,6 +206,7 @@ def _serialize_loss(loss: Loss) -> pb.Loss:
         files=loss.file_count,
         folders=loss.folder_count,
         versions=loss.version_count,
+        kept_items=loss.kept_count,
     )
 
 

@@ -60,5 +60,9 @@ def serialize_upload_outcome(result: UploadResult | CloudError) -> pb.UploadOutc
             error_code=result.code, status=result.status, message=rpc.short(str(result)), facts=rpc.encode_facts(result)
         )
     return pb.UploadOutcome(
-        file_id=result.file_id, chunks_stored=result.chunks_stored, checksum=result.digest, version=result.version
+        file_id=result.file_id,
+        chunks_stored=result.chunks_stored,
+        checksum=result.digest,
+        version=result.version,
+        dropped_versions=result.dropped_versions,
     )

@@ -77,6 +77,7 @@ class UploadService:
             chunks_stored=result.chunks_stored,
             checksum=result.digest,
             version=result.version,
+            dropped_versions=result.dropped_versions,
         )
 
     async def CancelUpload(self, request: pb.CancelUploadRequest, caller: Caller) -> pb.CancelUploadResponse:
@@ -101,7 +102,9 @@ class UploadService:
         result = await self._deduplication.copy(upload_stream.parse_request(caller, request.metadata), request.checksum)
         if result is None:
             return pb.CopyContentResponse(success=True)
-        return pb.CopyContentResponse(success=True, file_id=result.file_id, version=result.version)
+        return pb.CopyContentResponse(
+            success=True, file_id=result.file_id, version=result.version, dropped_versions=result.dropped_versions
+        )
 
     async def CheckBackup(self, request: pb.CheckBackupRequest, caller: Caller) -> pb.CheckBackupResponse:
         """Report whether the server has each of a device's files and, with `with_durability`, if it's durable.

@@ -48,8 +48,8 @@ class FileComponents:
         registry.add(
             {
                 "old versions": MaintenanceTask(self.versions.prune_excess),
-                # The daily and weekly versions kept beyond the limit, for as long as they fit in the unused quota.
-                "extra versions": MaintenanceTask(self.versions.drop_extra),
+                # Daily and weekly versions, and what backup keys deleted, only stay while they fit in the unused quota.
+                "extra versions": MaintenanceTask(self.trash.free_spare_space),
             }
         )
         self.history = AccountHistory(database)

@@ -26,6 +26,7 @@ const EVENTS: Record<keyof AccountEvents, Message> = {
   "entry.copied": msg("{source} copied to {path}"),
   "entry.moved": msg("{source} moved to {path}"),
   "entry.purged": msg("{path} permanently deleted"),
+  "entry.purged/kept": msg("{path} deleted by a backup app"),
   "entry.purged/temporary": msg("Temporary file {path} deleted"),
   "entry.restored": msg("{path} restored"),
   "entry.restored/saved": msg("{path} saved again"),

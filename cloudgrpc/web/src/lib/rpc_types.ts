@@ -426,6 +426,7 @@ export interface UploadOutcome {
   checksum?: string;
   version?: number;
   facts?: string;
+  droppedVersions?: number;
 }
 
 export interface DownloadFilesRequest {
@@ -1058,12 +1059,14 @@ export interface SetShareMailsResponse {
 export interface ListTrashRequest {
   pageSize?: number;
   pageToken?: string;
+  keptOnly?: boolean;
 }
 
 export interface ListTrashResponse {
   success?: boolean;
   entries?: TrashEntry[];
   nextPageToken?: string;
+  keptOnly?: boolean;
 }
 
 export interface TrashEntry {
@@ -1078,6 +1081,7 @@ export interface TrashEntry {
   changeToken?: string;
   deletedByEmail?: string;
   deletedByName?: string;
+  isReplaced?: boolean;
 }
 
 export interface RestoreFileRequest {
@@ -1096,6 +1100,7 @@ export interface RestoreFileResponse {
 export interface RestoreSinceRequest {
   since?: string;
   keyId?: string;
+  keptOnly?: boolean;
 }
 
 export interface RestoreSinceResponse {
@@ -1134,6 +1139,7 @@ export interface Loss {
   files?: number;
   folders?: number;
   versions?: number;
+  keptItems?: number;
 }
 
 export interface PreviewRewindRequest {
@@ -2123,6 +2129,7 @@ export interface FinishUploadResponse {
   chunksStored?: number;
   checksum?: string;
   version?: number;
+  droppedVersions?: number;
 }
 
 export interface CancelUploadRequest {
@@ -2158,6 +2165,7 @@ export interface CopyContentResponse {
   success?: boolean;
   fileId?: string;
   version?: number;
+  droppedVersions?: number;
 }
 
 export interface CheckBackupRequest {
@@ -4490,6 +4498,7 @@ export interface Events {
   "entry.restored/saved": { path: string; entry_id: string };
   "folder.rewound": { path: string; entry_id: string; moment: number };
   "entry.purged": { path: string; entry_id: string; bytes: number };
+  "entry.purged/kept": { path: string; entry_id: string; bytes: number };
   "entry.purged/temporary": { path: string; entry_id: string };
   "trash.ended": { path: string; entry_id: string; bytes: number };
   "versions.deleted": { path: string; entry_id: string; bytes: number; versions: number };
@@ -4951,6 +4960,7 @@ export interface AccountEvents {
   "entry.restored/saved": { path: string; entry_id: string };
   "folder.rewound": { path: string; entry_id: string; moment: number };
   "entry.purged": { path: string; entry_id: string; bytes: number };
+  "entry.purged/kept": { path: string; entry_id: string; bytes: number };
   "entry.purged/temporary": { path: string; entry_id: string };
   "trash.ended": { path: string; entry_id: string; bytes: number };
   "versions.deleted": { path: string; entry_id: string; bytes: number; versions: number };

@@ -39,7 +39,7 @@ function describeKey({ folder, readOnly, forBackups, until, state, byOperator }:
   return [
     folder === "/" ? t("All files") : folder ? withoutMarks(folder) : t("Folder deleted"),
     t(readOnly ? "read-only" : "read and write"),
-    forBackups && t("deletes permanently"),
+    forBackups && t("skips the trash"),
     until && t(state === "expired" ? "expired on {day}" : "expires on {day}", { day: day(until) }),
     byOperator && t("created by an admin"),
   ].filter(Boolean).join(" · ");
@@ -118,7 +118,7 @@ export function KeyFields({ folders = [] }: { folders?: string[] }): JSX.Element
           </label>
           <p class="hint" id="key-backups-hint">
             {t(
-              "Files deleted or replaced with this key are removed immediately and permanently, so they don't use your storage. Only choose this option for apps that keep their own history, such as restic.",
+              "Files deleted or replaced with this key skip the trash, so they don't use your storage. You can restore them for up to 7 days, if you have free storage. Only choose this option for apps that keep their own history, such as restic.",
             )}
           </p>
         </div>

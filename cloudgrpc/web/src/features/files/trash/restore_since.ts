@@ -3,13 +3,18 @@ import { call } from "../../../lib/api.ts";
 import { t } from "../../../lib/language.ts";
 import { toast } from "../../../ui/dialogs.tsx";
 
-/** Restore files deleted since `since` (by default, all). With `keyId`, restore only that key's deletions. */
-export async function restoreSince(since = new Date(0).toISOString(), keyId = ""): Promise<void> {
-  const { restored = 0, displaced, failed } = await call("HistoryService/RestoreSince", { since, keyId });
+/**
+ * Restore files deleted since `since` (by default, all). With `keyId`, restore only that key's deletions. With
+ * `keptOnly`, restore what backup apps deleted or replaced, instead of the trash.
+ */
+export async function restoreSince(since = new Date(0).toISOString(), keyId = "", keptOnly = false): Promise<void> {
+  const { restored = 0, displaced, failed } = await call("HistoryService/RestoreSince", { since, keyId, keptOnly });
   const sentences = [
     restored || failed ? t("Items restored: {n}.", { n: restored }) : t("Nothing has been deleted since then."),
     displaced && t("Items restored with a different name or to a different folder: {n}.", { n: displaced }),
-    failed && t("Items left in the trash because their paths are too long: {n}.", { n: failed }),
+    failed && !keptOnly && t("Items left in the trash because their paths are too long: {n}.", { n: failed }),
+    failed && keptOnly &&
+    t("Items not restored because your storage is full or their paths are too long: {n}.", { n: failed }),
   ];
   toast(sentences.filter(Boolean).join(" "));
 }

@@ -10,6 +10,7 @@ import { fileKind } from "../../../lib/kinds.ts";
 import { plural, t } from "../../../lib/language.ts";
 import { useFresh } from "../../../lib/loading.ts";
 import { lossText } from "../../../lib/losses.ts";
+import { address } from "../../../lib/router.ts";
 import type { Loss } from "../../../lib/rpc_types.ts";
 import { refreshStorage, serverNow, storage } from "../../../lib/session.ts";
 import { Empty, Shown } from "../../../ui/loading_states.tsx";
@@ -34,19 +35,25 @@ interface Trash {
   /** What emptying the trash would destroy. */
   loss: Loss;
   next: string;
+  /** Whether the entries are what backup apps deleted or replaced, instead of the trash. */
+  keptOnly: boolean;
 }
 
 /** Read at least `minCount` items, so that a reload keeps what "Show more" has added. */
-async function readTrash(minCount: number): Promise<Trash> {
+async function readTrash(minCount: number, keptOnly: boolean): Promise<Trash> {
   // Read the change token first, so that it never covers an item that's missing from the list.
   const { losses: [loss] = [] } = await call("HistoryService/PreviewDeletion", { trash: true });
-  let trash = await loadNextPage({ entries: [], loss, next: "" });
+  let trash = await loadNextPage({ entries: [], loss, next: "", keptOnly });
   while (trash.next && trash.entries.length < minCount) trash = await loadNextPage(trash);
   return trash;
 }
 
 async function loadNextPage(trash: Trash): Promise<Trash> {
-  const list = await call("HistoryService/ListTrash", { pageSize: PAGE, pageToken: trash.next });
+  const list = await call("HistoryService/ListTrash", {
+    pageSize: PAGE,
+    pageToken: trash.next,
+    keptOnly: trash.keptOnly,
+  });
   const read = { ...trash, entries: [...trash.entries, ...list.entries ?? []], next: list.nextPageToken ?? "" };
   return list.entries || !read.next ? read : loadNextPage(read); // a page may be empty
 }
@@ -57,8 +64,13 @@ function isOwn({ ownerEmail }: TrashedEntry): boolean {
 }
 
 export function TrashPage(): JSX.Element {
+  const keptOnly = address.value.query.has("kept");
+  return <TrashList key={keptOnly} keptOnly={keptOnly} />;
+}
+
+function TrashList({ keptOnly }: { keptOnly: boolean }): JSX.Element {
   const shownCount = useRef(0);
-  const trash = useFresh(() => readTrash(shownCount.current), storage.value?.massDeletions.length);
+  const trash = useFresh(() => readTrash(shownCount.current, keptOnly), storage.value?.massDeletions.length);
   const work = useAsyncAction();
   const entries = trash.data?.entries ?? [];
   shownCount.current = entries.length;
@@ -71,12 +83,26 @@ export function TrashPage(): JSX.Element {
     });
   const empty = async () => {
     const { loss } = trash.data!;
-    if (!await confirmAction({ title: t("Empty trash?"), text: lossText([loss]), button: t("Empty trash") })) return;
+    const keptText = loss.keptItems && t(
+      plural(
+        "{n} item that backup apps deleted or replaced will also be permanently deleted.",
+        "{n} items that backup apps deleted or replaced will also be permanently deleted.",
+      ),
+      { n: loss.keptItems },
+    );
+    const text = [lossText([loss]), keptText].filter(Boolean).join(" ");
+    if (!await confirmAction({ title: t("Empty trash?"), text, button: t("Empty trash") })) return;
     change(async () => {
       const { bytes } = await call("HistoryService/EmptyTrash", { ifMatch: loss.changeToken });
       toast(t("Freed up {size}.", { size: size(bytes) }));
     });
   };
+  const restoreAll = async () => {
+    // With no IDs, the preview covers the trash.
+    const ids = keptOnly ? (await readAll()).map(({ fileId = "" }) => fileId).slice(0, IDS_PER_PREVIEW) : [];
+    return await confirmAccessChange("restore", ids) ? restoreSince(undefined, "", keptOnly) : CANCELLED;
+  };
+  const keptCount = trash.data?.loss.keptItems ?? 0;
   const showMore = () => work.run(async () => trash.set(await loadNextPage(trash.data!)));
   const readAll = async () => {
     let read = trash.data!;
@@ -87,16 +113,26 @@ export function TrashPage(): JSX.Element {
   return (
     <>
       <div class="head">
-        <h1 class="title">{t("Trash")}</h1>
+        <h1 class="title">{keptOnly ? t("Deleted by backup apps") : t("Trash")}</h1>
         {entries.length > 0 && (
           <div class="buttons">
             <button type="button" class="button" onClick={() => change(restoreAll)}>{t("Restore all")}</button>
-            {(entries.some(isOwn) || !!trash.data?.next) && (
+            {!keptOnly && (entries.some(isOwn) || !!trash.data?.next) && (
               <button type="button" class="button bad" onClick={empty}>{t("Empty trash")}</button>
             )}
           </div>
         )}
       </div>
+      {keptOnly && (
+        <p>
+          <a href="/trash">{t("Back to Trash")}</a>
+        </p>
+      )}
+      {!keptOnly && keptCount > 0 && (
+        <p>
+          <a href="/trash?kept">{t("Deleted by backup apps")} ({keptCount})</a>
+        </p>
+      )}
       <Shown of={trash}>
         {({ loss, next }) =>
           entries.length
@@ -104,10 +140,15 @@ export function TrashPage(): JSX.Element {
               <>
                 <p class="small quiet lead">
                   {t(
-                    plural(
-                      "Deleted files are kept for {n} day and count towards your storage. They're using {size}.",
-                      "Deleted files are kept for {n} days and count towards your storage. They're using {size}.",
-                    ),
+                    keptOnly
+                      ? plural(
+                        "Files that a backup app deletes or replaces are kept for up to {n} day, if you have free storage. They only count towards your storage if you restore them.",
+                        "Files that a backup app deletes or replaces are kept for up to {n} days, if you have free storage. They only count towards your storage if you restore them.",
+                      )
+                      : plural(
+                        "Deleted files are kept for {n} day and count towards your storage. They're using {size}.",
+                        "Deleted files are kept for {n} days and count towards your storage. They're using {size}.",
+                      ),
                     {
                       n: daysBetween(entries[0].deletedAt, entries[0].endsAt),
                       size: size(loss.bytes),
@@ -124,7 +165,7 @@ export function TrashPage(): JSX.Element {
             )
             : (
               <Empty icon="trash">
-                <h2>{t("Your trash is empty")}</h2>
+                <h2>{keptOnly ? t("Nothing to restore") : t("Your trash is empty")}</h2>
               </Empty>
             )}
       </Shown>
@@ -250,6 +291,7 @@ function Row({ entry, change, isPicked, pick }: RowProps): JSX.Element {
           <small>
             {t(plural("{n} day left", "{n} days left"), { n: days })}
             {!isFolder && ` · ${size(fileSize)}`}
+            {entry.isReplaced && ` · ${t("replaced")}`}
             {ownerEmail && ` · ${t("shared by {who}", { who: ownerEmail })}`}
           </small>
           {entry.deletedByEmail && (
@@ -271,10 +313,6 @@ function Row({ entry, change, isPicked, pick }: RowProps): JSX.Element {
       )}
     </li>
   );
-}
-
-async function restoreAll(): Promise<unknown> {
-  return await confirmAccessChange("restore", []) ? restoreSince() : CANCELLED;
 }
 
 /** Restore the most recent deletion first, so that a folder is back before the files that were deleted from it. */

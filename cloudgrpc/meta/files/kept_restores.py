@@ -1,0 +1,201 @@
+"""List what backup keys have deleted or replaced (see `kept_items`), and restore it.
+
+An item first becomes an ordinary item in the trash, which charges the quota. The trash's rules then decide where it
+goes. Replaced versions go back into their file instead, if that's still possible.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from peewee import JOIN
+
+from cloudgrpc.core.accounts.item_limits import ItemCounts
+from cloudgrpc.core.paging import count_fitting
+from cloudgrpc.errors import Missing, PathTooLong, QuotaExceeded, TooDeep, TooManyItems
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.accounts import quota
+from cloudgrpc.meta.db import now, prefer_indexes
+from cloudgrpc.meta.files import (
+    audiences,
+    change_tokens,
+    changes,
+    entry_updates,
+    item_counts,
+    kept_items,
+    large_deletions,
+    preconditions,
+    totals,
+    trash,
+    tree,
+    versions,
+)
+from cloudgrpc.meta.files.entry_updates import DiscardHolder, ReviveEntry
+from cloudgrpc.meta.files.kept_items import HAS_REPLACED_VERSIONS, IS_KEPT
+from cloudgrpc.meta.files.models import Entry, Version
+from cloudgrpc.meta.files.trash import RestoreTarget, TrashRecord, TrashRestoreResult
+from cloudgrpc.meta.models import DATABASE
+
+if TYPE_CHECKING:
+    from cloudgrpc.meta.files.tree import AccessibleEntry, DriveLimits, Principal
+
+
+@dataclass(frozen=True)
+class _KeptRow:
+    entry_id: str
+    name: str
+    kind: str
+    trashed_path: str
+    kept_at: int
+    entry_number: int
+    total_bytes: int
+    stamp: int
+    replaced_file_id: str
+    size_bytes: int | None
+    mime_type: str | None
+
+
+def list_page(
+    principal: Principal, after: tuple[int, str] | None, limit: int
+) -> tuple[list[TrashRecord], tuple[int, str] | None]:
+    """Return a page of the user's kept items, like `trash.list_page`. Raises: AccessKeyConfined."""
+    trash.check_unconfined(principal)
+    query = (
+        Entry.select(Entry.entry_id, Entry.name, Entry.kind, Entry.trashed_path, Entry.kept_at, Entry.entry_number)
+        .select_extend(Entry.total_bytes, Entry.stamp, Entry.replaced_file_id, Version.size_bytes, Version.mime_type)
+        .join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
+        .where(Entry.account == principal.account_id, IS_KEPT)
+        .order_by(Entry.kept_at.desc(), Entry.entry_id.desc())
+        .limit(limit + 1)
+    )
+    if after:
+        kept_at, entry_id = after
+        query = query.where(Entry.kept_at <= kept_at, (Entry.kept_at < kept_at) | (Entry.entry_id < entry_id))
+    fingerprint = change_tokens.get_fingerprint()
+    records = [
+        TrashRecord(
+            entry_id=row.entry_id,
+            name=row.name,
+            is_folder=row.kind == "folder",
+            path=changes.join_path(row.trashed_path, row.name),
+            trashed_at=row.kept_at,
+            size_bytes=row.size_bytes or 0,
+            number=row.entry_number,
+            mime_type=row.mime_type or "",
+            total_bytes=row.total_bytes,
+            change_token=preconditions.make_entry_token(row.entry_id, row.stamp, row.kept_at, fingerprint),
+            is_replaced=bool(row.replaced_file_id),
+        )
+        for row in prepared.fetch_records(_KeptRow, query)
+    ]
+    page = records[: count_fitting(len(record.path.encode()) for record in records[:limit])]
+    return page, (page[-1].trashed_at, page[-1].entry_id) if len(records) > len(page) else None
+
+
+def restore(principal: Principal, entry_id: str, target: RestoreTarget, limits: DriveLimits) -> str:
+    """Restore a kept item or an item in the trash, and return its path.
+
+    Raises: QuotaExceeded, TooManyItems, and see `trash.restore`.
+    """
+    if kept_items.find(principal, entry_id):
+        tree.lock([principal.account_id])
+        # The item may have been erased before the lock was acquired.
+        if item := kept_items.find(principal, entry_id):
+            if target.folder_id is None and not target.name and (file := _find_replaced_file(principal, item)):
+                _revert_file(principal, item, file, limits)
+                return file.path
+            _move_to_trash(principal, item)
+    return trash.restore(principal, entry_id, target, limits)
+
+
+def restore_since(
+    principal: Principal, since: int, after: tuple[int, str] | None, limit: int, limits: DriveLimits
+) -> tuple[TrashRestoreResult, tuple[int, str] | None]:
+    """Restore a page of the items kept at or after `since`, like `trash.restore_since`.
+
+    A file that was replaced several times ends up with the content that it had at `since`.
+    """
+    tree.lock([principal.account_id])
+    listed, last = list_page(principal, after, limit)
+    result = TrashRestoreResult()
+    for item in (item for item in listed if item.trashed_at >= since):
+        try:
+            with DATABASE.atomic():
+                path = restore(principal, item.entry_id, RestoreTarget(None, resolves_conflicts=True), limits)
+        except (TooDeep, PathTooLong, QuotaExceeded, TooManyItems):
+            result += TrashRestoreResult(failed=1)
+        else:
+            result += TrashRestoreResult(entries=1, displaced=int(path != item.path))
+    return result, last if last and last[0] >= since else None
+
+
+def prepare_rewind(owner: Principal, entry_id: str, version_id: str | None) -> None:
+    """Bring back the kept items that a rewind's step needs. The caller must have locked the drive.
+
+    The entry, or the kept folder that contains it, moves to the trash. A kept `version_id` returns to its file.
+
+    Raises: QuotaExceeded, TooManyItems.
+    """
+    if not _has_kept_items(owner.account_id):
+        return
+    path_entries = tree.get_path_entries(entry_id)
+    if path_entries and (item := kept_items.find(owner, path_entries[0][0])):
+        with DATABASE.atomic():
+            _move_to_trash(owner, item)
+    if version_id and tree.is_retained(entry_id):
+        holders = Entry.select().join(Version, on=(Version.entry == Entry.entry_id))
+        is_of_file = HAS_REPLACED_VERSIONS & (Entry.replaced_file_id == entry_id)
+        if item := holders.where(Version.version_id == version_id, is_of_file).first():
+            with DATABASE.atomic():
+                _return_versions(owner, item)
+
+
+def _find_replaced_file(principal: Principal, item: Entry) -> AccessibleEntry | None:
+    """Return the live file that an item's versions belong to, unless it has gained a link or share since then."""
+    if not item.replaced_file_id:
+        return None
+    with suppress(Missing):
+        file = tree.resolve_file(principal, item.replaced_file_id).check_writable()
+        if not audiences.is_any_newer(audiences.find_for_entries(file.path_ids), file.entry_id, item.kept_at or 0):
+            return file
+    return None
+
+
+def _revert_file(principal: Principal, item: Entry, file: AccessibleEntry, limits: DriveLimits) -> None:
+    """Make the replaced version the file's newest again. What the key wrote becomes a previous version."""
+    _return_versions(principal, item)
+    update = versions.prepare_rewind(principal, file.entry_id, item.version_id or "", now(), may_be_unseen=False)
+    entry_updates.apply([update])
+    versions.record_rewind(update)
+    versions.prune(file.owner_id, file.entry_id, file.owner_path, update.new_number, limits.keep_versions)
+
+
+def _return_versions(principal: Principal, item: Entry) -> None:
+    """Move an item's versions back into their file, as previous versions."""
+    contents = list(Version.select(Version.version_id, Version.is_extra).where(Version.entry == item.entry_id))
+    _charge(principal, item, ItemCounts(versions=sum(not version.is_extra for version in contents)))
+    Version.update(entry=item.replaced_file_id).where(Version.entry == item.entry_id).execute()
+    totals.add_versions(item.account_id, [version.version_id for version in contents])
+    entry_updates.apply([DiscardHolder(item.entry_id)])
+
+
+def _move_to_trash(principal: Principal, item: Entry) -> None:
+    # A large folder's contents are subtracted some time after its deletion. If that hasn't happened, they still count.
+    is_counted = large_deletions.cancel(item.entry_id)
+    prefer_indexes()
+    _charge(principal, item, ItemCounts() if is_counted else item_counts.count_subtrees([item.entry_id]))
+    if not is_counted:
+        totals.add(item.account_id, totals.count_subtrees([item.entry_id]))
+    entry_updates.apply([ReviveEntry(item.entry_id, item.kept_at or 0)])
+
+
+def _charge(principal: Principal, item: Entry, counts: ItemCounts) -> None:
+    quota.add_items(item.account_id, counts)
+    quota.charge(principal, item.account_id, item.name, item.kept_bytes or 0, may_overdraw=False)
+
+
+@prepared.exists
+def _has_kept_items(owner_id: str) -> Any:
+    return Entry.select(Entry.entry_id).where(Entry.account == owner_id, IS_KEPT).limit(1)
