@@ -3064,6 +3064,8 @@ class DeleteFileRequest(_message.Message):
     PERMANENT_FIELD_NUMBER: _builtins.int
     EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
     IF_MATCH_FIELD_NUMBER: _builtins.int
+    EXPECTED_PATH_FIELD_NUMBER: _builtins.int
+    EXPECTED_STAMP_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     file_id: _builtins.str
     """a file or folder ID; a folder is deleted with its contents"""
@@ -3072,6 +3074,10 @@ class DeleteFileRequest(_message.Message):
     """files only; see FileMetadata"""
     if_match: _builtins.str
     """a change_token from PreviewDeletion or ListTrash; see PreviewDeletionRequest"""
+    expected_path: _builtins.str
+    """Fail with precondition_failed unless ResolvePath would still return this path for the ID. "" allows any."""
+    expected_stamp: _builtins.str
+    """likewise for a folder's FolderEntry.stamp"""
     def __init__(
         self,
         *,
@@ -3080,10 +3086,12 @@ class DeleteFileRequest(_message.Message):
         permanent: _builtins.bool = ...,
         expected_version: _builtins.int | None = ...,
         if_match: _builtins.str = ...,
+        expected_path: _builtins.str = ...,
+        expected_stamp: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version", "expected_version", b"expected_version"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version", "expected_version", b"expected_version", "file_id", b"file_id", "if_match", b"if_match", "permanent", b"permanent", "session_token", b"session_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version", "expected_path", b"expected_path", "expected_stamp", b"expected_stamp", "expected_version", b"expected_version", "file_id", b"file_id", "if_match", b"if_match", "permanent", b"permanent", "session_token", b"session_token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__expected_version: _TypeAlias = _typing.Literal["expected_version"]  # noqa: Y015
     _WhichOneofArgType__expected_version: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version"]  # noqa: Y015
@@ -3367,6 +3375,7 @@ class ResolvePathRequest(_message.Message):
     LOOSELY_FIELD_NUMBER: _builtins.int
     WITH_MEMBERS_FIELD_NUMBER: _builtins.int
     LISTING_FIELD_NUMBER: _builtins.int
+    WITH_DATA_FINGERPRINT_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     path: _builtins.str
     """starts with /; "/" or "" refers to the starting point itself"""
@@ -3378,6 +3387,8 @@ class ResolvePathRequest(_message.Message):
     """
     with_members: _builtins.bool
     """also return has_members and audience"""
+    with_data_fingerprint: _builtins.bool
+    """also return data_fingerprint"""
     @_builtins.property
     def listing(self) -> Global___ListFilesRequest:
         """If the path refers to a folder, also list it with these options, saving a round trip. The token and folder_id in
@@ -3393,10 +3404,11 @@ class ResolvePathRequest(_message.Message):
         loosely: _builtins.bool = ...,
         with_members: _builtins.bool = ...,
         listing: Global___ListFilesRequest | None = ...,
+        with_data_fingerprint: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["listing", b"listing"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "listing", b"listing", "loosely", b"loosely", "path", b"path", "session_token", b"session_token", "with_members", b"with_members"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "listing", b"listing", "loosely", b"loosely", "path", b"path", "session_token", b"session_token", "with_data_fingerprint", b"with_data_fingerprint", "with_members", b"with_members"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -3416,6 +3428,7 @@ class ResolvePathResponse(_message.Message):
     HAS_MEMBERS_FIELD_NUMBER: _builtins.int
     LISTING_FIELD_NUMBER: _builtins.int
     AUDIENCE_FIELD_NUMBER: _builtins.int
+    DATA_FINGERPRINT_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     path: _builtins.str
     """relative to the caller's root folder or to the shared file or folder, e.g. /photos/2026"""
@@ -3426,6 +3439,10 @@ class ResolvePathResponse(_message.Message):
     """token of the share that gives the caller access; "" for the caller's own files"""
     has_members: _builtins.bool
     """true if it's shared with anyone, directly or through a parent folder"""
+    data_fingerprint: _builtins.str
+    """Changes when the server is restored from a backup or reverted to a snapshot, after which it may lack files that it
+    once had. Only set if requested; older gateways omit it.
+    """
     @_builtins.property
     def file(self) -> Global___FileEntry: ...
     @_builtins.property
@@ -3451,10 +3468,11 @@ class ResolvePathResponse(_message.Message):
         has_members: _builtins.bool = ...,
         listing: Global___ListFilesResponse | None = ...,
         audience: Global___Audience | None = ...,
+        data_fingerprint: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["audience", b"audience", "entry", b"entry", "file", b"file", "folder", b"folder", "listing", b"listing"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["audience", b"audience", "entry", b"entry", "file", b"file", "folder", b"folder", "has_members", b"has_members", "listing", b"listing", "owner_email", b"owner_email", "path", b"path", "permission", b"permission", "share_token", b"share_token", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["audience", b"audience", "data_fingerprint", b"data_fingerprint", "entry", b"entry", "file", b"file", "folder", b"folder", "has_members", b"has_members", "listing", b"listing", "owner_email", b"owner_email", "path", b"path", "permission", b"permission", "share_token", b"share_token", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType_entry: _TypeAlias = _typing.Literal["file", "folder"]  # noqa: Y015
     _WhichOneofArgType_entry: _TypeAlias = _typing.Literal["entry", b"entry"]  # noqa: Y015
@@ -3536,6 +3554,7 @@ class MoveFileRequest(_message.Message):
     NEW_NAME_FIELD_NUMBER: _builtins.int
     EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
     BETWEEN_DRIVES_FIELD_NUMBER: _builtins.int
+    EXPECTED_PATH_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     file_id: _builtins.str
     """a file or folder ID"""
@@ -3550,6 +3569,8 @@ class MoveFileRequest(_message.Message):
     and the original goes to its owner's trash, along with its previous versions, links and shares. The copies
     become favourites of everyone who had marked the originals and can access the copies.
     """
+    expected_path: _builtins.str
+    """see DeleteFileRequest"""
     def __init__(
         self,
         *,
@@ -3559,10 +3580,11 @@ class MoveFileRequest(_message.Message):
         new_name: _builtins.str = ...,
         expected_version: _builtins.int | None = ...,
         between_drives: _builtins.bool = ...,
+        expected_path: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version", "expected_version", b"expected_version"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version", "between_drives", b"between_drives", "expected_version", b"expected_version", "file_id", b"file_id", "new_name", b"new_name", "session_token", b"session_token", "target_folder_id", b"target_folder_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version", "between_drives", b"between_drives", "expected_path", b"expected_path", "expected_version", b"expected_version", "file_id", b"file_id", "new_name", b"new_name", "session_token", b"session_token", "target_folder_id", b"target_folder_id"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__expected_version: _TypeAlias = _typing.Literal["expected_version"]  # noqa: Y015
     _WhichOneofArgType__expected_version: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version"]  # noqa: Y015

@@ -132,6 +132,10 @@ class Files:
         """
         return await self._db.read(files.resolve, principal, folder_id, paths.split_path(path or "/"), loosely=loosely)
 
+    async def get_data_fingerprint(self) -> str:
+        """Return a string that changes when the server is restored or marked as reverted."""
+        return await self._db.read(change_tokens.get_fingerprint)
+
     async def find(self, principal: Principal, file_id: str) -> File:
         """Return a file, even if it's in the trash."""
         return await self._db.read(files.find_including_trash, principal, file_id)

@@ -68,6 +68,11 @@ def hash_state(*state: object) -> str:
     return hashlib.blake2s(repr(state).encode(), digest_size=16).hexdigest()
 
 
+def make_listed_token(fingerprint: str, folder_id: str, stamp: int, principal: Principal | None) -> str:
+    """Return the token in a folder's description. It covers the folder's contents, but not its path."""
+    return hash_state(fingerprint, folder_id, stamp, principal and principal.account_id)
+
+
 def get_for_folder(principal: Principal, folder_id: str) -> str:
     """Return a change token that covers a folder's path, its permission and everything under it.
 

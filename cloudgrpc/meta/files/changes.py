@@ -35,6 +35,8 @@ class MoveTarget:
     folder_id: str | None
     name: str = ""
     expected_version: int | None = None
+    # The path that the entry must have, as the caller sees it, or "" to skip the check.
+    expected_path: str = ""
 
 
 @dataclass(frozen=True)
@@ -49,6 +51,10 @@ class DeleteConditions:
     only_empty: bool = False
     # The change token that the entry must have, or "" to skip the check.
     if_match: str = ""
+    # The path that the entry must have, as the caller sees it, or "" to skip the check.
+    expected_path: str = ""
+    # The change token that listings must give for the folder, or "" to skip the check.
+    expected_stamp: str = ""
 
     @property
     def kind_label(self) -> str:
@@ -112,6 +118,7 @@ def move(
     if target.owner_id != moved.owner_id:
         raise OtherDrive(name=moved.name)
     check_version(moved.version_id, moved.name, to.expected_version)
+    preconditions.check(to.expected_path, lambda: moved.path, moved.name)
     name = to.name or moved.name
     if moved.is_folder and tree.is_ancestor_or_self(moved.entry_id, target.entry_id):
         raise FolderCycle(name=moved.name)
@@ -138,7 +145,7 @@ def trash(principal: Principal, entry_id: str, conditions: DeleteConditions = NO
         backup_deletions.report_if_older_than_key(principal, entry)
         purge(principal, entry_id, conditions, is_kept=True)
         return False
-    check_removal(Entry.get_by_id(entry.entry_id), conditions)
+    check_removal(principal, Entry.get_by_id(entry.entry_id), conditions)
     entry_updates.apply([TrashEntry(principal, entry)])
     event = kinds.EntryTrashed(path=entry.owner_path, entry_id=entry.entry_id)
     record(event, principal, entry.owner_id, entry.seen_path, change=FolderHistoryChange("deleted", entry.path_entries))
@@ -158,7 +165,7 @@ def purge(
     tree.lock([principal.account_id])
     if tree.find_trashed_root(principal, entry_id) is None:
         if not is_kept and (item := kept_items.find(principal, entry_id)):
-            check_removal(item, conditions)
+            check_removal(principal, item, conditions)
             kept_items.erase([entry_id])
             return 0
         live = tree.resolve_entry(principal, entry_id, conditions.kind_label).check_own().check_movable("file_id")
@@ -168,7 +175,7 @@ def purge(
         live = None
         path = tree.get_owner_path(entry_id)
         change = None
-    check_removal(Entry.get_by_id(entry_id), conditions)
+    check_removal(principal, Entry.get_by_id(entry_id), conditions)
     size = entry_updates.apply([PurgeEntry(principal, entry_id, live, is_kept)])[entry_id]
     event_kind = kinds.EntryKept if is_kept else kinds.EntryPurged
     record(event_kind(path=path, entry_id=entry_id, bytes=size), principal, principal.account_id, change=change)
@@ -314,7 +321,7 @@ def _check_path_limits(moved: AccessibleEntry, target: AccessibleEntry, name: st
     tree.check_path_limits(target, name, limits, height, longest)
 
 
-def check_removal(entry: Entry, conditions: DeleteConditions) -> None:
+def check_removal(principal: Principal, entry: Entry, conditions: DeleteConditions) -> None:
     """Check that an entry meets the conditions for deleting it. The caller must have locked the drive.
 
     Raises: Missing, VersionMoved, PreconditionFailed, FolderNotEmpty.
@@ -323,5 +330,11 @@ def check_removal(entry: Entry, conditions: DeleteConditions) -> None:
         raise Missing(what=f"{conditions.kind_label} {entry.entry_id}")
     check_version(entry.version_id, entry.name, conditions.expected_version)
     preconditions.check(conditions.if_match, lambda: preconditions.read_entry_token(entry.entry_id), entry.name)
+    preconditions.check(
+        conditions.expected_path, lambda: tree.resolve_entry(principal, entry.entry_id).path, entry.name
+    )
+    preconditions.check(
+        conditions.expected_stamp, lambda: preconditions.read_listed_token(principal, entry.entry_id), entry.name
+    )
     if conditions.only_empty and Entry.get_or_none(Entry.parent == entry.entry_id) is not None:
         raise FolderNotEmpty(name=entry.name)

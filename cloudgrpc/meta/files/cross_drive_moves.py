@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.meta.files import changes, folder_copies, saves, tree
+from cloudgrpc.meta.files import changes, folder_copies, preconditions, saves, tree
 from cloudgrpc.meta.files.copying import CopyTarget
 
 if TYPE_CHECKING:
@@ -24,6 +24,7 @@ def move(
     tree.lock([tree.resolve_entry(principal, entry_id).owner_id, tree.resolve_folder(principal, folder_id).owner_id])
     source = tree.resolve_entry(principal, entry_id).check_movable("file_id")
     changes.check_version(source.version_id, source.name, target.expected_version)
+    preconditions.check(target.expected_path, lambda: source.path, source.name)
     # While a large folder was being copied, a file may have been added, which would end up only in the trash, or
     # deleted, which would arrive anyway.
     if draft:

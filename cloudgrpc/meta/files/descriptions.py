@@ -322,9 +322,7 @@ def to_folder(
         attributes=_to_attributes(row, principal),
         entry_number=row["entry_number"],
         size_bytes=row["total_bytes"],
-        stamp=change_tokens.hash_state(
-            row["fingerprint"], row["entry_id"], row["stamp"], principal and principal.account_id
-        ),
+        stamp=change_tokens.make_listed_token(row["fingerprint"] or "", row["entry_id"], row["stamp"], principal),
         may_have_damaged_files=row["is_lost"] is not None,
         file_count=counts.get((row["entry_id"], "file"), 0),
         folder_count=counts.get((row["entry_id"], "folder"), 0),

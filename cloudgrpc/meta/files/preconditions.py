@@ -38,6 +38,12 @@ def read_entry_token(entry_id: str) -> str:
     return make_entry_token(entry_id, Entry.get_by_id(entry_id).stamp, trashed_at, change_tokens.get_fingerprint())
 
 
+def read_listed_token(principal: tree.Principal, folder_id: str) -> str:
+    """Return the token that listings give this user for a folder."""
+    stamp = Entry.get_by_id(folder_id).stamp
+    return change_tokens.make_listed_token(change_tokens.get_fingerprint(), folder_id, stamp, principal)
+
+
 def make_entry_token(entry_id: str, stamp: int, trashed_at: int | None, fingerprint: str) -> str:
     """Return the same token as `read_entry_token`, using columns that a list has already read.
 

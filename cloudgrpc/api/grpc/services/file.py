@@ -178,7 +178,12 @@ class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
         return pb.CreateFolderResponse(success=True, message=f"{folder.name} was created.", folder_id=folder.folder_id)
 
     async def DeleteFile(self, request: pb.DeleteFileRequest, caller: Caller) -> pb.DeleteFileResponse:
-        conditions = DeleteConditions(expected_version=serializers.expected_version(request), if_match=request.if_match)
+        conditions = DeleteConditions(
+            expected_version=serializers.expected_version(request),
+            if_match=request.if_match,
+            expected_path=request.expected_path,
+            expected_stamp=request.expected_stamp,
+        )
         file_id = serializers.parse_file_id(request.file_id)
         is_trashed = await self._files.delete(caller, file_id, conditions, permanent=request.permanent)
         return pb.DeleteFileResponse(success=True, message=_deletion_message(is_trashed), permanent=not is_trashed)
@@ -194,6 +199,7 @@ class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
             serializers.parse_folder_id(request.target_folder_id),
             request.new_name,
             serializers.expected_version(request),
+            request.expected_path,
         )
         entry_id = serializers.parse_file_id(request.file_id)
         if request.between_drives:
@@ -247,6 +253,8 @@ class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
             # A folder's change token changes whenever anything in it or below it changes.
             **serializers.entry(resolved.entry, with_stamp=True),
         )
+        if request.with_data_fingerprint:
+            response.data_fingerprint = await self._files.get_data_fingerprint()
         if request.with_members:
             others = await self._sharing.count_other_readers(caller, resolved.reached)
             response.has_members = others.people > 0
