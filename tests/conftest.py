@@ -81,6 +81,7 @@ def pytest_configure(config: pytest.Config) -> None:
     config.stash[CONFIG_HOME] = config.stash[REAPER].new_folder("cloudgrpc-test-config-")
     os.environ["XDG_CONFIG_HOME"] = str(config.stash[CONFIG_HOME])
     os.environ["XDG_CACHE_HOME"] = str(config.stash[CONFIG_HOME] / "cache")
+    os.environ["XDG_STATE_HOME"] = str(config.stash[CONFIG_HOME] / "state")
     row_limit.install(row_limit.log_path())
 
 

@@ -251,16 +251,28 @@ class Drive:
         delete: bool = False,
         exclude: Sequence[str] = (),
         progress: Progress | None = None,
+        backup: bool = True,
+        backup_dir: StrPath | None = None,
     ) -> Synced:
         """Download the new and changed contents of the folder `path` to a local folder.
 
-        The options are the same as for `upload_folder`, except that `delete` deletes local files permanently.
+        `delete` and `exclude` are the same as for `upload_folder`. Replaced and deleted local files are kept for 30
+        days if there's room. `backup_dir`: keep them in this folder instead, with no time limit. `backup=False`: don't
+        keep them.
         """
         from cloudgrpc.library.folders import sync_folder
 
         with self._create_operation(progress) as operation:
             return sync_folder(
-                self._paths, operation, _to_local_path(local), parse_path(path), exclude, is_up=False, delete=delete
+                self._paths,
+                operation,
+                _to_local_path(local),
+                parse_path(path),
+                exclude,
+                is_up=False,
+                delete=delete,
+                backup=backup,
+                backup_dir=None if backup_dir is None else _to_local_path(backup_dir, "backup_dir"),
             )
 
     def read_bytes(self, path: StrPath, *, version: int = 0) -> bytes:
@@ -646,10 +658,10 @@ class Drive:
         return writer
 
 
-def _to_local_path(path: StrPath) -> Path:
+def _to_local_path(path: StrPath, field: str = "local") -> Path:
     if not os.fspath(path):
         # `Path` would treat an empty string as the working directory.
-        raise InvalidField(field="local", reason="must not be empty")
+        raise InvalidField(field=field, reason="must not be empty")
     return Path(path)
 
 

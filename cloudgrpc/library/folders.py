@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
+from contextlib import closing
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers import sync
-from cloudgrpc.client.transfers.attributes import supports_attributes
 from cloudgrpc.client.transfers.excludes import ExcludePatterns
-from cloudgrpc.client.transfers.sync_sides import DriveSide, LocalSide
+from cloudgrpc.client.transfers.sync_backups import BackupOptions
+from cloudgrpc.client.transfers.sync_plan import list_files_to_read, plan_sync
 from cloudgrpc.client.transfers.transfer import UNWATCHED
-from cloudgrpc.core.files.sync import SyncAction
 from cloudgrpc.errors import InvalidField, LocalFile, Missing, SyncClash
 from cloudgrpc.library.records import Synced
 
@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from cloudgrpc.client.address import Address
+    from cloudgrpc.client.transfers.sync_report import SyncReport
     from cloudgrpc.errors import CloudError
     from cloudgrpc.library.operation import TransferOperation
     from cloudgrpc.library.paths import ExactPathResolver
@@ -32,15 +33,17 @@ def sync_folder(
     *,
     is_up: bool,
     delete: bool,
+    backup: bool = True,
+    backup_dir: Path | None = None,
 ) -> Synced:
     """Sync a local folder with a remote one.
 
-    Raises: the first error, with any others attached as notes; SyncClash.
+    Raises: the first error, or SyncClash. Its notes give any other errors, and say what was kept.
     """
     if is_up and not folder.is_dir():
         raise LocalFile(path=folder, reason="isn't a folder")
-    session = paths.places.session
-    transfers = operation.transfers
+    if backup_dir and not backup:
+        raise InvalidField(field="backup_dir", reason="can't be combined with backup=False")
     excludes = ExcludePatterns([exclude] if isinstance(exclude, str) else exclude).with_ignore_file(folder)
     if is_up:
         try:
@@ -48,47 +51,51 @@ def sync_folder(
         except Missing:
             # Create the target's missing parent folders. The sync creates the target itself.
             paths.prepare_target(address)
-    drive = DriveSide(paths.places, str(address), excludes, is_target=is_up)
-    local = LocalSide(folder, excludes, with_links=supports_attributes(session))
-    direction = (
-        sync.UploadSync(session, transfers, local, drive) if is_up else sync.DownloadSync(transfers, drive, local)
-    )
-    # An empty source could be an unmounted disk, so don't let it wipe the target.
-    if delete and sync.would_empty_target(direction):
-        raise InvalidField(
-            field="delete",
-            reason=f"{direction.source.path} is empty, so everything in {direction.target.path} would be deleted",
-        )
-    try:
-        return _run(direction, operation, delete)
-    finally:
-        local.digests.save()
+    request = sync.SyncRequest(folder, str(address), excludes, BackupOptions(backup, backup_dir), is_upload=is_up)
+    direction = sync.open_sync(paths.places, operation.transfers, request)
+    with closing(direction.local):
+        # An empty source could be an unmounted disk, so don't let it wipe the target.
+        if delete and sync.would_empty_target(direction):
+            raise InvalidField(
+                field="delete",
+                reason=f"{direction.source.path} is empty, so everything in {direction.target.path} would be deleted",
+            )
+        files_to_read = list_files_to_read(direction, is_trusting_times=True, is_deleting=delete)
+        plan = plan_sync(direction, UNWATCHED, files_to_read, is_deleting=delete)
+        operation.check()
+        report = sync.run_sync(direction, plan, lambda _title, size, _files: operation.begin(size))
+    _raise_if_failed(report)
+    return _to_synced(report)
 
 
-def raise_first(failures: Sequence[CloudError]) -> None:
-    """Raise the first error, if there is one, with the others attached as notes."""
+def raise_first(failures: Sequence[CloudError], notes: Sequence[str] = ()) -> None:
+    """Raise the first error, if there is one, with the others and `notes` attached as notes."""
     if failures:
         first, *others = failures
-        for other in others:
-            first.add_note(str(other))
+        for note in (*map(str, others), *notes):
+            first.add_note(note)
         raise first
 
 
-def _run(direction: sync.UploadSync | sync.DownloadSync, operation: TransferOperation, delete: bool) -> Synced:
-    plan = sync.plan_sync(
-        direction, UNWATCHED, sync.list_files_to_read(direction, is_trusting_times=True), is_deleting=delete
-    )
-    operation.check()
-    result = sync.run_sync(direction, plan, lambda _title, size, _files: operation.begin(size))
-    raise_first(result.failures)
-    if plan.clashes:
-        raise SyncClash(count=f"{plan.clashes:,}")
-    skipped = tuple(sync.describe_skipped(direction, step) for step in plan.steps if step.action is SyncAction.LEAVE)
+def _raise_if_failed(report: SyncReport) -> None:
+    clashes = [SyncClash(count=f"{report.plan.clashes:,}")] if report.plan.clashes else []
+    not_kept = [f"Not kept: {path}" for path in report.backups.not_kept if report.backups.not_kept_reason]
+    raise_first([*report.failures, *clashes], [*report.warnings, *report.describe_backups(), *not_kept])
+
+
+def _to_synced(report: SyncReport) -> Synced:
+    backups = report.backups
     return Synced(
-        result.outcome.files,
-        result.outcome.size,
-        result.reused_counts.total(),
-        plan.same,
-        result.deleted_count,
-        skipped,
+        report.outcome.files,
+        report.outcome.size,
+        report.reused_counts.total(),
+        report.plan.same,
+        report.deleted_count,
+        tuple(report.skipped),
+        deleted_files=report.deleted_files,
+        excluded=report.plan.excluded,
+        kept=backups.kept_files,
+        backup_dir=backups.folder if backups.kept_files else None,
+        not_kept=tuple(backups.not_kept),
+        notes=(*report.warnings, *report.describe_backups()),
     )

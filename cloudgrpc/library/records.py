@@ -11,6 +11,8 @@ import msgspec
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
+    from pathlib import Path
+
     from cloudgrpc.client.places import RemotePlace
 
 EPOCH = datetime.fromtimestamp(0, UTC)
@@ -81,18 +83,28 @@ class Transferred:
 
 @dataclass(frozen=True)
 class Synced:
-    """The result of uploading or downloading a folder. The counts are of files, except that `deleted` includes
-    folders.
+    """The result of uploading or downloading a folder. The counts are of files, except that `deleted` counts a
+    folder and its contents as one item.
     """
 
     transferred: int
     transferred_bytes: int
-    # The number of files that were moved or copied within the drive, or only had their time or mode updated.
+    # The number of files that were moved, renamed or copied within the target, or only had their time or mode updated.
     reused: int
     unchanged: int
     deleted: int
     # A message for each item that can't be transferred, such as a socket.
     skipped: tuple[str, ...]
+    deleted_files: int = 0
+    # The number of excluded files and folders, not counting the contents of those folders.
+    excluded: int = 0
+    # The number of replaced or deleted local files that were kept, and the folder that has them.
+    kept: int = 0
+    backup_dir: Path | None = None
+    # The local files that were replaced or deleted without a copy.
+    not_kept: tuple[Path, ...] = ()
+    # Messages for the user, such as a warning that the source is empty, or where files were kept and for how long.
+    notes: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True)

@@ -44,6 +44,11 @@ def cache_folder() -> Path:
     return _user_folder("XDG_CACHE_HOME", "~/.cache", "cache")
 
 
+def state_folder() -> Path:
+    """Return the folder for data that, unlike the cache, can't be recreated."""
+    return _user_folder("XDG_STATE_HOME", "~/.local/state", "state")
+
+
 def open_for_reading(path: Path) -> int:
     """Open any kind of file without blocking, while letting other programs write, rename or delete it."""
     if sys.platform == "win32":

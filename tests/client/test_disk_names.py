@@ -4,6 +4,7 @@ case-insensitive even on Linux.
 
 from __future__ import annotations
 
+import os
 import unicodedata
 from typing import TYPE_CHECKING
 
@@ -13,6 +14,7 @@ from cloudgrpc.client.transfers.disk_names import find_windows_name_error, fold_
 from cloudgrpc.errors import Exit, NameUnfit
 from cloudgrpc.library.filesystem import DriveFileSystem
 from support.clients.file_transfers import new_user
+from support.clients.local_folders import read_files, write_files
 from support.clients.shell_user import ShellUser
 from support.usb_drives import mounted_stick
 
@@ -79,32 +81,67 @@ def test_downloads_to_exfat_never_overwrite_each_other(alice: ShellUser, fs: Dri
 
 
 def test_sync_from_exfat_keeps_remote_files_with_unsupported_names(fs: DriveFileSystem, stick: Path) -> None:
-    assert len(fs.drive.download_folder("/d", stick, delete=True).skipped) == len(UNSUPPORTED)
-    assert verified_paths(stick) == set(SUPPORTED)
+    (stick / "old").touch()
+    with pytest.raises(NameUnfit) as failure:
+        fs.drive.download_folder("/d", stick, delete=True)
+    assert all(name in "".join([str(failure.value), *failure.value.__notes__]) for name in ("10:30.txt", "/d/a."))
+    assert {path.lower() for path in read_files(stick)} == {path.lower() for path in SUPPORTED}
     (stick / "a").unlink()
     assert len(fs.drive.upload_folder(stick, "/d", delete=True).skipped) == len(UNSUPPORTED)
     assert [item.path for item in fs.drive.trash()] == ["/d/a"]
 
 
-def test_name_already_on_exfat_wins_collision(fs: DriveFileSystem, stick: Path) -> None:
-    fs.drive.download("/d/été.txt", stick)
-    fs.drive.download_folder("/d", stick, delete=True)
-    assert verified_paths(stick) == {"Docs/x", "été.txt", "a"}
+def test_download_to_exfat_merges_twin_folders_restores_newer_file_and_fails(
+    fs: DriveFileSystem, stick: Path, tmp_path: Path
+) -> None:
+    twins = tmp_path / "twins"
+    write_files(twins, {"Photos/a": "old", "Photos/b": "b", "photos/a": "new", "photos/c": "c", "X": "new", "x": "old"})
+    for name in ("Photos/a", "x"):
+        os.utime(twins / name, (1e9, 1e9))
+    fs.drive.upload_folder(twins, "/t")
+    write_files(stick, {"Photos/a": "old"})
+    for _ in range(2):
+        with pytest.raises(NameUnfit) as failure:
+            fs.drive.download_folder("/t", stick, delete=True)
+        assert "/t/photos was merged with /t/Photos" in "".join([str(failure.value), *failure.value.__notes__])
+        assert read_files(stick) == {"Photos/a": "new", "Photos/b": "b", "Photos/c": "c", "X": "new"}
 
 
-def test_remote_file_skipped_for_name_collision_is_not_deleted_by_sync(fs: DriveFileSystem, stick: Path) -> None:
-    remote_files = {"/t/Report": b"a report", "/t/Photos/a": b"a photo"}
-    fs.pipe(remote_files)
-    (stick / "photos").mkdir()
-    for name in ("report", "photos/b"):
-        (stick / name).write_text(name)
-    assert len(fs.drive.download_folder("/t", stick).skipped) == len(remote_files)
-    kept = fs.drive.upload_folder(stick, "/t", delete=True).skipped
-    assert "/t/Report was kept because this disk treats its name as identical to report" in kept
-    assert fs.cat("/t", recursive=True, on_error="omit") == remote_files | {
-        "/t/report": b"report",
-        "/t/photos/b": b"photos/b",
-    }
+@pytest.mark.parametrize("delete", [False, True])
+def test_names_that_differ_in_case_are_one_item_on_exfat(fs: DriveFileSystem, stick: Path, delete: bool) -> None:
+    fs.pipe({"/t/Report": b"old", "/t/Photos/A": b"a photo"})
+    folder_id = fs.drive.stat("/t/Photos").id
+    write_files(stick, {"report": "edited", "photos/a": "a photo"})
+    assert fs.drive.upload_folder(stick, "/t", delete=delete).transferred == 1
+    assert fs.cat("/t", recursive=True, on_error="omit") == {"/t/report": b"edited", "/t/photos/a": b"a photo"}
+    assert fs.drive.stat("/t/photos").id == folder_id
+
+    fs.drive.move("/t/photos", "/t/PHOTOS")
+    fs.drive.move("/t/report", "/t/REPORT")
+    fs.pipe({"/t/REPORT": b"edited again", "/t/PHOTOS/b": b"b"})
+    synced = fs.drive.download_folder("/t", stick, delete=delete)
+    assert read_files(stick) == {"REPORT": "edited again", "PHOTOS/a": "a photo", "PHOTOS/b": "b"}
+    assert read_files(synced.backup_dir) == {"REPORT": "edited"}
+
+
+def test_round_trip_through_exfat_keeps_modes_times_and_symlinks(
+    fs: DriveFileSystem, stick: Path, tmp_path: Path
+) -> None:
+    write_files(tmp_path / "keys", {"inner/key": "secret", "edited": "before"})
+    (tmp_path / "keys/link").symlink_to("edited")
+    for name in ("inner/key", "edited"):
+        (tmp_path / "keys" / name).chmod(0o600)
+        os.utime(tmp_path / "keys" / name, ns=(0, 1_700_000_001_123_456_789))
+    fs.drive.upload_folder(tmp_path / "keys", "/keys")
+    assert "can't store symlinks" in fs.drive.download_folder("/keys", stick).skipped[0]
+    assert fs.drive.download_folder("/keys", stick).reused == 0
+    write_files(stick, {"edited": "after"})
+    synced = fs.drive.upload_folder(stick, "/keys", delete=True)
+    assert (synced.transferred, synced.reused, synced.deleted) == (1, 0, 0)
+    fs.drive.download_folder("/keys", tmp_path / "back")
+    for name in ("inner", "inner/key", "edited", "link"):
+        assert (tmp_path / "back" / name).lstat().st_mode == (tmp_path / "keys" / name).lstat().st_mode
+    assert (tmp_path / "back/inner/key").stat().st_mtime_ns == 1_700_000_001_123_456_789
 
 
 def test_case_change_on_exfat_renames_remote_entry(fs: DriveFileSystem, stick: Path) -> None:

@@ -181,6 +181,12 @@ def test_scripted_download_reports_replaced_files_and_can_keep_them(alice: Shell
     assert contents("docs")["a.txt"] == b"drive"
 
 
+def test_folder_download_keeps_local_ignore_file(alice: ShellUser) -> None:
+    write("docs/.cloudgrpcignore", b"theirs"), write("back/docs/.cloudgrpcignore", b"mine")
+    alice.script_in_process("upload -r docs", "download -r /docs back")
+    assert contents("back/docs") == {".cloudgrpcignore": b"mine"}
+
+
 def test_keep_both_avoids_names_used_by_other_downloaded_files(alice: ShellUser) -> None:
     write("docs/a", b"first"), write("docs/a (2)", b"second"), write("back/docs/a", b"local")
     alice.script_in_process("upload -r docs", "download -r --keep-both /docs back")
@@ -248,19 +254,19 @@ def test_repeated_sync_does_not_read_unchanged_files(alice: ShellUser) -> None:
 
 
 @pytest.mark.linux
-def test_unsupported_names_do_not_block_sync(alice: ShellUser, user: GrpcUser) -> None:
+def test_unsupported_names_fail_sync_without_blocking_it(alice: ShellUser, user: GrpcUser) -> None:
     old = write("docs/old", b"old")
     alice.run_in_process("sync", "docs", "drive:/docs")
     old.unlink()
     for name in ("Icon\r", "caf\udce9", "\udce9t\udce9/inner", "e\u0301", "\u00e9"):
         write(f"docs/{name}")
-    output = alice.run_in_process("sync", "--delete", "docs", "drive:/docs")
+    output = alice.run_in_process("sync", "--delete", "docs", "drive:/docs", exit_code=Exit.NOT_NOW)
+    assert "nothing was deleted" not in output
     assert (output.count("was skipped"), output.count("isn't valid UTF-8")) == (4, 2)
     assert remote_names(user, "/docs") == {"e\u0301"}
-    assert (
-        len(json.loads(alice.run_in_process("sync", "--json", "--dry-run", "docs", "drive:/docs").encode())["steps"])
-        == 4
-    )
+    output = alice.run_in_process("sync", "--json", "--dry-run", "docs", "drive:/docs", exit_code=Exit.NOT_NOW)
+    document, _ = json.JSONDecoder().raw_decode(output)
+    assert len(document["steps"]) == len(document["report"]["failures"]) == 4
     alice.run_in_process("sync", "--delete", "drive:/docs", "docs")
     assert len(contents("docs")) == 5
     assert "isn't valid UTF-8" in alice.run_in_process("upload", "docs/caf\udce9", exit_code=Exit.NOT_NOW)

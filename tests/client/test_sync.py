@@ -160,16 +160,18 @@ def test_sync_removes_extra_target_files_only_with_delete(
     for path in ("inner/deep/é.txt", "b.jpg"):
         (photos / path).unlink()
     (photos / "inner" / "deep").rmdir()
-    assert "3 only in the target" in alice.run_in_process("sync", str(photos), f"drive:{remote_root}")
+    assert "2 files only in the target" in alice.run_in_process("sync", str(photos), f"drive:{remote_root}")
     assert read_remote_tree(user, remote_root) == PHOTOS
     expected = [("delete", f"{remote_root}/inner/deep"), ("delete", f"{remote_root}/b.jpg")]
     assert sorted(plan_sync(alice, "--delete", str(photos), f"drive:{remote_root}")) == sorted(expected)
-    assert "moved to the trash: 2" in alice.run_in_process("sync", "--delete", str(photos), f"drive:{remote_root}")
+    assert "moved 2 files and 1 folder to the trash" in alice.run_in_process(
+        "sync", "--delete", str(photos), f"drive:{remote_root}"
+    )
     assert read_remote_tree(user, remote_root) == read_local_tree(photos)
     assert "b.jpg" in alice.run_in_process("trash")
 
     assert read_local_tree(copy) == PHOTOS
-    assert "deleted 2" in alice.run_in_process("sync", "--delete", f"drive:{remote_root}", str(copy))
+    assert "deleted 2 files and 1 folder" in alice.run_in_process("sync", "--delete", f"drive:{remote_root}", str(copy))
     assert read_local_tree(copy) == read_local_tree(photos)
 
 
@@ -224,6 +226,11 @@ def test_sync_from_partly_unreadable_source_deletes_nothing(
     output = alice.run_in_process("sync", "--delete", str(photos), f"drive:{remote_root}", exit_code=Exit.NOT_NOW)
     assert "deep: Permission denied" in output
     assert "The sync is incomplete, and nothing was deleted." in output
+    output = alice.run_in_process(
+        "sync", "--delete", "--dry-run", str(photos), f"drive:{remote_root}", exit_code=Exit.NOT_NOW
+    )
+    assert "deep: Permission denied" in output
+    assert "delete " not in output
     assert read_remote_tree(user, remote_root) == PHOTOS
 
 
@@ -265,9 +272,8 @@ def test_sync_neither_uploads_nor_replaces_symlinks_to_outside_paths(
     assert f"conflict  {photos}/b.jpg is a symlink or special file in the target but not in the source" in output
     assert "2 files unchanged, 2 skipped due to conflicts\n" in output
     assert "2 skipped due to conflicts\n" in alice.run_in_process(
-        "sync", "--dry-run", f"drive:{remote_root}", str(photos)
+        "sync", "--dry-run", f"drive:{remote_root}", str(photos), exit_code=Exit.NOT_NOW
     )
-    assert json.loads(alice.output("sync", "--dry-run", "--json", f"drive:{remote_root}", str(photos)))["steps"]
     assert read_local_tree(elsewhere) == {"precious": b"precious"}
     assert (photos / "b.jpg").is_symlink()
     assert (photos / "inner" / "deep").is_symlink()

@@ -3,14 +3,19 @@
 from __future__ import annotations
 
 import os
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
+import grpc
 import pytest
 
 from cloudgrpc import Drive
 from cloudgrpc.client.places import Places, WorkingFolder
-from cloudgrpc.client.transfers.sync_sides import DriveSide, LocalSide
-from cloudgrpc.errors import Exit, InvalidField, LocalFile, VersionMoved
+from cloudgrpc.client.transfers.sync_drive import DriveSide
+from cloudgrpc.client.transfers.sync_local import LocalSide
+from cloudgrpc.errors import Exit, InvalidField, LocalFile, Missing, PreconditionFailed, UsageWrong, VersionMoved
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients.local_folders import after_planning, read_files, write_files
 from support.clients.shell_user import ShellUser
 
 if TYPE_CHECKING:
@@ -72,8 +77,16 @@ def test_sync_keeps_local_symlink_that_was_never_uploaded(drive: Drive, docs: Pa
 
 
 def test_sync_treats_source_with_only_excluded_files_as_empty(drive: Drive, docs: Path) -> None:
+    drive.write_bytes("/docs/other", b"other")
     with pytest.raises(InvalidField, match="is empty"):
         drive.upload_folder(docs / "inner", "/docs", delete=True, exclude=["plan"])
+
+
+def test_sync_treats_source_with_only_empty_folders_as_empty(drive: Drive, docs: Path) -> None:
+    (docs / "inner/plan").unlink()
+    with pytest.raises(InvalidField, match="is empty"):
+        drive.upload_folder(docs, "/docs", delete=True)
+    assert "check that the disk is mounted" in drive.upload_folder(docs, "/docs").notes[0]
 
 
 def test_sync_transfers_edit_that_keeps_size_and_time(drive: Drive, docs: Path) -> None:
@@ -95,7 +108,7 @@ def test_sync_command_empties_target_only_when_confirmed(user: GrpcUser, drive: 
     shell.run_in_process("sync", "--delete", "--yes", "--dry-run", *sides)
     shell.run_in_process("sync", "--delete", "--yes", str(tmp_path / "gone"), "drive:/docs", exit_code=Exit.NOT_NOW)
     assert drive.read_bytes("/docs/inner/plan") == b"plan"
-    assert "moved to the trash: 1" in shell.run_in_process("sync", "--delete", "--yes", *sides)
+    assert "moved 1 file and 1 folder to the trash" in shell.run_in_process("sync", "--delete", "--yes", *sides)
 
 
 def test_sync_keeps_remote_file_saved_after_listing(drive: Drive) -> None:
@@ -119,3 +132,117 @@ def test_sync_keeps_local_file_saved_after_listing(docs: Path, name: str, conten
     with pytest.raises(LocalFile):
         side.delete(folder)
     assert saved.read_bytes() == content
+
+
+@pytest.mark.parametrize("is_partly_moved", [False, True])
+def test_sync_keeps_remote_folder_that_gained_a_file(drive: Drive, docs: Path, is_partly_moved: bool) -> None:
+    drive.write_bytes("/docs/old/deep/a", b"old content")
+    write_files(docs, {"renamed": "old content"} if is_partly_moved else {})
+    colleague = after_planning(lambda: drive.write_bytes("/docs/old/deep/new", b"new"))
+    with pytest.raises(PreconditionFailed, match="/docs/old changed during the sync"):
+        drive.upload_folder(docs, "/docs", delete=True, progress=colleague)
+    assert drive.read_bytes("/docs/old/deep/new") == b"new"
+
+
+def test_sync_deletes_folder_after_moving_files_out_and_counts_the_rest(drive: Drive, docs: Path) -> None:
+    for name in ("a", "b", "c"):
+        drive.write_bytes(f"/docs/old/{name}", name.encode())
+    write_files(docs, {"new/a": "a"})
+    synced = drive.upload_folder(docs, "/docs", delete=True)
+    assert (synced.transferred, synced.deleted, synced.deleted_files) == (0, 1, 2)
+    assert [item.path for item in drive.trash()] == ["/docs/old"]
+
+
+@pytest.mark.parametrize("moved", ["/docs/inner/gone", "/docs/inner", "/docs"])
+@pytest.mark.parametrize("is_renamed_locally", [False, True])
+def test_sync_leaves_remote_item_that_was_moved_away(
+    drive: Drive, docs: Path, moved: str, is_renamed_locally: bool
+) -> None:
+    drive.write_bytes("/docs/inner/gone", b"archived")
+    write_files(docs, {"renamed": "archived"} if is_renamed_locally else {})
+    synced = drive.upload_folder(
+        docs, "/docs", delete=True, progress=after_planning(lambda: drive.move(moved, "/archive"))
+    )
+    assert drive.read_bytes("/docs/inner/gone".replace(moved, "/archive")) == b"archived"
+    assert synced.deleted == 0
+
+
+def test_sync_deletes_in_subfolder_that_has_a_share_of_its_own(user: GrpcUser, drive: Drive, docs: Path) -> None:
+    owner = user.cluster.enroll(f"owner.{user.email}")
+    top = owner.mkdir("team")
+    inner = owner.mkdir("inner", top)
+    owner.upload("old", b"old", folder=inner)
+    for folder in (top, inner):
+        owner.share(folder, user.email, "write")
+    assert drive.upload_folder(docs, f"shared:{owner.email}/team", delete=True).deleted_files == 1
+    assert owner.names(inner) == ["plan"]
+
+
+def test_gateway_checks_expected_path_and_folder_token(user: GrpcUser, drive: Drive) -> None:
+    folder = user.resolve("/docs/inner").folder
+    drive.write_bytes("/docs/inner/new", b"new")
+    files = user.cluster.files
+    item = {"session_token": user.token, "file_id": folder.folder_id}
+    for method, request in (
+        (files.DeleteFile, pb.DeleteFileRequest(**item, expected_stamp=folder.stamp)),
+        (files.DeleteFile, pb.DeleteFileRequest(**item, expected_path="/inner")),
+        (files.MoveFile, pb.MoveFileRequest(**item, expected_path="/inner")),
+    ):
+        with pytest.raises(grpc.RpcError, match="has changed"):
+            method(request)
+    assert drive.read_bytes("/docs/inner/new") == b"new"
+
+
+def test_failed_upload_puts_back_remote_folder_that_was_in_the_way(drive: Drive, docs: Path) -> None:
+    drive.write_bytes("/docs/notes/a", b"a")
+    write_files(docs, {"notes": "now a file"})
+    with pytest.raises(LocalFile):
+        drive.upload_folder(docs, "/docs", delete=True, progress=after_planning((docs / "notes").unlink))
+    assert drive.read_bytes("/docs/notes/a") == b"a"
+
+
+def test_failed_download_puts_back_local_folder_that_was_in_the_way(drive: Drive, docs: Path) -> None:
+    drive.write_bytes("/docs/notes", b"now a file")
+    write_files(docs, {"notes/a": "a"})
+    with pytest.raises(Missing):
+        drive.download_folder("/docs", docs, delete=True, progress=after_planning(lambda: drive.remove("/docs/notes")))
+    assert read_files(docs) == {"inner/plan": "plan", "notes/a": "a"}
+
+
+def test_download_moves_files_of_renamed_folder(drive: Drive, docs: Path) -> None:
+    inode = (docs / "inner/plan").stat().st_ino
+    drive.move("/docs/inner", "/docs/renamed")
+    synced = drive.download_folder("/docs", docs, delete=True)
+    assert (synced.transferred, synced.reused, synced.kept) == (0, 1, 0)
+    assert (docs / "renamed/plan").stat().st_ino == inode
+    assert [path.name for path in docs.iterdir()] == ["renamed"]
+
+
+def test_download_does_not_move_file_that_changed_after_listing(drive: Drive, docs: Path) -> None:
+    drive.move("/docs/inner/plan", "/docs/renamed")
+    with suppress(LocalFile):
+        drive.download_folder(
+            "/docs", docs, delete=True, progress=after_planning(lambda: write_files(docs, {"inner/plan": "edited"}))
+        )
+    assert read_files(docs) == {"inner/plan": "edited", "renamed": "plan"}
+
+
+def test_download_never_replaces_or_deletes_local_ignore_file(drive: Drive, docs: Path) -> None:
+    mine = {".cloudgrpcignore": "salaries", "salaries": "secret", "sub/.cloudgrpcignore": "x", "inner/plan": "plan"}
+    write_files(docs, mine)
+    drive.download_folder("/docs", docs, delete=True)
+    drive.write_bytes("/docs/.cloudgrpcignore", b"*.tmp")
+    assert "your own ignore file" in drive.download_folder("/docs", docs, delete=True).skipped[0]
+    assert read_files(docs) == mine
+    drive.upload_folder(docs, "/docs")
+    assert drive.read_bytes("/docs/.cloudgrpcignore") == b"salaries"
+
+
+def test_drive_ignore_file_protects_local_files_if_there_is_no_local_one(drive: Drive, docs: Path) -> None:
+    write_files(docs, {"private/a": "a", "old/b.log": "b", "old/c": "c"})
+    drive.write_bytes("/docs/.cloudgrpcignore", b"\xff\xfe\xfd")
+    with pytest.raises(UsageWrong, match="Couldn't read"):
+        drive.download_folder("/docs", docs, delete=True, exclude=[".*"])
+    drive.write_bytes("/docs/.cloudgrpcignore", b"private/\n*.log")
+    assert drive.download_folder("/docs", docs, delete=True).deleted_files == 1
+    assert set(read_files(docs)) == {".cloudgrpcignore", "inner/plan", "private/a", "old/b.log"}

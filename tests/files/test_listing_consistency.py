@@ -17,7 +17,10 @@ from cloudgrpc.actions.transfers import archiving
 from cloudgrpc.client.places import ROOT_PLACE, Places, WorkingFolder
 from cloudgrpc.client.transfers import sync
 from cloudgrpc.client.transfers.excludes import ExcludePatterns
-from cloudgrpc.client.transfers.sync_sides import DriveSide, LocalSide
+from cloudgrpc.client.transfers.sync_directions import DownloadSync
+from cloudgrpc.client.transfers.sync_drive import DriveSide
+from cloudgrpc.client.transfers.sync_local import LocalSide
+from cloudgrpc.client.transfers.sync_plan import plan_sync
 from cloudgrpc.client.transfers.transfer import UNWATCHED
 from cloudgrpc.errors import FolderBusy
 from cloudgrpc.meta.webdav.read_operations import ENTRIES_PER_PAGE
@@ -133,8 +136,8 @@ def test_sync_deletes_nothing_while_source_keeps_changing(
     numbers = count()
     side = DriveSide(places, "/", MutatingExcludes("marker", lambda: user.mkdir(str(next(numbers)))), is_target=False)
     with drive._create_operation() as operation:
-        direction = sync.DownloadSync(operation.transfers, side, LocalSide(tmp_path))
-        plan = sync.plan_sync(direction, UNWATCHED, [], is_deleting=True)
+        direction = DownloadSync(operation.transfers, side, LocalSide(tmp_path))
+        plan = plan_sync(direction, UNWATCHED, [], is_deleting=True)
         result = sync.run_sync(direction, plan, lambda _title, size, _files: operation.begin(size))
     assert [type(failure) for failure in result.failures] == [FolderBusy]
     assert {"kept", "marker"} <= {path.name for path in tmp_path.iterdir()}

@@ -61,6 +61,7 @@ CRITICAL_PATHS = (
     "tests/trash/",
     "tests/accounts/test_accounts.py",
     "tests/accounts/test_email_change.py",
+    "tests/client/test_disk_names.py",
     "tests/page/files/test_free_up_storage.py",
     "tests/page/phone_backup/test_safe_to_delete.py",
     "tests/replication/test_garbage_collection.py",

@@ -42,6 +42,7 @@ ENVIRONMENT = {
     ),
     "NO_COLOR": "If set, disables coloured output.",
     "XDG_CONFIG_HOME": "Folder for the shell's own files (default: ~/.config).",
+    "XDG_STATE_HOME": "Folder for the files that sync replaces or deletes (default: ~/.local/state).",
 }
 FILES = {
     "config.toml": "Settings file, read from the current folder.",

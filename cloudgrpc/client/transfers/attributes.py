@@ -22,7 +22,7 @@ from cloudgrpc.core.files.attributes import (
 )
 from cloudgrpc.errors import CloudError, NotOffered
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.system import files
+from cloudgrpc.system import disk_features, files
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -34,10 +34,14 @@ FOREIGN_SYMLINK_MESSAGE = "is someone else's symlink and was skipped because its
 _UMASK_LOCK = threading.Lock()
 
 
-def attributes_from_stat(state: os.stat_result, link_target: str = "") -> FileAttributes:
-    modified_ns = state.st_mtime_ns if state.st_mtime_ns in TIME_RANGE_NS else None
+def attributes_from_stat(path: Path, state: os.stat_result, link_target: str = "") -> FileAttributes:
+    """Return a local file's attributes. A disk that can't store modes makes them up, so it reports none."""
+    has_mode = not link_target and disk_features.get_features(path, state).has_modes
     return FileAttributes(
-        modified_ns, state.st_mode & MODE_BITS if files.HAS_MODES and not link_target else None, link_target
+        state.st_mtime_ns if state.st_mtime_ns in TIME_RANGE_NS else None,
+        state.st_mode & MODE_BITS if has_mode else None,
+        link_target,
+        time_step_ns=disk_features.get_time_step_ns(state),
     )
 
 
@@ -71,9 +75,7 @@ def get_stored_attributes(entry: pb.FileEntry | pb.FolderEntry | pb.FileInfo | N
 
 def has_attributes(entry: pb.FileEntry | pb.FolderEntry | None, local: FileAttributes) -> bool:
     """Return whether an entry's time and mode match `local`, either as stored or as downloaded."""
-    return any(
-        local.apply_to(remote) == remote for remote in (get_stored_attributes(entry), localise_attributes(entry))
-    )
+    return local.agrees_with(get_stored_attributes(entry)) or local.agrees_with(localise_attributes(entry))
 
 
 def _read_umask() -> int:
@@ -93,7 +95,7 @@ def download_attributes(path: Path, info: pb.FileInfo) -> FileAttributes:
     if attributes.mode is None:
         with suppress(OSError):
             if stat.S_ISREG((state := path.lstat()).st_mode):
-                return replace(attributes, mode=attributes_from_stat(state).mode)
+                return replace(attributes, mode=attributes_from_stat(path, state).mode)
     return attributes
 
 

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from cloudgrpc.client.session import Session
-    from cloudgrpc.client.transfers.partial_file import PartialFile
+    from cloudgrpc.client.transfers.partial_file import PartialFile, Replace
     from cloudgrpc.client.transfers.retries import Calls
 
 # Maximum number of batches with open files, because macOS limits a process to 256 file descriptors.
@@ -47,7 +47,7 @@ class BatchDownloads:
         # Create files in one thread at a time. Threads that switch at every system call only slow each other down.
         self._creating = threading.Lock()
 
-    def run(self, files: Sequence[tuple[pb.FileEntry, Path]]) -> list[Downloaded | CloudError | None]:
+    def run(self, files: Sequence[tuple[pb.FileEntry, Path]], replace: Replace) -> list[Downloaded | CloudError | None]:
         """Download each file to its path. A result of None means the file must be downloaded individually."""
         if not files or not self._is_possible:
             return [None] * len(files)
@@ -60,7 +60,9 @@ class BatchDownloads:
             return [error if isinstance(error, HOPELESS) else None] * len(files)
         written: dict[Path, Downloaded] = {}
         with self._writers, suppress(OSError, LocalFile):
-            written = self._write({path: fetched[file.file_id] for file, path in files if file.file_id in fetched})
+            written = self._write(
+                {path: fetched[file.file_id] for file, path in files if file.file_id in fetched}, replace
+            )
         return [written.get(path) for _, path in files]
 
     def _fetch(self, files: Sequence[pb.FileEntry]) -> dict[str, pb.DownloadedFile]:
@@ -78,7 +80,7 @@ class BatchDownloads:
             except grpc.RpcError as failure:
                 raise self._session.gateway.error_of(failure) from failure
 
-    def _write(self, files: dict[Path, pb.DownloadedFile]) -> dict[Path, Downloaded]:
+    def _write(self, files: dict[Path, pb.DownloadedFile], replace: Replace) -> dict[Path, Downloaded]:
         """Write hidden partial files, flush them together, and only then rename them into place.
 
         This ensures that a power cut never leaves an incomplete file under its final name. Files with an invalid path
@@ -89,8 +91,11 @@ class BatchDownloads:
                 parts = {path: part for path, file in files.items() if (part := _write_partial(stack, path, file))}
             _flush(list(parts.values()))
             with self._creating:
-                for path, part in parts.items():
-                    part.rename(path)
+                for path, part in list(parts.items()):
+                    try:
+                        part.rename(path, replace)
+                    except (OSError, LocalFile):
+                        del parts[path]
                 stack.close()
         # Flush each folder once to make the renames durable.
         for path in {path.parts[:-1]: path for path in parts}.values():

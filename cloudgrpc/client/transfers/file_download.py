@@ -24,6 +24,7 @@ from cloudgrpc.errors import ContentDiffers, Missing
 from cloudgrpc.network.rpc import PIECE_BYTES
 from cloudgrpc.network.wire import split_data
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.system import files
 
 if TYPE_CHECKING:
     from collections.abc import Generator, Iterator
@@ -32,7 +33,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.client.progress import Meter
     from cloudgrpc.client.session import Session
-    from cloudgrpc.client.transfers.partial_file import PartialFile
+    from cloudgrpc.client.transfers.partial_file import PartialFile, Replace
     from cloudgrpc.client.transfers.rate_limit import BandwidthLimiter
     from cloudgrpc.client.transfers.retries import Calls
 
@@ -189,7 +190,16 @@ class Reader:
 class FileDownload:
     """A download to a local file, which only gets its final name once every byte has been verified."""
 
-    def __init__(self, reader: Reader, calls: Calls, target: Path, is_exact: bool, meter: Meter) -> None:
+    def __init__(
+        self,
+        reader: Reader,
+        calls: Calls,
+        target: Path,
+        is_exact: bool,
+        meter: Meter,
+        *,
+        replace: Replace = files.replace,
+    ) -> None:
         """Set up the download without sending any requests.
 
         `target` is the file to write. If it's a folder and `is_exact` is false, the file is created inside it under its
@@ -200,6 +210,7 @@ class FileDownload:
         self._target = target
         self._is_exact = is_exact
         self._meter = meter
+        self._replace = replace
         self._part: PartialFile | None = None
         self._attributes = NO_ATTRIBUTES
         # The number of bytes left by an earlier process.
@@ -276,7 +287,7 @@ class FileDownload:
             self._meter.moved(len(piece))
         if (part.size, part.checksum) != (info.file_size, info.checksum):
             raise ContentDiffers(name=info.filename)
-        part.rename_to(path, self._attributes, flush=self._calls.is_flushing)
+        part.rename_to(path, self._attributes, flush=self._calls.is_flushing, replace=self._replace)
         if part.size > LITTER_BYTES:
             forget_others(path, self._reader.file_id)
         return Downloaded(path, info.checksum, info.file_size, info.version, self._resumed_bytes)

@@ -68,7 +68,7 @@ class Source:
         self.expected_version: int | None = None
         self._on_grown = on_grown
         self.state = os.fstat(handle)
-        self.attributes = attributes_from_stat(self.state)
+        self.attributes = attributes_from_stat(path, self.state)
         # The number of bytes hashed so far, from the start of the file.
         self.hashed = 0
         self._handle = handle

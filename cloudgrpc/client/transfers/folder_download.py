@@ -26,7 +26,7 @@ from cloudgrpc.client.transfers.attributes import (
 )
 from cloudgrpc.client.transfers.digest_cache import get_change_token
 from cloudgrpc.client.transfers.disk_names import SYMLINKS_UNSUPPORTED, DiskFolder, list_names
-from cloudgrpc.client.transfers.excludes import NO_EXCLUDES, ExcludePatterns
+from cloudgrpc.client.transfers.excludes import IGNORE_FILE, NO_EXCLUDES, ExcludePatterns
 from cloudgrpc.client.transfers.file_download import Downloaded
 from cloudgrpc.client.transfers.local_files import local_fault
 from cloudgrpc.client.transfers.parallel import WorkerPool
@@ -37,6 +37,7 @@ from cloudgrpc.core.files.paths import check_name, name_key
 from cloudgrpc.core.units import parse_unix_ms
 from cloudgrpc.errors import CloudError, InvalidField, LocalFile, Missing, NameUnfit, UsageWrong
 from cloudgrpc.system.files import HAS_LINKS, SHORT_NAME_REASON, is_link, is_short_name
+from cloudgrpc.system.files import replace as replace_file
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -46,6 +47,7 @@ if TYPE_CHECKING:
     from cloudgrpc.client.progress import Meter
     from cloudgrpc.client.transfers.list_cache import ListCache
     from cloudgrpc.client.transfers.parallel import Outcome
+    from cloudgrpc.client.transfers.partial_file import Replace
     from cloudgrpc.client.transfers.transfer import Transfers
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -154,7 +156,9 @@ def walk(
             is_excluded = excludes and excludes.matches(
                 relative / entry.place.name, TOP, is_folder=entry.place.is_folder
             )
-            (found.excluded if is_excluded else children).append(entry)
+            # Someone else's ignore file must not replace the user's own. A sync makes this decision in its plan.
+            is_protected = is_local and is_ignore_file(entry.place.name) and os.path.lexists(entry.path)
+            (found.excluded if is_excluded or is_protected else children).append(entry)
         children = _filter_storable(folder.path, children, found) if is_local else children
         found.files += [entry for entry in children if not entry.place.is_folder]
         pending += reversed([(entry, relative / entry.place.name) for entry in children if entry.place.is_folder])
@@ -163,14 +167,23 @@ def walk(
 class TreeDownload:
     """Downloads a RemoteTree using several threads."""
 
-    def __init__(self, transfers: Transfers, meter: Meter, is_keeping_times: bool = False) -> None:
+    def __init__(
+        self,
+        transfers: Transfers,
+        meter: Meter,
+        is_keeping_times: bool = False,
+        *,
+        put_in_place: Replace = replace_file,
+    ) -> None:
         """Set up the download.
 
-        With `is_keeping_times`, a file that has no modification time gets its upload time instead.
+        With `is_keeping_times`, a file that has no modification time gets its upload time instead. `put_in_place`
+        renames each finished download to its final path.
         """
         self._transfers = transfers
         self._meter = meter
         self._is_keeping_times = is_keeping_times
+        self._put_in_place = put_in_place
         self._pool = WorkerPool(transfers)
         self._written: set[Path] = set()
         # Checksums of the files written by a sync, keyed by `digest_cache.get_change_token`.
@@ -222,7 +235,10 @@ class TreeDownload:
         """Download a file unless the local copy already matches, and return whether it was transferred."""
         if self._keep_existing(entry):
             return False
-        self._finish(entry, self._transfers.download_file(entry.file.file_id, entry.path, self._meter, is_exact=True))
+        result = self._transfers.download_file(
+            entry.file.file_id, entry.path, self._meter, is_exact=True, replace=self._put_in_place
+        )
+        self._finish(entry, result)
         return True
 
     def _make_link(self, tree: RemoteTree, link: RemoteEntry) -> bool:
@@ -234,7 +250,7 @@ class TreeDownload:
         # Someone else's symlink may only point to something that this download wrote.
         if link.is_foreign and not foreign_links.leads_to_download(link, tree.listed, self._written):
             raise LocalFile(path=link.path, reason=FOREIGN_SYMLINK_MESSAGE)
-        create_symlink(link.path, self._get_attributes(link))
+        create_symlink(link.path, self._get_attributes(link), self._put_in_place)
         self._meter.moved(link.size)
         self._meter.file_done()
         return True
@@ -247,7 +263,8 @@ class TreeDownload:
         """
         outcomes: list[bool | CloudError | None] = [False] * len(entries)
         missing = {index: entry for index, entry in enumerate(entries) if not self._keep_existing(entry)}
-        results = self._transfers.download_together([(entry.file, entry.path) for entry in missing.values()])
+        batch = [(entry.file, entry.path) for entry in missing.values()]
+        results = self._transfers.download_together(batch, self._put_in_place)
         for (index, entry), result in zip(missing.items(), results, strict=True):
             if isinstance(result, Downloaded):
                 self._meter.moved(result.size)
@@ -281,6 +298,11 @@ class TreeDownload:
 
     def _get_attributes(self, entry: RemoteEntry) -> FileAttributes:
         return with_time(entry.file) if self._is_keeping_times else entry.attributes
+
+
+def is_ignore_file(name: str) -> bool:
+    """Return whether a name is that of an ignore file, at least on a disk that ignores case."""
+    return name.lower() == IGNORE_FILE
 
 
 def with_time(file: pb.FileEntry) -> FileAttributes:

@@ -40,6 +40,7 @@ class LocalEntry:
     attributes: FileAttributes = NO_ATTRIBUTES
     # The change token from `digest_cache.get_change_token`.
     stamp: str = ""
+    inode: int = 0
 
 
 @dataclass(eq=False)
@@ -134,7 +135,7 @@ def walk(
     With `with_links`, symlinks that point inside `top` count as files. Other links, special files and partial files
     from unfinished downloads are added to `found.left_out`.
     """
-    top.attributes = attributes_from_stat(_stat(top.path))
+    top.attributes = attributes_from_stat(top.path, _stat(top.path))
     pending = [(top, 0)]
     while pending:
         folder, depth = pending.pop()
@@ -151,7 +152,7 @@ def walk(
             if stat.S_ISDIR(state.st_mode) and not files.is_link(state):
                 drive_path = f"{folder.drive_path}/{path.name}"
                 subfolders.append(
-                    LocalFolder(path, path.name, folder, drive_path, attributes=attributes_from_stat(state))
+                    LocalFolder(path, path.name, folder, drive_path, attributes=attributes_from_stat(path, state))
                 )
             elif (is_link or stat.S_ISREG(state.st_mode)) and not is_part(path.name):
                 found.files.append(_make_entry(path, state, folder, link_target))
@@ -199,6 +200,7 @@ def _make_entry(path: Path, state: os.stat_result, folder: LocalFolder, link_tar
         state.st_size,
         state.st_mtime_ns,
         folder,
-        attributes_from_stat(state, link_target),
+        attributes_from_stat(path, state, link_target),
         get_change_token(path, state),
+        state.st_ino,
     )

@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import os
 import re
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -30,7 +31,7 @@ from cloudgrpc.network.rpc import SMALL_FILE_BYTES
 from cloudgrpc.system import files, flushing
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Iterator
     from typing import BinaryIO
 
 NAME = re.compile(r"\..*\.[0-9a-f]{8}(v\d+)?\.part\Z", re.DOTALL)
@@ -40,6 +41,9 @@ MAX_BYTES = 200
 
 # 4 MiB writes use three times as much CPU time as writes of this size.
 WRITE_BYTES = 1 << 20
+
+# Renames a finished download to its final path, like `files.replace`. A sync passes one that keeps the old file.
+Replace = Callable[[str | Path, Path], None]
 
 
 class PartialFile:
@@ -102,21 +106,28 @@ class PartialFile:
         self.unread = 0
         self._digest = blake3()
 
-    def rename_to(self, target: Path, attributes: FileAttributes = NO_ATTRIBUTES, *, flush: bool = True) -> None:
+    def rename_to(
+        self,
+        target: Path,
+        attributes: FileAttributes = NO_ATTRIBUTES,
+        *,
+        flush: bool = True,
+        replace: Replace = files.replace,
+    ) -> None:
         """Rename the file to `target`. Without `flush`, only small files are flushed to disk. Raises: OSError."""
         flush = flush or self.size <= SMALL_FILE_BYTES
         self.set_attributes(attributes)
         if flush:
             flushing.flush(self.handle)
-        self.rename(target)
+        self.rename(target, replace)
         if flush:
             flushing.flush_folder(target.parent)
 
     def set_attributes(self, attributes: FileAttributes) -> None:
         restore(self.handle, attributes)
 
-    def rename(self, target: Path) -> None:
-        files.replace(self.path, target)
+    def rename(self, target: Path, replace: Replace = files.replace) -> None:
+        replace(self.path, target)
 
 
 @contextmanager
@@ -162,7 +173,7 @@ def aside(target: Path) -> Iterator[BinaryIO]:
         path.unlink(missing_ok=True)
 
 
-def create_symlink(target: Path, attributes: FileAttributes) -> None:
+def create_symlink(target: Path, attributes: FileAttributes, replace: Replace = files.replace) -> None:
     """Atomically create a symlink at `target`.
 
     The caller must already have checked where it points. Raises: LocalFile.
@@ -172,7 +183,7 @@ def create_symlink(target: Path, attributes: FileAttributes) -> None:
         path.symlink_to(attributes.link_target)
         try:
             restore(path, attributes)
-            path.replace(target)
+            replace(path, target)
         finally:
             path.unlink(missing_ok=True)
         flushing.flush_folder(target.parent)

@@ -9,7 +9,7 @@ from cloudgrpc.client.transfers.attributes import update_in_drive
 from cloudgrpc.client.transfers.folder_upload import existing_file
 from cloudgrpc.client.transfers.parallel import Outcome, WorkerPool
 from cloudgrpc.core.files.sync import SyncAction, SyncItem, SyncStep
-from cloudgrpc.errors import Missing, NameTaken, QuotaExceeded, VersionMoved
+from cloudgrpc.errors import Missing, NameTaken, PreconditionFailed, QuotaExceeded, VersionMoved
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
@@ -17,7 +17,8 @@ if TYPE_CHECKING:
 
     from cloudgrpc.client.session import Session
     from cloudgrpc.client.transfers.local_tree import LocalEntry
-    from cloudgrpc.client.transfers.sync_sides import DriveSide, LocalSide
+    from cloudgrpc.client.transfers.sync_drive import DriveSide
+    from cloudgrpc.client.transfers.sync_local import LocalSide
     from cloudgrpc.client.transfers.transfer import Transfers
 
 
@@ -48,10 +49,10 @@ class ContentReuse:
         item is added to `to_send` for a normal upload.
         """
         origin = self._drive.places[(step.origin or step.item).key].file or pb.FileEntry()
-        with suppress(Missing, NameTaken, VersionMoved):
+        with suppress(Missing, NameTaken, PreconditionFailed, VersionMoved):
             remote = origin
             if step.action is SyncAction.MOVE:
-                self._move(origin, file)
+                self._drive.move((step.origin or step.item).key, file.folder.folder_id or "", file.path.name)
             elif step.action is SyncAction.COPY:
                 remote = self._copy(origin, file, step.origin or step.item)
             if remote.checksum == origin.checksum and not remote.is_damaged:
@@ -59,17 +60,6 @@ class ContentReuse:
                 return True
         self.to_send.append(step.item)
         return False
-
-    def _move(self, origin: pb.FileEntry, file: LocalEntry) -> None:
-        """Move the remote file `origin` to match the local `file`, unless it has changed since it was listed."""
-        request = pb.MoveFileRequest(
-            session_token=self._session.token,
-            file_id=origin.file_id,
-            target_folder_id=file.folder.folder_id or "",
-            new_name=file.path.name,
-            expected_version=origin.version,
-        )
-        self._session.call(self._session.gateway.files.MoveFile, request, is_repeatable=True)
 
     def _copy(self, origin: pb.FileEntry, file: LocalEntry, old: SyncItem) -> pb.FileEntry:
         """Copy a remote file and return the copy, whose content may be newer than what was listed."""

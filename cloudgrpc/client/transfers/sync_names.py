@@ -1,4 +1,4 @@
-"""Handle remote names that the local disk can't store during a sync.
+"""Handle remote names that the local disk can't store or tell apart during a sync.
 
 The server is case-sensitive and allows almost any character, but many file systems don't. A download has to skip such
 names, and a later upload must not mistake the missing files for deletions.
@@ -7,32 +7,66 @@ names, and a later upload must not mistake the missing files for deletions.
 from __future__ import annotations
 
 from collections import defaultdict
+from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.transfers.disk_names import SYMLINKS_UNSUPPORTED, DiskFolder, fold_name, format_name_clash_reason
+from cloudgrpc.client.transfers.disk_names import SYMLINKS_UNSUPPORTED, DiskFolder, fold_name
+from cloudgrpc.client.transfers.folder_download import with_time
 from cloudgrpc.core.files.sync import SyncAction, SyncItemKind, SyncStep, is_within, sort_steps
+from cloudgrpc.core.files.sync_case import CaseMatcher, CaseMatches
+from cloudgrpc.core.units import parse_unix_ms
 from cloudgrpc.system import files
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from cloudgrpc.client.transfers.sync_sides import LocalSide
+    from cloudgrpc.client.places import RemotePlace
+    from cloudgrpc.client.transfers.sync_drive import DriveSide
+    from cloudgrpc.client.transfers.sync_local import LocalSide
     from cloudgrpc.core.files.sync import Key, SyncItem
+
+
+def match_case(drive: DriveSide, local: LocalSide, *, is_upload: bool) -> CaseMatches:
+    """Where the disk ignores case, list the items that only differ in case under one path on both sides."""
+    local_keys = {item.key for item in local.items}
+    if all(item.key in local_keys for item in drive.items):
+        return CaseMatches()
+    matcher = CaseMatcher(
+        is_upload=is_upload,
+        ignores_case=lambda names: DiskFolder(local.path_of(names)).ignores_case,
+        get_time_ns=lambda item: _get_time_ns(drive.places[item.key]),
+    )
+    matches = matcher.match(drive.items, local.items)
+    for side, names in ((drive, matches.drive_names), (local, matches.local_names)):
+        if any(names.get(item.key) != item.names for item in side.items):
+            side.respell(names)
+    return matches
+
+
+def _get_time_ns(place: RemotePlace) -> int:
+    """Return when a file was last modified, or when a folder was created or renamed."""
+    if place.file:
+        return with_time(place.file).modified_ns or 0
+    with suppress(ValueError):
+        return parse_unix_ms(place.folder.modified_at if place.folder else "") * 1_000_000
+    return 0
 
 
 def skip_unstorable(steps: Sequence[SyncStep], local: LocalSide) -> list[SyncStep]:
     """Adjust a download's steps to skip names that the disk can't store, giving a reason for each.
 
-    If the disk can't tell a new name apart from one that is due to be deleted, the deletion runs first.
+    If the disk can't tell a new name apart from one that is due to be deleted, the old item is moved aside.
     """
     unstorable, blocking = _find_conflicts(steps, local)
     adjusted = [step for step in steps if not (unstorable and is_within(step.item.key, unstorable))]
     # Report an unstorable folder once, and drop its contents silently.
     for step in steps:
-        if step.item.key in unstorable:
-            adjusted.append(SyncStep(SyncAction.LEAVE, step.item, reason=unstorable[step.item.key]))
-    # CLEAR deletes like DELETE, but runs before the steps that create anything.
+        if step.item.key in unstorable and step.action is not SyncAction.CLEAR:
+            is_content = not step.item.attributes.link_target
+            adjusted.append(
+                SyncStep(SyncAction.LEAVE, step.item, reason=unstorable[step.item.key], is_failure=is_content)
+            )
     return sort_steps(
         replace(step, action=SyncAction.CLEAR) if step.item.key in blocking else step for step in adjusted
     )
@@ -56,10 +90,10 @@ def _find_conflicts(steps: Sequence[SyncStep], local: LocalSide) -> tuple[dict[K
 
         errors = folder.find_name_errors(_names(new_items), _names(kept_items))
         for item in new_items:
-            if reason := errors.get(item.names[-1]):
+            if reason := errors.get(item.names[-1]) or _get_link_problem(item, local):
                 unstorable[item.key] = reason
 
-        # On a case-insensitive disk, an old "A" has to be deleted before a new "a" can be created.
+        # On a case-insensitive disk, an old "A" has to make way before a new "a" can be created.
         if not deleted_items:
             continue
         new_folded_names = {fold_name(item.names[-1]) for item in new_items if item.key not in unstorable}
@@ -75,6 +109,7 @@ def protect_unstorable(remote_items: Sequence[SyncItem], local: LocalSide) -> di
     Without these steps, an upload would assume that the user had deleted the items, and delete them on the server too.
     """
     local_keys = {item.key for item in local.items}
+    local_by_folder: dict[Key, list[SyncItem]] = {}
     steps: dict[Key, SyncStep] = {}
     for folder_key, items in _group_by_folder(remote_items).items():
         missing = [item for item in items if item.key not in local_keys and item.kind is not SyncItemKind.EXCLUDED]
@@ -83,62 +118,22 @@ def protect_unstorable(remote_items: Sequence[SyncItem], local: LocalSide) -> di
         # A folder's LEAVE step already covers everything below it.
         if steps and is_within(folder_key, steps):
             continue
-        reasons = _parent_folder(items[0], local).explain_missing(_names(items), _names(missing))
+        local_by_folder = local_by_folder or _group_by_folder(local.items)
+        # A download also skips a name that the disk confuses with a local one.
+        remote_keys = {item.key for item in items}
+        local_only = [item for item in local_by_folder.get(folder_key, []) if item.key not in remote_keys]
+        reasons = _parent_folder(items[0], local).explain_missing(_names([*items, *local_only]), _names(missing))
         for item in missing:
-            is_unsupported_link = item.attributes.link_target and not files.HAS_LINKS
-            reason = SYMLINKS_UNSUPPORTED if is_unsupported_link else reasons.get(item.names[-1])
-            if reason:
+            if reason := _get_link_problem(item, local) or reasons.get(item.names[-1]):
                 steps[item.key] = SyncStep(SyncAction.LEAVE, item, reason=reason)
     return steps
 
 
-def protect_case_clashes(
-    steps: Sequence[SyncStep], remote_items: Sequence[SyncItem], local: LocalSide
-) -> list[SyncStep]:
-    """Adjust an upload's steps to avoid deleting items whose name exists locally in a different case.
-
-    If the server has "A" and the disk has "a", a download may simply have skipped "A", so no one deleted it.
-    Alternatively, the user may have renamed "A" to "a". In that case the steps move all of its content, and the
-    deletion goes ahead.
-    """
-    reasons = _find_clashing_deletions(steps, local)
-    if not reasons:
-        return sort_steps(steps)
-
-    # Find what can't be deleted without losing data: non-empty files that no step moves, and the folders above them.
-    moved = {step.origin.key for step in steps if step.action is SyncAction.MOVE and step.origin}
-    keys_with_unmoved_content: set[Key] = set()
-    for item in remote_items:
-        if item.size and item.key not in moved:
-            keys_with_unmoved_content.update(item.key[:length] for length in range(len(item.key) + 1))
-
-    adjusted = []
-    for step in steps:
-        key = step.item.key
-        if key in reasons and key in keys_with_unmoved_content:
-            adjusted.append(SyncStep(SyncAction.LEAVE, step.item, reason=reasons[key]))
-        else:
-            adjusted.append(step)
-    return sort_steps(adjusted)
-
-
-def _find_clashing_deletions(steps: Sequence[SyncStep], local: LocalSide) -> dict[Key, str]:
-    """Return a reason for each pending deletion whose path the disk can't tell apart from a local item's."""
-    # A key is a tuple of path components. The synced folder's own key is empty, so it has no name that could clash.
-    to_delete = [step.item for step in steps if step.action is SyncAction.DELETE and step.item.key]
-    if not to_delete:
-        return {}
-    local_keys = {item.key for item in local.items}
-    names_by_folded_path = {(key[:-1], fold_name(key[-1])): key[-1] for key in local_keys if key}
-
-    reasons = {}
-    for item in to_delete:
-        # The clash may be in a parent folder's name, so check the first path component that is missing locally.
-        depth = next(depth for depth in range(len(item.key)) if item.key[: depth + 1] not in local_keys)
-        clashing_name = names_by_folded_path.get((item.key[:depth], fold_name(item.key[depth])))
-        if clashing_name and DiskFolder(local.path_of(item.names[:depth])).ignores_case:
-            reasons[item.key] = format_name_clash_reason(clashing_name)
-    return reasons
+def _get_link_problem(item: SyncItem, local: LocalSide) -> str:
+    """Return why the local disk can't store an item if it's a symlink, otherwise ""."""
+    if not item.attributes.link_target or local.can_store_links:
+        return ""
+    return "this disk can't store symlinks" if files.HAS_LINKS else SYMLINKS_UNSUPPORTED
 
 
 def _parent_folder(item: SyncItem, local: LocalSide) -> DiskFolder:

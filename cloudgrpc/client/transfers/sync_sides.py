@@ -1,267 +1,109 @@
-"""List the two sides of a sync, a local folder and a remote folder, in a form that can be compared."""
+"""Define what the two sides of a sync have in common. Each lists a folder, and changes it if it's the target."""
 
 from __future__ import annotations
 
+import os
+from abc import ABC, abstractmethod
 from bisect import bisect_left
-from contextlib import suppress
+from dataclasses import replace
+from functools import cached_property
 from itertools import takewhile
-from pathlib import Path, PurePosixPath
-from typing import TYPE_CHECKING, cast
+from typing import TYPE_CHECKING, TypeVar
 
-from cloudgrpc.client.session import TREE_TIMEOUT_S
-from cloudgrpc.client.transfers.digest_cache import DigestCache, get_change_token
-from cloudgrpc.client.transfers.excludes import NO_EXCLUDES, ExcludePatterns
-from cloudgrpc.client.transfers.folder_download import RemoteTree
-from cloudgrpc.client.transfers.folder_download import walk as walk_drive
-from cloudgrpc.client.transfers.list_cache import ListCache
-from cloudgrpc.client.transfers.local_files import checksum_of, local_fault
-from cloudgrpc.client.transfers.local_tree import LocalFolder, LocalTree, left_out_words, walk
-from cloudgrpc.core.files.paged_lists import MAX_PASSES
-from cloudgrpc.core.files.sync import SyncItem, SyncItemKind, path_key
-from cloudgrpc.errors import LocalFile, Missing, UsageWrong
-from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.core.files.sync import SyncItemKind, path_key
+from cloudgrpc.errors import CloudError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Mapping
 
-    from cloudgrpc.client.places import Places, RemotePlace
-    from cloudgrpc.client.transfers.local_tree import LocalEntry
-    from cloudgrpc.core.files.sync import Key
-    from cloudgrpc.errors import CloudError
+    from cloudgrpc.core.files.sync import Key, Names, SyncItem
 
-# The root for relative remote paths. It's a POSIX path because Windows paths would ignore case and split names at
-# backslashes.
-RELATIVE_ROOT = cast("Path", PurePosixPath())
+Value = TypeVar("Value")
+
+# How many characters of its name an item keeps when it's moved aside. Each takes up to 4 of the 255 bytes allowed.
+ASIDE_NAME_LENGTH = 50
 
 
-class LocalSide:
-    """The local side of a sync. The folder may not exist yet."""
+def raise_error(error: CloudError) -> None:
+    raise error
 
-    def __init__(self, path: Path, excludes: ExcludePatterns = NO_EXCLUDES, *, with_links: bool = False) -> None:
-        """List the folder recursively. With `with_links`, symlinks that point inside it count as files.
 
-        Raises: UsageWrong if `path` exists but isn't a folder.
-        """
-        self.path = path
-        self.folders: dict[Key, LocalFolder] = {}
-        self.files: dict[Key, LocalEntry] = {}
-        self.digests = DigestCache(path)
-        # Items omitted from `items` because another item has the same key.
-        self.duplicate_names: list[SyncItem] = []
-        self._with_links = with_links
-        self._tree = LocalTree()
-        if path.is_dir():
-            # This fills `_tree`. The remote name and path are left empty, because an upload sets them later.
-            walk(LocalFolder(path, name="", parent=None, drive_path=""), self._tree, excludes, with_links=with_links)
-        elif path.exists() or path.is_symlink():
-            raise UsageWrong(reason=f"{path} isn't a folder; sync requires two folders")
+class SyncSide(ABC):
+    """A listed folder. An item is only changed while it's still where, and as, it was listed."""
+
+    def __init__(self) -> None:
         # Each folder comes before its contents. Empty if the folder doesn't exist.
-        self.items = list(self._scan_items())
-        self._items_by_key = sorted(self.items, key=lambda item: item.key)
+        self.items: list[SyncItem] = []
+        self.deleted_files = 0
+        self.deleted_folders = 0
+        self.warnings: list[str] = []
+        # The names that this sync has given to listed items.
+        self._new_names: dict[Key, str] = {}
+        # The items that are out of the way of their replacements, with their former names.
+        self._set_aside: dict[Key, tuple[SyncItem, str]] = {}
 
     @property
-    def failures(self) -> list[CloudError]:
-        """Errors for the paths that couldn't be read."""
-        return self._tree.failures
+    def has_files(self) -> bool:
+        return any(item.kind is SyncItemKind.FILE for item in self.items)
 
-    def display_path(self, item: SyncItem) -> str:
-        return str(self.path.joinpath(*item.names))
+    @abstractmethod
+    def display_path(self, item: SyncItem) -> str: ...
 
-    def describe_skipped(self, item: SyncItem) -> str:
-        """Return a message explaining why an item is skipped."""
-        path = self.path.joinpath(*item.names)
-        if reason := self._tree.misnamed.get(path):
-            return f"{path} was skipped: its name {reason}"
-        return left_out_words(path, with_links=self._with_links)
+    @abstractmethod
+    def delete(self, item: SyncItem, on_error: Callable[[CloudError], None] = raise_error) -> bool:
+        """Delete an item and everything in it, and return whether this call did."""
 
-    def get_cached_checksum(self, key: Key) -> str:
-        """Return a file's cached checksum if the file hasn't changed since an earlier sync, otherwise ""."""
-        return self.digests.get(self.files[key].stamp)
+    def respell(self, names: Mapping[Key, Names]) -> None:
+        """List each item under the path in `names` from now on, and forget those that have none."""
+        items = [replace(item, names=names[item.key]) for item in self.items if item.key in names]
+        self.items = sorted(items, key=lambda item: (item.kind is not SyncItemKind.FOLDER, len(item.names)))
 
-    def read_checksum(self, key: Key, on_read: Callable[[int], None]) -> str:
-        """Read a file and return its checksum, or "" on failure. The transfer will report the error later."""
-        try:
-            checksum = checksum_of(self.files[key].path, on_read)
-        except LocalFile:
-            return ""
-        self.cache_checksum(self.files[key], checksum)
-        return checksum
+    def rename(self, item: SyncItem) -> None:
+        """Give a listed item the spelling in `item`. Raises: CloudError."""
+        self._rename(item.key, item.names[-1])
 
-    def cache_checksum(self, file: LocalEntry, checksum: str) -> None:
-        """Cache a file's checksum for the next sync, unless the file has changed since it was listed."""
-        with suppress(OSError):
-            if get_change_token(file.path, file.path.lstat()) == file.stamp:
-                self.digests.put(file.stamp, checksum)
+    def set_aside(self, item: SyncItem) -> None:
+        """Free an item's name without deleting the item. Raises: CloudError."""
+        name = self._get_current_name(item.key)
+        self._rename(item.key, make_aside_name(name))
+        self._set_aside[item.key] = item, name
 
-    def path_of(self, names: tuple[str, ...]) -> Path:
-        """Return an item's local path, whether or not it exists. Existing names keep their local spelling."""
-        if not names:
-            return self.path
-        key = path_key(names)
-        listed_entry = self.files.get(key) or self.folders.get(key)
-        return listed_entry.path if listed_entry else self.path_of(names[:-1]) / names[-1]
+    def put_back(self) -> None:
+        """Give the items that are still set aside their names back, or say where they are if that isn't possible."""
+        for key, (item, name) in list(self._set_aside.items()):
+            try:
+                self._rename(key, name)
+            except CloudError:
+                aside = replace(item, names=(*item.names[:-1], self._get_current_name(key)))
+                self.warnings.append(f"The old {self.display_path(item)} is now {self.display_path(aside)}.")
+        self._set_aside.clear()
 
-    def delete(self, item: SyncItem) -> None:
-        """Delete an item and everything in it.
+    @abstractmethod
+    def _rename(self, key: Key, name: str) -> None:
+        """Rename a listed item within its folder, and record that in `_new_names`. Never replaces anything."""
 
-        Raises: LocalFile, including when a file has changed since it was listed.
-        """
-        # In key order, a folder is directly followed by its contents. Deleting in reverse empties each folder first.
-        first = bisect_left(self._items_by_key, item.key, key=lambda item: item.key)
-        subtree = takewhile(lambda each: each.key[: len(item.key)] == item.key, self._items_by_key[first:])
-        for entry in reversed(list(subtree)):
-            self._delete_one(entry)
+    @abstractmethod
+    def _get_current_name(self, key: Key) -> str: ...
 
-    def _delete_one(self, item: SyncItem) -> None:
-        """Delete an empty folder, or a file that hasn't changed since it was listed. Raises: LocalFile."""
-        path = self.path.joinpath(*item.names)
-        try:
-            if item.kind is SyncItemKind.FOLDER:
-                path.rmdir()
-                return
-            stat = path.lstat()
-            listed_entry = self.files[item.key]
-            if (stat.st_size, stat.st_mtime_ns) != (listed_entry.size, listed_entry.modified_ns):
-                raise LocalFile(path=path, reason="changed during the sync, so it wasn't deleted")
-            path.unlink()
-        except OSError as error:
-            raise local_fault(error, path) from error
+    def _list_subtree(self, item: SyncItem) -> list[SyncItem]:
+        """Return an item and everything that was listed in it, each folder before its contents."""
+        if item.kind is not SyncItemKind.FOLDER:
+            return [item]
+        # In key order, a folder is directly followed by its contents.
+        first = bisect_left(self._items_by_key, item.key, key=lambda other: other.key)
+        following = (self._items_by_key[index] for index in range(first, len(self._items_by_key)))
+        return list(takewhile(lambda other: other.key[: len(item.key)] == item.key, following))
 
-    def _scan_items(self) -> Iterator[SyncItem]:
-        """Yield the local tree as comparable items, populating `folders`, `files` and `duplicate_names` along the way.
-
-        Anything that can't be transferred gets the kind OTHER or EXCLUDED, so that the sync leaves its path alone.
-        `duplicate_names` collects names whose key is taken by a name that differs only in Unicode normalisation.
-        """
-        for folder in self._tree.folders:
-            item = SyncItem(self._split_relative_path(folder.path), SyncItemKind.FOLDER)
-            self.folders[item.key] = folder
-            yield item
-        for file in self._tree.files:
-            item = SyncItem(self._split_relative_path(file.path), SyncItemKind.FILE, file.size, file.attributes)
-            self.files[item.key] = file
-            yield item
-        # Special files, unfinished downloads and symlinks that can't be transferred.
-        for path in self._tree.left_out:
-            yield SyncItem(self._split_relative_path(path), SyncItemKind.OTHER)
-        for paths, kind in ((self._tree.misnamed, SyncItemKind.OTHER), (self._tree.excluded, SyncItemKind.EXCLUDED)):
-            for item in (SyncItem(self._split_relative_path(path), kind) for path in paths):
-                is_key_free = item.key not in self.files and item.key not in self.folders
-                if is_key_free:
-                    yield item
-                elif kind is SyncItemKind.OTHER:
-                    self.duplicate_names.append(item)
-
-    def _split_relative_path(self, path: Path) -> tuple[str, ...]:
-        return path.relative_to(self.path).parts
+    @cached_property
+    def _items_by_key(self) -> list[SyncItem]:
+        return sorted(self.items, key=lambda item: item.key)
 
 
-class DriveSide:
-    """The remote side of a sync: a folder in the user's drive or in a share. It may not exist yet."""
+def make_aside_name(name: str) -> str:
+    """Return an unused name that a user will still recognise if the sync is killed."""
+    return f"{name[:ASIDE_NAME_LENGTH]} (replaced {os.urandom(3).hex()})"
 
-    def __init__(
-        self, places: Places, remote_path: str, excludes: ExcludePatterns = NO_EXCLUDES, *, is_target: bool
-    ) -> None:
-        """Recursively list the folder that `remote_path` refers to.
 
-        With `is_target`, the folder may be missing as long as its parent exists.
-
-        Raises: UsageWrong if it isn't a folder; Missing.
-        """
-        # The remote folder to create this one in, or None if this one already exists.
-        self.parent: RemotePlace | None = None
-        # The server's record of each file and folder in `items`.
-        self.places: dict[Key, RemotePlace] = {}
-        # Whether any deletion was permanent, as happens with a backup key.
-        self.has_purged = False
-        # Whether the folder kept changing while it was being listed, in which case moved entries may be missing from
-        # `items`.
-        self.is_busy = False
-        self._is_target = is_target
-        self._session = places.session
-        self._tree = RemoteTree()
-        try:
-            top = places.folder(remote_path)
-        except Missing:
-            # Only the target of a sync can be created, and never if it's a share.
-            if not is_target or places.address(remote_path).parent.is_shared_list:
-                raise
-            self.parent, self.name = places.new(remote_path)
-            self.path = f"{self.parent.path.rstrip('/')}/{self.name}"
-        else:
-            self.path = top.path
-            self.name = top.name
-            self._list_until_stable(places, top, excludes)
-        # All entries, keyed by their path relative to the folder.
-        self.listed = self._tree.index().listed
-        # Each folder comes before its contents. Empty if the folder doesn't exist.
-        self.items = list(self._scan_items())
-
-    @property
-    def failures(self) -> list[CloudError]:
-        """Errors for the entries that couldn't be listed."""
-        return self._tree.failures
-
-    def display_path(self, item: SyncItem) -> str:
-        return "/".join([self.path.rstrip("/"), *item.names])
-
-    def describe_skipped(self, item: SyncItem) -> str:
-        """Return a message explaining why an item is skipped."""
-        return f"{self.display_path(item)} {self._tree.link_fault(self.listed[RELATIVE_ROOT.joinpath(*item.names)])}"
-
-    def delete(self, item: SyncItem) -> None:
-        """Move an item and everything in it to the trash. A file must still be at the listed version.
-
-        Raises: VersionMoved, any other error from the gateway.
-        """
-        place = self.places[item.key]
-        request = pb.DeleteFileRequest(
-            session_token=self._session.token,
-            file_id=place.entry_id,
-            # None skips the version check, for a folder or a file that was listed without a version.
-            expected_version=(place.file.version or None) if place.file else None,
-        )
-        # The item may already be gone, for example if the response to an earlier attempt was lost.
-        with suppress(Missing):
-            method = self._session.gateway.files.DeleteFile
-            if self._session.call(method, request, TREE_TIMEOUT_S, is_repeatable=True).permanent:
-                self.has_purged = True
-
-    def _list_until_stable(self, places: Places, top: RemotePlace, excludes: ExcludePatterns) -> None:
-        """List the remote folder. A source that changes meanwhile is listed up to MAX_PASSES times.
-
-        Otherwise we'd miss an entry that moved into an already listed folder, and the sync would delete its local copy.
-        If the folder keeps changing, `is_busy` stays set, which prevents deletions.
-        """
-        listing_cache = ListCache(places, top)
-        for _ in range(MAX_PASSES):
-            self._tree = RemoteTree()
-            # `is_local=False` keeps names that the local disk can't store. The sync plan handles those later.
-            walk_drive(places, top, RELATIVE_ROOT, self._tree, excludes, lists=listing_cache, is_local=False)
-            self.is_busy = not self._is_target and listing_cache.is_outdated()
-            if not self.is_busy:
-                break
-        listing_cache.save()
-
-    def _scan_items(self) -> Iterator[SyncItem]:
-        """Yield the remote tree as comparable items, populating `places` along the way.
-
-        If this side is the source, symlinks that are unsafe to create locally get the kind OTHER so that they aren't
-        downloaded.
-        """
-        for folder in self._tree.folders:
-            yield self._record_remote_place(
-                SyncItem(folder.path.parts, SyncItemKind.FOLDER, attributes=folder.attributes), folder.place
-            )
-        for entry in self._tree.files:
-            file = entry.place.file or pb.FileEntry()
-            is_unsafe_link = not self._is_target and self._tree.link_fault(entry)
-            kind = SyncItemKind.OTHER if is_unsafe_link else SyncItemKind.FILE
-            item = SyncItem(entry.path.parts, kind, file.file_size, entry.attributes, file.checksum)
-            yield self._record_remote_place(item, entry.place)
-        for entry in self._tree.excluded:
-            yield SyncItem(entry.path.parts, SyncItemKind.EXCLUDED)
-
-    def _record_remote_place(self, item: SyncItem, place: RemotePlace) -> SyncItem:
-        self.places[item.key] = place
-        return item
+def rekey(by_key: Mapping[Key, Value], names: Mapping[Key, Names]) -> dict[Key, Value]:
+    """Return a side's records under the keys that its items have after `SyncSide.respell`."""
+    return {path_key(names[key]): value for key, value in by_key.items() if key in names}

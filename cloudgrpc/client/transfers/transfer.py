@@ -24,6 +24,7 @@ from cloudgrpc.client.uploads import unfinished_uploads
 from cloudgrpc.errors import CloudError, NotOffered
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.system.files import replace as replace_file
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -34,6 +35,7 @@ if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
     from cloudgrpc.client.transfers.file_download import Downloaded, Extent
     from cloudgrpc.client.transfers.file_source import OnGrown, Source
+    from cloudgrpc.client.transfers.partial_file import Replace
     from cloudgrpc.client.transfers.resumable_upload import UploadProgress
 
 UNWATCHED = Unwatched()
@@ -199,7 +201,14 @@ class Transfers:
             self._on_versions_dropped(name, uploaded.dropped_versions)
 
     def download_file(
-        self, file_id: str, target: Path, meter: Meter = UNWATCHED, *, version: int = 0, is_exact: bool = False
+        self,
+        file_id: str,
+        target: Path,
+        meter: Meter = UNWATCHED,
+        *,
+        version: int = 0,
+        is_exact: bool = False,
+        replace: Replace = replace_file,
     ) -> Downloaded:
         """Download a file and return the result. The file only appears once it has been fully verified.
 
@@ -212,23 +221,27 @@ class Transfers:
 
         `version`: the version to download, or 0 for the latest.
 
+        `replace`: renames the finished download to its final path.
+
         Raises: LocalFile, ContentDiffers, any error from the gateway; InvalidField for a name that could escape
         `target`.
         """
-        download = FileDownload(self.reader(file_id, version), self._calls, target, is_exact, meter)
+        download = FileDownload(self.reader(file_id, version), self._calls, target, is_exact, meter, replace=replace)
         # A failed download stays in this set, so that `kept_parts` can report how much of it was saved.
         self._downloads.add(download)
         downloaded = download.run()
         self._downloads.discard(download)
         return downloaded
 
-    def download_together(self, files: Sequence[tuple[pb.FileEntry, Path]]) -> list[Downloaded | CloudError | None]:
+    def download_together(
+        self, files: Sequence[tuple[pb.FileEntry, Path]], replace: Replace = replace_file
+    ) -> list[Downloaded | CloudError | None]:
         """Download up to 64 small files to their exact paths in one request, and return an outcome for each.
 
         Each outcome is whatever `download_file` would return or raise. None means that the file has to be downloaded
         separately with `download_file`.
         """
-        return self._batch_downloads.run(files)
+        return self._batch_downloads.run(files, replace)
 
     def copy_out(self, reader: Reader, out: BinaryIO, extent: Extent, meter: Meter = UNWATCHED) -> pb.FileInfo:
         """Write a file's bytes to `out` as they arrive, and return the file's details.

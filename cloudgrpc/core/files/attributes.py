@@ -37,6 +37,8 @@ class FileAttributes:
     is_foreign: bool = field(default=False, compare=False)
     # Seconds since 1970. Only reported by sync apps, which use it to recognise their own uploads.
     creation_s: int | None = None
+    # For a local file: the precision to which its disk may have rounded `modified_ns`.
+    time_step_ns: int = field(default=1, compare=False)
 
     def check(self) -> FileAttributes:
         """Return the attributes if they are valid. Raises: InvalidField."""
@@ -54,6 +56,13 @@ class FileAttributes:
         target = self.link_target.encode()
         if target and (size_bytes != len(target) or digest not in {None, f"blake3:{blake3(target).hexdigest()}"}):
             raise InvalidField(field="link_target", reason="must match the file's contents")
+
+    def agrees_with(self, stored: FileAttributes) -> bool:
+        """Return whether `stored` has this local file's time and mode, as far as the local disk can store them."""
+        is_same_time = self.modified_ns is None or (
+            stored.modified_ns is not None and abs(self.modified_ns - stored.modified_ns) < self.time_step_ns
+        )
+        return is_same_time and self.mode in {None, stored.mode}
 
     def apply_to(self, earlier: FileAttributes) -> FileAttributes:
         """Return `earlier`, overridden with this time and mode where they're set."""

@@ -12,8 +12,10 @@ from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.core.files.paths import name_key
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterable, Iterator, Mapping
+    from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 
+    # A path relative to the synced folder, as it's spelt and in the normalised form of `path_key`.
+    Names = tuple[str, ...]
     Key = tuple[str, ...]
 
 
@@ -28,7 +30,9 @@ class SyncItemKind(StrEnum):
 
 
 class SyncAction(StrEnum):
-    # Delete a target item because the source has a different kind of item with the same name.
+    # Give a target item the source's spelling, on a disk that ignores case.
+    RENAME = "rename"
+    # Move a target item aside and delete it last, because the source has a different kind of item with the same name.
     CLEAR = "clear"
     # Create a folder.
     MAKE = "make"
@@ -57,7 +61,7 @@ class SyncItem:
     kind: SyncItemKind
     size: int = 0
     attributes: FileAttributes = NO_ATTRIBUTES
-    # Only known for items on the server.
+    # Only known for items on the server, and for local files that a download may move.
     checksum: str = ""
 
     @cached_property
@@ -70,10 +74,12 @@ class SyncStep:
     action: SyncAction
     # The target item for CLEAR, DELETE and CLASH, and the source item for all other actions.
     item: SyncItem
-    # For COPY and MOVE: the target file that already has the content.
+    # For COPY and MOVE: the target file that already has the content. For RENAME: the item under its old name.
     origin: SyncItem | None = None
-    # For LEAVE of an item on the server: why the local disk can't store it.
+    # For LEAVE of an item on the server: why it isn't synced.
     reason: str = ""
+    # For LEAVE: whether a regular file or folder goes unsaved, which makes the sync fail.
+    is_failure: bool = False
 
 
 @dataclass
@@ -85,6 +91,11 @@ class SyncPlan:
     same: int = 0
     # The number of files and folders that exist only in the target and are kept.
     extra: int = 0
+    # The number of files among them.
+    extra_files: int = 0
+    # The number of excluded paths on either side. An excluded folder counts as one, because it isn't entered.
+    excluded: int = 0
+    is_deleting: bool = False
 
     @property
     def clashes(self) -> int:
@@ -121,7 +132,10 @@ def compare(
     source_items = {item.key: item for item in source}
     target_items = {item.key: item for item in target}
     deletable = _find_deletable_keys(target_items) if is_deleting else set()
-    plan = SyncPlan()
+    listed = (*source_items.values(), *target_items.values())
+    plan = SyncPlan(
+        excluded=len({item.key for item in listed if item.kind is SyncItemKind.EXCLUDED}), is_deleting=is_deleting
+    )
     # The contents of these folders need no steps of their own.
     handled_keys: set[Key] = set()
     for key, item in source_items.items():
@@ -143,6 +157,7 @@ def compare(
         elif item.kind is not SyncItemKind.EXCLUDED:
             # The item is kept, and counted for the summary.
             plan.extra += 1
+            plan.extra_files += item.kind is not SyncItemKind.FOLDER
     plan.steps = sort_steps(plan.steps)
     return plan
 
@@ -192,7 +207,7 @@ def reuse_existing_files(
     target: Iterable[SyncItem],
     checksums: Mapping[Key, str],
     *,
-    min_copy_bytes: int,
+    min_copy_bytes: float,
     may_move: bool,
 ) -> list[SyncStep]:
     """Replace transfers with moves and copies of files that the target already has (rename detection).
@@ -200,7 +215,7 @@ def reuse_existing_files(
     `checksums` contains the digests of the files returned by `find_rename_candidates`. A file is only moved if the
     steps would otherwise delete it. Files smaller than `min_copy_bytes` are transferred rather than copied.
     """
-    # CLEAR runs before all other steps, so the items it deletes can't be moved or copied.
+    # CLEAR runs first, so its items are no longer where they were listed.
     cleared = _filter_keys(SyncAction.CLEAR, steps)
     reusable = [item for item in target if _has_content(item) and item.checksum and not is_within(item.key, cleared)]
     reusable_by_checksum = {item.checksum: item for item in reusable}
@@ -226,6 +241,15 @@ def reuse_existing_files(
             # Keep all other steps, except the deletion of a file that is now being moved.
             result.append(step)
     return sort_steps(result)
+
+
+def list_deleted_items(steps: Sequence[SyncStep], target: Iterable[SyncItem]) -> list[SyncItem]:
+    """Return every file and folder that the steps delete from the target, including the contents of folders."""
+    deleted = _filter_keys(SyncAction.DELETE, steps) | _filter_keys(SyncAction.CLEAR, steps)
+    if not deleted:
+        return []
+    moved = {step.origin.key for step in steps if step.action is SyncAction.MOVE and step.origin}
+    return [item for item in target if item.key not in moved and is_within(item.key, deleted)]
 
 
 def _filter_keys(action: SyncAction, steps: Iterable[SyncStep]) -> set[Key]:

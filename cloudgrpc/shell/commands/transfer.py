@@ -166,15 +166,15 @@ def _build_sync_parser() -> CommandParser:
         computer and the other in your drive, prefixed with drive: (shared:OWNER/NAME needs
         no prefix). Only files whose content differs are transferred. Timestamps, permissions
         and relative symlinks within the folder are preserved. Files that exist only in
-        TARGET are kept unless you add --delete, which also moves renamed files in your
-        drive. Anything listed in the local folder's .cloudgrpcignore file is never
-        transferred or deleted.
+        TARGET are kept unless you add --delete, which also moves renamed files instead of
+        transferring them again. Anything listed in the local folder's .cloudgrpcignore file
+        is never transferred or deleted.
 
         In your drive, changed files get a new version and deleted files go to the trash. On
-        this computer, files are replaced and deleted permanently. If there's a conflict,
-        such as a file where a folder is needed, the item is left unchanged and the sync
-        fails. With --delete, it's replaced, unless it's a special file or a symlink that
-        points outside the folder.
+        this computer, replaced and deleted files are kept for 30 days if there's room, and
+        the summary says where. If there's a conflict, such as a file where a folder is
+        needed, the item is left unchanged and the sync fails. With --delete, it's replaced,
+        unless it's a special file or a symlink that points outside the folder.
         """,
         """
         sync ~/photos drive:/photos
@@ -197,7 +197,18 @@ def _build_sync_parser() -> CommandParser:
     parser.add_argument(
         "--checksum", action="store_true", help="read local files even if they haven't changed since the last sync"
     )
-    parser.add_argument("--yes", action="store_true", help="with --delete, continue even if SOURCE is empty")
+    backups = parser.add_mutually_exclusive_group()
+    LOCAL.apply_to(
+        backups.add_argument(
+            "--backup-dir", metavar="FOLDER", help="keep replaced and deleted local files in FOLDER, with no time limit"
+        )
+    )
+    backups.add_argument("--no-backup", action="store_true", help="replace and delete local files permanently")
+    parser.add_argument(
+        "--yes",
+        action="store_true",
+        help="use --delete even if SOURCE is empty, and don't ask if there's no room to keep the old files",
+    )
     parser.add_argument("--json", action="store_true", help="print the differences and the result as JSON")
     _add_flush(parser)
     return _add_common_options(parser)
@@ -270,7 +281,9 @@ class TransferCommands:
     def _sync(self, args: argparse.Namespace) -> None:
         from cloudgrpc.shell.transfers.syncing import SyncCommand, SyncOptions
 
-        options = SyncOptions(args.delete, args.dry_run, args.checksum, args.yes, args.json)
+        options = SyncOptions(
+            args.delete, args.dry_run, args.checksum, args.yes, args.json, args.backup_dir, not args.no_backup
+        )
         SyncCommand(self._session(), self._places().without_drive_prefix(), options, _build_common_options(args)).sync(
             args.source, args.target
         )

@@ -570,6 +570,7 @@ export interface ResolvePathRequest {
   loosely?: boolean;
   withMembers?: boolean;
   listing?: ListFilesRequest;
+  withDataFingerprint?: boolean;
 }
 
 export interface ResolvePathResponse {
@@ -583,6 +584,7 @@ export interface ResolvePathResponse {
   hasMembers?: boolean;
   listing?: ListFilesResponse;
   audience?: Audience;
+  dataFingerprint?: string;
 }
 
 export interface Audience {
@@ -702,6 +704,7 @@ export interface MoveFileRequest {
   newName?: string;
   expectedVersion?: number;
   betweenDrives?: boolean;
+  expectedPath?: string;
 }
 
 export interface MoveFileResponse {
@@ -745,6 +748,8 @@ export interface DeleteFileRequest {
   permanent?: boolean;
   expectedVersion?: number;
   ifMatch?: string;
+  expectedPath?: string;
+  expectedStamp?: string;
 }
 
 export interface DeleteFileResponse {
