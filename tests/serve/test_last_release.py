@@ -1,4 +1,4 @@
-"""Upgrade, roll back, recover and export a server that 0.8.0 has filled with `serve`."""
+"""Upgrade, roll back, recover and export a server that 0.9.0 has filled with `serve`."""
 
 import shutil
 import subprocess
@@ -8,21 +8,16 @@ from pathlib import Path
 
 import pytest
 
-from cloudgrpc import __version__
 from cloudgrpc.errors import Exit
 from support.earlier_releases import check_out
-from support.executable import RELEASE_0_8_0, kill
+from support.executable import RELEASE_0_9_0, kill
 from support.exports import tree
-from support.next_version import add_next_migration, copy_source
 from support.program import ROOT
 from support.servers.served import RUNNING, served_server
 from upgrades.last_release import (
     DELETE_RECORDING,
-    PROJECT,
     SHOP_FLAGS,
     Installation,
-    Office,
-    add_new_setting,
     hash_files,
     run_scenario,
 )
@@ -36,7 +31,7 @@ class ServeInstallation(Installation):
         self.client_prefix = []
         self.client_folder = str(server.folder)
         self._server = server
-        self._released = check_out(RELEASE_0_8_0, server.folder / "released")
+        self._released = check_out(RELEASE_0_9_0, server.folder / "released")
         self._install(self._released)
         server.start(*SHOP_FLAGS)
 
@@ -46,23 +41,12 @@ class ServeInstallation(Installation):
     def logs(self):
         return self._server.output
 
-    def upgrade(self, source=ROOT):
+    def upgrade(self):
         self._server.stop()
-        self._install(source)
+        self._install(ROOT)
         self._server.start()
 
     def roll_back(self):
-        server = self._server
-        server.stop()
-        path = server.data / "config.toml"
-        settings = path.read_text()
-        path.write_text(add_new_setting(settings))
-        self._install(self._released)
-        assert "allow_sandbox" in server.run("serve", exit_code=Exit.USAGE).stderr
-        path.write_text(settings)
-        server.start()
-
-    def roll_back_migration(self):
         server = self._server
         server.stop()
         self._install(self._released)
@@ -116,35 +100,5 @@ def installation(tmp_path):
         assert "Traceback" not in server.whole_log
 
 
-def test_serve_from_0_8_0_survives_upgrade_rollback_and_loss(installation):
-    # Unlike `setup`, `serve` makes no full backup after a rollback, so 0.8.0 has to replay the newer change log.
-    run_scenario(installation, is_lost_after_rollback=True)
-
-
-def test_rollback_over_migration_replays_journals_and_leaves_files_to_recover(installation, tmp_path):
-    office = Office(installation)
-    anna, bob = office.anna, office.bob
-    with add_next_migration(copy_source(tmp_path / "next")) as next_version:
-        installation.upgrade(next_version)
-        office.change_access_and_pay()
-
-        installation.roll_back_migration()
-        office.sign_in()
-        lost_files = {path: bob.files.pop(path) for path in ("Project/budget.txt", "Project/minutes.txt")}
-        anna.files[f"{PROJECT}/budget.txt"] = lost_files["Project/budget.txt"]
-        office.check("0.8.0")
-        office.check_team(carol="read")
-        # Carol stays out, but Anna owns the folder again. Dave's share of its parent never ended, so Anna is warned.
-        assert office.list_readers(anna, PROJECT) == ["anna", "bob", "dave"]
-        assert any("/Office" in line for line in anna.read_notifications("shared_again"))
-        anna.upload("invoice.txt", b"written after the rollback")
-        office.shop.pay_with_claim("ULTABCQZXE")
-
-        installation.upgrade(next_version)
-        installation.wait(lambda: "timeline_abandoned" in installation.read_status()["warning_codes"])
-        installation.recover_files()
-        bob.files |= {f"Recovered/{path}": content for path, content in lost_files.items()}
-        office.transfer_project()
-        office.check(__version__)
-        office.check_invitation_limits()
-        assert office.list_readers(bob, "Project") == ["anna", "bob"]
+def test_serve_from_0_9_0_survives_upgrade_rollback_and_loss(installation):
+    run_scenario(installation)

@@ -1,20 +1,18 @@
-"""Upgrade, roll back, recover and export a server that 0.8.0 has filled with `setup`, on PostgreSQL."""
+"""Upgrade, roll back, recover and export a server that 0.9.0 has filled with `setup`, on PostgreSQL."""
 
 import shlex
 
 import pytest
 
 from cloudgrpc import __version__
-from cloudgrpc.errors import Exit
-from support.executable import RELEASE_0_8_0
+from support.executable import RELEASE_0_9_0
 from support.installed_programs import installed
 from support.servers.family import type_at_terminal
 from support.servers.world import ACME, DOMAIN
-from upgrades.last_release import DELETE_RECORDING, SHOP_FLAGS, Installation, add_new_setting, run_scenario
+from upgrades.last_release import DELETE_RECORDING, SHOP_FLAGS, Installation, run_scenario
 
 pytestmark = [pytest.mark.release, pytest.mark.timeout(2700)]
 
-CONFIG = "/var/lib/cloudgrpc/config.toml"
 DATA = "/var/lib/cloudgrpc/cloudgrpc-data"
 OFFLINE_WITHOUT_TESSERACT = """
 ln -s /bin/false /usr/local/bin/tesseract
@@ -28,7 +26,7 @@ chmod 755 /usr/local/bin/apt-get
 
 
 class SetupInstallation(Installation):
-    """A server that can't install tesseract. It has one node of its own, and a remote node that stays on 0.8.0."""
+    """A server that can't install tesseract. It has one node of its own, and a remote node that stays on 0.9.0."""
 
     def __init__(self, world):
         self.url = f"https://{DOMAIN}"
@@ -41,13 +39,13 @@ class SetupInstallation(Installation):
         self._has_declined_tesseract = False
 
         server.sh(OFFLINE_WITHOUT_TESSERACT)
-        program = server.release("first", RELEASE_0_8_0)
-        self._remote.release("first", RELEASE_0_8_0)
+        program = server.release("first", RELEASE_0_9_0)
+        self._remote.release("first", RELEASE_0_9_0)
         flags = shlex.join([*SHOP_FLAGS, "--postgres=local", "--set=gateway.processes=1"])
         server.sh(f"sudo {program} setup {world.setup_flags(server)} {flags}")
         for node_id, machine in (("own", server), ("home", self._remote)):
             machine.sh(f"sudo {program} setup node --yes --capacity 5 --join -", self.run(f"certs invite {node_id}"))
-        # Forget 0.8.0's own attempt to install tesseract.
+        # Forget 0.9.0's own attempt to install tesseract.
         server.sh(": > /run/apt.log")
         self._wait_for_nodes()
 
@@ -74,19 +72,15 @@ class SetupInstallation(Installation):
         self._wait_for_nodes()
 
     def roll_back(self):
-        server = self._server
-        settings = server.sh(f"cat {CONFIG}")
-        server.sh(f"cat > {CONFIG}", add_new_setting(settings))
-        refusal = server.sh("sudo cloudgrpc upgrade --back --yes", exit_code=Exit.NOT_NOW)
-        assert "remove any settings and section headings" in refusal
-        assert "allow_sandbox" in refusal
-        assert self.read_status()["version"] == __version__
-        server.sh(f"cat > {CONFIG}", settings)
-
         output = self.run("upgrade --back --yes")
-        assert "keep all files, accounts and keys" in output
-        assert "LOSE" not in output
+        assert "LOSE all changes" in output
+        assert "keep all payments" in output
+        assert "still read-only" not in output
         self._wait_for_nodes()
+
+    def recover_files(self):
+        _, output = type_at_terminal(self._server, "sudo cloudgrpc setup --recover", {"Bring back the files?": "y"})
+        assert "The recovery is complete" in output
 
     def lose_recording(self):
         for machine in (self._server, self._remote):
@@ -119,6 +113,6 @@ class SetupInstallation(Installation):
         self.wait(lambda: self.read_status()["can_write"])
 
 
-def test_setup_from_0_8_0_survives_upgrade_rollback_and_loss(world):
+def test_setup_from_0_9_0_survives_upgrade_rollback_and_loss(world):
     installed("pg_ctlcluster")
     run_scenario(SetupInstallation(world))

@@ -99,6 +99,12 @@ def test_upgrade_from_0_6_0_can_roll_back_and_upgrade_again(world):
     server.sh("sudo /opt/venv/cloudgrpc upgrade --yes")
     check_state(drive, NEW_STATE)
 
+    settings = server.sh(f"cat {HOME}/config.toml")
+    server.sh(f"cat >> {HOME}/config.toml", "[search]\n")
+    refusal = server.sh("cloudgrpc upgrade --back --yes", exit_code=15)
+    assert "remove any settings and section headings" in refusal
+    server.sh(f"cat > {HOME}/config.toml", settings)
+
     output = server.sh("cloudgrpc upgrade --back --yes")
     assert "uploaded files: 1;" in output
     assert "keep all payments" in output

@@ -1,4 +1,4 @@
-"""The steps that take a server filled by 0.8.0 through an upgrade, a rollback, another upgrade, its loss and an export.
+"""The steps that take a server filled by 0.9.0 through an upgrade, a rollback, another upgrade, its loss and an export.
 
 The tests for `setup` and `serve` each supply an `Installation`, which types the manual's commands for it.
 """
@@ -13,8 +13,6 @@ import time
 from abc import ABC, abstractmethod
 from datetime import UTC, datetime
 from urllib.parse import quote
-
-import tomlkit
 
 from cloudgrpc import __version__
 from support.clients.seller_phone import NAIROBI, SENDER, FakeMpesaAccount
@@ -40,7 +38,7 @@ DELETE_RECORDING = ("-type", "f", "-size", "+2499k", "-size", "-2600k", "-delete
 
 
 class Installation(ABC):
-    """A running server that 0.8.0 has installed with `SHOP_FLAGS`."""
+    """A running server that 0.9.0 has installed with `SHOP_FLAGS`."""
 
     url: str
     # The command prefix that runs a program on the users' machine, and a folder there.
@@ -61,7 +59,11 @@ class Installation(ABC):
 
     @abstractmethod
     def roll_back(self):
-        """Check that 0.8.0 rejects the result of `add_new_setting`, and then go back to it."""
+        """Go back to 0.9.0, which restores the backup from before the migration."""
+
+    @abstractmethod
+    def recover_files(self):
+        """Bring back the files that the rollback left on the nodes."""
 
     @abstractmethod
     def lose_recording(self):
@@ -286,9 +288,20 @@ class Office:
         assert {item["sharedWithEmail"].partition("@")[0]: item["permission"] for item in shares} == permissions, shares
 
     def check_invitation_limits(self):
+        """Check that the invitation link neither lets Dave rejoin, nor gives Carol edit access again."""
+        self.check_team(carol="read")
         self.anna.unshare("Team", self.carol)
         self.join_team()
         self.check_team(carol="read")
+
+    def use_backup_key(self):
+        """Leave a file that a backup key has deleted, which only the newer release can keep."""
+        options = {"name": "restic", "folder": "/restic", "forBackups": True}
+        key = self.dave.call("AuthService/AddAccessKey", options=options)["key"]
+        for method, expected in (("PUT", 201), ("DELETE", 204)):
+            request = ("-u", f":{key}", "-X", method, "--data-binary", "@-")
+            status, body = self._server.request(f"{self._server.url}/dav/pack", *request, body=b"pruned")
+            assert status == expected, body
 
     def change_access_and_pay(self):
         """Make the changes that go into the journals, which a restore from an older backup has to replay."""
@@ -349,49 +362,34 @@ class Office:
     def wait_for_search(self):
         self._server.wait(lambda: self.anna.search_contents("warehouse") == ["/lease.pdf"])
 
-    def wait_for_new_readers(self):
-        def list_gaps():
-            response = self.anna.call("FileService/SearchFiles", words="warehouse", inContents=True)
-            return {file["path"]: file["reason"] for file in response.get("partlyRead", ())}
-
-        self.wait_for_search()
-        self._server.wait(lambda: self.anna.search_contents("wheelbarrow") == ["/letter.rtf"])
-        self._server.wait(lambda: list_gaps().get("/broken.pdf") == "unreadable")
-
-
-def add_new_setting(text):
-    settings = tomlkit.parse(text)
-    settings.setdefault("campay", {})["allow_sandbox"] = True
-    return tomlkit.dumps(settings)
-
 
 def hash_files(files):
     return {path: hashlib.sha256(content).hexdigest() for path, content in files.items()}
 
 
-def run_scenario(server, *, is_lost_after_rollback=False):
+def run_scenario(server):
     code = json.loads(server.run("secrets code --json"))["code"]
     server.run("secrets confirm", code)
     office = Office(server)
     office.wait_for_search()
-    office.check("0.8.0")
+    office.check("0.9.0")
     assert office.list_readers(office.anna, PROJECT) == ["anna", "bob", "carol", "dave", "link"]
     project_id = office.anna.find_id(PROJECT)
 
-    _upgrade_and_make_changes(server, office)
-    server.roll_back()
-    _check_nothing_lost(office, "0.8.0")
-    assert len(office.anna.read_notifications("own_folder_transferred")) == 2
-    office.wait_for_search()
-    if is_lost_after_rollback:
-        _lose_and_recover(server, office, code, "0.8.0")
-    _use_last_release(office)
+    server.upgrade()
+    office.check(__version__)
+    office.use_backup_key()
+    office.change_access_and_pay()
+    lost_files = _roll_back(server, office)
 
     server.upgrade()
-    _check_nothing_lost(office, __version__)
-    _lose_and_recover(server, office, code, __version__)
-    office.check_invitation_limits()
-    office.wait_for_new_readers()
+    server.wait(lambda: "timeline_abandoned" in server.read_status()["warning_codes"])
+    server.recover_files()
+    office.bob.files |= {f"Recovered/{path}": content for path, content in lost_files.items()}
+    office.transfer_project()
+    _repair_recording(server, office)
+    _lose_and_recover(server, office, code)
+    office.wait_for_search()
     bookmark = office.bob.call("SharingService/FindTransferredFolder", folderId=project_id, path="/")
     assert bookmark.get("ownPath") == "/Project", bookmark
 
@@ -407,52 +405,45 @@ def _check_files(digests, files):
     assert not differences, differences
 
 
-def _upgrade_and_make_changes(server, office):
+def _roll_back(server, office):
+    """Go back to 0.9.0, and check and use it. Return Bob's files that the rollback lost."""
+    anna, bob = office.anna, office.bob
+    server.roll_back()
+    office.sign_in()
+    lost_files = {path: bob.files.pop(path) for path in ("Project/budget.txt", "Project/minutes.txt")}
+    anna.files[f"{PROJECT}/budget.txt"] = lost_files["Project/budget.txt"]
+    office.check("0.9.0")
+    office.check_invitation_limits()
+    # Carol stays out, but Anna owns the folder again. Dave's share of its parent never ended, so Anna is warned.
+    assert office.list_readers(anna, PROJECT) == ["anna", "bob", "dave"]
+    assert any("/Office" in line for line in anna.read_notifications("shared_again"))
+    anna.upload("invoice.txt", b"written after the rollback")
+    office.shop.pay_with_claim("ULTABCQZXE")
+    return lost_files
+
+
+def _repair_recording(server, office):
     anna = office.anna
-    server.upgrade()
-    office.check(__version__)
-    office.wait_for_new_readers()
-    office.change_access_and_pay()
-
-    key = anna.add_device_key("desktop")
-    anna.sync(key, "MKCOL", PROJECT)
-    anna.sync(key, "PUT", f"{PROJECT}/late.txt", b"unsynced")
-    anna.files[f"{PROJECT}/late.txt"] = b"unsynced"
-    assert any("unsynced" in line for line in anna.read_notifications("own_folder_transferred"))
-
-    # The repair gives an existing version new chunks and a new key.
     server.lose_recording()
     server.run("admin check", may_fail=True)
     assert anna.call("FileService/ResolvePath", path="/recording.bin")["file"].get("isDamaged")
     anna.upload("spare.bin", RECORDING)
-    _check_nothing_lost(office, __version__)
+    _check_nothing_lost(office)
 
 
-def _check_nothing_lost(office, version):
-    office.check(version)
-    office.check_team(carol="read")
-    assert office.list_readers(office.bob, "Project") == ["bob", "link"]
+def _check_nothing_lost(office):
+    office.check(__version__)
+    office.check_invitation_limits()
+    assert office.list_readers(office.bob, "Project") == ["anna", "bob"]
 
 
-def _use_last_release(office):
-    anna = office.anna
-    anna.upload("invoice.txt", b"written after the rollback")
-    office.shop.pay_with_claim("ULTABCQZXE")
-
-    # As the manual warns, 0.8.0 ignores invitation limits.
-    office.join_team()
-    office.check_team(carol="write", dave="write")
-    anna.unshare("Team", office.dave)
-    anna.share("Team", office.carol, "read")
-
-
-def _lose_and_recover(server, office, code, version):
-    office.anna.upload(f"last-{version}.txt", b"written just before the loss")
+def _lose_and_recover(server, office, code):
+    office.anna.upload("last.txt", b"written just before the loss")
     _wait_for_change_log(server)
     server.lose_and_recover(code)
     office.sign_in()
-    office.anna.upload(f"new-{version}.txt", b"written after the recovery")
-    _check_nothing_lost(office, version)
+    office.anna.upload("new.txt", b"written after the recovery")
+    _check_nothing_lost(office)
     server.run("admin check")
 
 
