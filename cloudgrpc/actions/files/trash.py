@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.actions.files.files import limits_from_settings
 from cloudgrpc.actions.large_operations import finish_deletions
 from cloudgrpc.actions.page_tokens import read_token, write_token
-from cloudgrpc.core.accounts.making_room import get_kept_age_us
+from cloudgrpc.core.accounts.eviction import get_kept_age_us
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.paging import check_page_size
 from cloudgrpc.errors import InvalidField

@@ -8,7 +8,7 @@ file loses a version in any other way. The upload then has an "ended credit": sp
 A new version uploaded by the owner may exceed the quota by the total size of the file's versions, including the one it
 replaces unless that is someone else's. With `auto_free`, any change by the owner may also exceed the quota by the size
 of the trash and all previous versions, unless the drive is already over quota. This overdraft is repaid when the change
-is stored. Until then, it's recorded on the upload as an ended credit. `making_room` decides what is deleted.
+is stored. Until then, it's recorded on the upload as an ended credit. `eviction` decides what is deleted.
 """
 
 from __future__ import annotations

@@ -12,7 +12,7 @@ from collections import defaultdict
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.accounts import making_room
+from cloudgrpc.core.accounts import eviction
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.events import events
@@ -47,7 +47,7 @@ def free_file_versions(owner_id: str, file_id: str) -> None:
     if balance.is_repaying or not balance.overdraft_bytes:
         return
     versions = trash_and_versions.list_freeable_versions(file_id)
-    if chosen := making_room.choose_file_versions(versions, balance.overdraft_bytes):
+    if chosen := eviction.choose_file_versions(versions, balance.overdraft_bytes):
         size = changes.delete_versions(owner_id, [version.version_id for version in chosen])
         event = kinds.VersionsDropped(
             path=tree.get_owner_path(file_id), file_id=file_id, versions=len(chosen), bytes=size
@@ -96,7 +96,7 @@ def continue_repaying(owner_id: str, owed_bytes: int, path: str) -> None:
         quota.end_overdraft(owner_id)
 
 
-def _delete(owner_id: str, items: Sequence[making_room.FreeableItem], owed_bytes: int, path: str) -> None:
+def _delete(owner_id: str, items: Sequence[eviction.FreeableItem], owed_bytes: int, path: str) -> None:
     """Permanently delete trash and previous versions. Queue another step if they don't cover `owed_bytes`."""
     size = sum(item.size_bytes for item in items)
     by_file = defaultdict[str, list[str]](list)

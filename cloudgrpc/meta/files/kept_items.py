@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 from peewee import JOIN, SQL, fn
 
 from cloudgrpc.core.accounts import item_limits
-from cloudgrpc.core.accounts.making_room import FreeableItem
+from cloudgrpc.core.accounts.eviction import FreeableItem
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now

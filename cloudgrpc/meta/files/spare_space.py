@@ -1,6 +1,6 @@
 """Confine kept items and extra versions to unused quota, and delete them when the pool is nearly full.
 
-Neither counts towards the quota. `core.accounts.making_room` decides which go first.
+Neither counts towards the quota. `core.accounts.eviction` decides which go first.
 """
 
 from __future__ import annotations
@@ -11,8 +11,8 @@ from typing import Any
 from peewee import JOIN, fn
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.accounts import making_room
-from cloudgrpc.core.accounts.making_room import ContentKind, FreeableItem, Shortage
+from cloudgrpc.core.accounts import eviction
+from cloudgrpc.core.accounts.eviction import ContentKind, FreeableItem, Shortage
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.events import events
@@ -47,7 +47,7 @@ def sum_first_to_go(needed_bytes: int, limit: int) -> dict[str, int]:
             ContentKind.KEPT_ITEM: kept_items.list_oldest_in_all_drives(limit),
             ContentKind.EXTRA_VERSION: _list_all_extra(limit),
         }
-        for item in making_room.choose(Shortage.SPARE_SPACE, candidates, needed_bytes, limit):
+        for item in eviction.choose(Shortage.SPARE_SPACE, candidates, needed_bytes, limit):
             sizes[item.owner_id] += item.size_bytes
     return sizes
 
@@ -80,7 +80,7 @@ def free(owner_id: str, limit: int, min_bytes: int | None = None) -> bool:
         # Erasing a kept item may free more than its `kept_bytes`, so measure again before moving on.
         ContentKind.EXTRA_VERSION: [] if kept else retained,
     }
-    chosen = making_room.choose(Shortage.SPARE_SPACE, candidates, needed_bytes, limit)
+    chosen = eviction.choose(Shortage.SPARE_SPACE, candidates, needed_bytes, limit)
     kept_items.erase([item.entry_id for item in chosen if not item.version_id])
     for version in (item for item in chosen if item.version_id):
         changes.delete_versions(owner_id, [version.version_id])

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import SQL, Tuple, fn
 
-from cloudgrpc.core.accounts import making_room
-from cloudgrpc.core.accounts.making_room import ContentKind, FileVersion, FreeableItem, Shortage
+from cloudgrpc.core.accounts import eviction
+from cloudgrpc.core.accounts.eviction import ContentKind, FileVersion, FreeableItem, Shortage
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import rows
@@ -74,13 +74,13 @@ def list_freeable_versions(file_id: str) -> Any:
 
 def get_replaceable_bytes(file_id: str | None) -> tuple[int, int]:
     """Return the bytes that could be freed for a file's next version: (newest version, all versions)."""
-    return making_room.sum_replaceable_bytes(list_freeable_versions(file_id) if file_id else [])
+    return eviction.sum_replaceable_bytes(list_freeable_versions(file_id) if file_id else [])
 
 
 def list_protected_ids(file_id: str, *, is_replaced: bool) -> list[str]:
-    """Return the IDs of a file's versions for which `making_room.is_protected` is true."""
+    """Return the IDs of a file's versions for which `eviction.is_protected` is true."""
     versions = list_freeable_versions(file_id)
-    return [version.version_id for version in versions if making_room.is_protected(version, is_replaced=is_replaced)]
+    return [version.version_id for version in versions if eviction.is_protected(version, is_replaced=is_replaced)]
 
 
 def measure(owner_id: str) -> TrashAndVersionUsage:
@@ -115,7 +115,7 @@ def find_oldest(
     They add up to less than `needed_bytes` if there aren't enough.
     """
     history = (item for item in iter_oldest(owner_id) if item.version_id not in protected_ids)
-    return making_room.choose(Shortage.AUTO_FREE, {ContentKind.HISTORY: history}, needed_bytes, limit)
+    return eviction.choose(Shortage.AUTO_FREE, {ContentKind.HISTORY: history}, needed_bytes, limit)
 
 
 def can_free(owner_id: str, needed_bytes: int) -> bool:

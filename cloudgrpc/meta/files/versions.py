@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 from peewee import fn
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.accounts import item_limits, making_room
+from cloudgrpc.core.accounts import eviction, item_limits
 from cloudgrpc.core.files import retention, saves
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.core.files.folder_history import FolderHistoryChange
@@ -338,7 +338,7 @@ def prune(owner_id: str, file_id: str, path: str, newest: int, keep: int, *, is_
 def get_bytes_freed_by_next(owner_id: str, file_id: str, principal: Principal, keep: int) -> int:
     """Return the number of bytes that `prune` will free if the user adds a version now."""
     versions = _list_newest_first(owner_id, file_id)
-    if tree.is_history_disabled(principal, owner_id) and versions and making_room.may_bypass_versions(versions[0]):
+    if tree.is_history_disabled(principal, owner_id) and versions and eviction.may_bypass_versions(versions[0]):
         keep = 1
     if len(versions) < keep:
         return 0
@@ -352,7 +352,7 @@ def get_bytes_freed_by_next(owner_id: str, file_id: str, principal: Principal, k
 def prune_after_write(principal: Principal, owner_id: str, file_id: str, path: str, *, newest: int, keep: int) -> None:
     """Call `prune` after the user has added a version. All that a backup key replaces becomes a kept item."""
     is_kept = newest > 1 and tree.is_history_disabled(principal, owner_id)
-    is_kept = is_kept and all(map(making_room.may_bypass_versions, _list_newest_first(owner_id, file_id)[1:2]))
+    is_kept = is_kept and all(map(eviction.may_bypass_versions, _list_newest_first(owner_id, file_id)[1:2]))
     prune(owner_id, file_id, path, newest, 1 if is_kept else keep, is_kept=is_kept)
 
 

@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Any
 from peewee import SQL, fn
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.accounts import making_room
-from cloudgrpc.core.accounts.making_room import ContentKind, FreeableItem, Shortage
+from cloudgrpc.core.accounts import eviction
+from cloudgrpc.core.accounts.eviction import ContentKind, FreeableItem, Shortage
 from cloudgrpc.core.accounts.notifications import IDLE, OVER_QUOTA, IdleAccountClosing, OverQuota
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments.offers import TRANSFER
@@ -158,7 +158,7 @@ def _delete_excess(account: Account) -> bool:
         ContentKind.HISTORY: trash_and_versions.iter_oldest(account_id),
         ContentKind.LIVE_FILE: _iter_newest_files(account.root_id),
     }
-    items = making_room.choose(Shortage.COUNTDOWN, candidates, excess_bytes, FILES_AT_ONCE)
+    items = eviction.choose(Shortage.COUNTDOWN, candidates, excess_bytes, FILES_AT_ONCE)
     freed = sum(changes.delete_versions(account_id, [item.version_id]) for item in items if item.version_id)
     freed += sum(changes.drop_entries(account_id, [item.entry_id for item in items if not item.version_id]).values())
     if freed:

@@ -159,7 +159,7 @@ function TrashList({ keptOnly }: { keptOnly: boolean }): JSX.Element {
                       t("Items you deleted from a shared folder count towards the owner's storage. Only the owner can delete them permanently.")
                     }`}
                 </p>
-                <Rows entries={entries} change={change} isWhole={!next} readAll={readAll} />
+                <Rows entries={entries} change={change} isWhole={!next} readAll={readAll} keptOnly={keptOnly} />
                 {next && <button type="button" class="button" onClick={showMore}>{t("Show more")}</button>}
               </>
             )
@@ -180,10 +180,11 @@ interface RowsProps {
   entries: TrashedEntry[];
   change: Change;
   isWhole: boolean;
+  keptOnly: boolean;
   readAll: () => Promise<TrashedEntry[]>;
 }
 
-function Rows({ entries, change, isWhole, readAll }: RowsProps): JSX.Element {
+function Rows({ entries, change, isWhole, keptOnly, readAll }: RowsProps): JSX.Element {
   const [selection, select] = useState(NO_SELECTION);
   const shown = useMemo(() => sortByDayAndName(entries), [entries]);
   const ids = shown.map(({ fileId = "" }) => fileId);
@@ -206,7 +207,9 @@ function Rows({ entries, change, isWhole, readAll }: RowsProps): JSX.Element {
           />
           {t("Select all")}
         </label>
-        <button type="button" class="button plain" onClick={() => change(showRewind)}>{t("Rewind…")}</button>
+        {!keptOnly && (
+          <button type="button" class="button plain" onClick={() => change(showRewind)}>{t("Rewind…")}</button>
+        )}
       </div>
       {picked.length > 0 && (
         <div class="picked" role="toolbar" aria-label={t("Selection")}>
