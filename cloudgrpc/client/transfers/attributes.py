@@ -52,8 +52,7 @@ def localise_attributes(entry: pb.FileEntry | pb.FolderEntry | pb.FileInfo | Non
     mode set by someone else (`is_foreign`), so they can't give a local file broader permissions than usual.
     """
     stored = get_stored_attributes(entry)
-    if stored.modified_ns:
-        excess_ns = stored.modified_ns % files.TIME_STEP_NS
+    if stored.modified_ns and (excess_ns := stored.modified_ns % files.TIME_STEP_NS):
         stored = replace(stored, modified_ns=stored.modified_ns - excess_ns)
     if not files.HAS_MODES:
         return replace(stored, mode=None)

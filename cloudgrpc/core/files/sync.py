@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections import defaultdict
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
-from functools import cached_property
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
@@ -63,10 +62,10 @@ class SyncItem:
     attributes: FileAttributes = NO_ATTRIBUTES
     # Only known for items on the server, and for local files that a download may move.
     checksum: str = ""
+    key: Key = field(init=False, repr=False, compare=False)
 
-    @cached_property
-    def key(self) -> Key:
-        return path_key(self.names)
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "key", path_key(self.names))
 
 
 @dataclass(frozen=True)
@@ -321,7 +320,7 @@ def _plan_item(
             plan.same += 1
         if item.kind is SyncItemKind.FILE and not is_same:
             plan.steps.append(_make_transfer_step(item))
-        elif is_same and item.attributes.apply_to(target_item.attributes) != target_item.attributes:
+        elif is_same and not item.attributes.agrees_with(target_item.attributes):
             plan.steps.append(SyncStep(SyncAction.UPDATE, item))
     elif is_deletable:
         # The kinds differ, such as a file and a folder, so delete the target's item to make way.
