@@ -32,6 +32,9 @@ SHORT_NAME_REASON = "is the short name of another file or folder on this disk"
 # The bit in a Windows reparse tag that marks symlinks and junctions.
 NAME_SURROGATE = 0x2000_0000
 
+# Leaves space for a temporary or numbered name, and for the lower limit that Windows has for folders.
+LONG_PATH_MARGIN = 40
+
 PROC_FD_FOLDER = Path("/proc/self/fd")
 
 
@@ -215,6 +218,14 @@ def remaining_path_length(path: Path) -> int:
         is_long = windows.has_long_paths() or absolute.startswith("\\\\?\\")
         return (32_000 if is_long else 259) - len(absolute.encode("utf-16-le", "surrogatepass")) // 2
     return (1023 if sys.platform == "darwin" else 4095) - len(os.fsencode(path))
+
+
+def allow_long_path(path: Path) -> Path:
+    """Return a form of the path that Windows accepts even if it's near or over the usual length limit."""
+    if sys.platform == "win32" and remaining_path_length(path) < LONG_PATH_MARGIN:
+        absolute = os.path.abspath(path)  # noqa: PTH100 - the prefix turns off the handling of ".."
+        return Path(f"\\\\?\\UNC{absolute[1:]}" if absolute.startswith("\\\\") else f"\\\\?\\{absolute}")
+    return path
 
 
 def _user_folder(variable: str, default: str, windows_subfolder: str) -> Path:

@@ -212,6 +212,7 @@ def test_copies_never_expire_or_go_missing_after_server_is_reverted(make_cluster
     cluster.run("admin", "mark-reverted", "--data-dir", str(cluster.data), "--yes").check_returncode()
 
     with Drive(cluster.address, key=cluster.login(alice.email).add_key("new").key) as drive:
+        drive.download_folder("/docs", mirror.with_name("first sync after the revert"))
         assert "restored or reverted" in drive.download_folder("/docs", mirror).notes[0]
         during = backdate(drive.download_folder("/docs", mirror, delete=True).backup_dir, days=32)
         write_files(mirror, {"plan": "later"})

@@ -140,11 +140,15 @@ class BackupFolders:
                 with aside(self._state_root / self._name / RECORD_NAME) as file:
                     file.write(msgspec.json.encode(record))
 
-    def list_runs_from(self, fingerprints: set[str]) -> list[BackupRun]:
-        """Return this target's runs, and those of other targets that last saw one of these fingerprints."""
-        names = {self._name}
+    def list_runs_before_restore(self, address: str, fingerprint: str, former: set[str]) -> list[BackupRun]:
+        """Return the runs of every target that last synced before the server got its current `fingerprint`.
+
+        `former` has the server's earlier fingerprints, if this target knows any.
+        """
+        names = set()
         for folder in _list_folders(self._state_root) if self._state_root else ():
-            if fingerprints.intersection(_load_record(folder).fingerprints.values()):
+            seen = _load_record(folder).fingerprints
+            if seen.get(address, fingerprint) != fingerprint or former.intersection(seen.values()):
                 names.add(folder.name)
         return [run for root in self._roots if _can_use(root) for name in names for run in _list_runs(root / name)]
 

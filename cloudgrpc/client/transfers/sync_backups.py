@@ -119,13 +119,15 @@ class LocalBackups:
         known = {saved.fingerprints[address]} if address in saved.fingerprints else set(saved.fingerprints.values())
         has_changed = bool(fingerprint and known) and fingerprint not in known
         if has_changed:
-            self._runs_to_pin = self._defaults.list_runs_from(known)
             # All addresses that led to the old data now lead to the new.
             fingerprints = {other: fingerprint if old in known else old for other, old in saved.fingerprints.items()}
         else:
             fingerprints = dict(saved.fingerprints)
         if fingerprint:
             fingerprints[address] = fingerprint
+            # This sync also prunes the runs of other targets, which may not have noticed the restore yet.
+            former = known if has_changed else set()
+            self._runs_to_pin = self._defaults.list_runs_before_restore(address, fingerprint, former)
         self._record = ServerRecord(fingerprints, is_recovering=saved.is_recovering or has_changed)
         if self._record.is_recovering:
             self.summary.is_server_restored = True
@@ -249,7 +251,7 @@ class LocalBackups:
         """Put a file in the backup folder, and yield whether it's still at `path` too. Undo that if the block fails."""
         state = path.lstat()
         try:
-            backup = _find_free_path(self._make_folder(names[:-1]) / names[-1])
+            backup = _find_free_path(files.allow_long_path(self._make_folder(names[:-1]) / names[-1]))
             is_still_there = self._store(path, backup, state, may_link=may_link)
         except OSError as error:
             if files.is_in_use(error):
@@ -290,7 +292,8 @@ class LocalBackups:
         """Create the backup folder for the files in one of the target's folders. Raises: OSError."""
         if names not in self._folders:
             if names:
-                folder = _find_free_path(self._make_folder(names[:-1]) / names[-1], may_be_folder=True)
+                path = files.allow_long_path(self._make_folder(names[:-1]) / names[-1])
+                folder = _find_free_path(path, may_be_folder=True)
                 folder.mkdir(0o700, exist_ok=True)
             else:
                 folder = self.summary.folder = self._make_top_folder()
