@@ -50,6 +50,11 @@ def add_to_target(
 
     changes = BackupChanges()
     deleted_ids = {entry_id for entry_id, state in written.items() if state is None or state.parent_id is None}
+    # A deleted folder is kept for a while, with whatever the app had put in it.
+    gone_ids = [entry_id for entry_id in deleted_ids if not before.is_live(entry_id)]
+    inside_ids = {inner for entry_id in gone_ids for inner in before.iter_descendants(entry_id)}
+    deleted_ids |= inside_ids & written.keys()
+    created_ids -= inside_ids
     for entry_id in sorted(deleted_ids):
         # The contents would otherwise be restored to another folder.
         changes.spared_ids.update(inner for inner in target.iter_descendants(entry_id) if not before.is_live(inner))
