@@ -73,7 +73,8 @@ def drive(anna: WindowsUser) -> Iterator[Drive]:
 @pytest.fixture
 def odd_paths(drive: Drive) -> list[str]:
     """Fill /odd with files that each contain their own relative path, and return those paths."""
-    names = [*VALID_FILES, *CASE_CONFLICTS, *INVALID_NAMES, "in:ner/x"]
+    # Of two names that differ in case, a sync restores the newer.
+    names = [*CASE_CONFLICTS, *VALID_FILES, *INVALID_NAMES, "in:ner/x"]
     for name in names:
         drive.write_bytes(f"/odd/{name}", name.encode())
     return names
@@ -146,14 +147,16 @@ def test_sync_in_either_direction_keeps_files_invalid_on_windows(
     drive.upload_folder(source, "/odd")
     before = {entry.path: (entry.version, entry.mode) for entry in drive.ls("/odd")}
     old_time = drive.stat("/odd/old").modified_at
-    output = anna.script("sync --delete drive:/odd odd", "sync --delete odd drive:/odd", "sync --delete drive:/odd odd")
+    output = anna.run("sync", "--delete", "drive:/odd", "odd", exit_code=Exit.NOT_NOW)
+    output += anna.run("sync", "--delete", "odd", "drive:/odd")
+    output += anna.run("sync", "--delete", "drive:/odd", "odd", exit_code=Exit.NOT_NOW)
     assert files_in(anna.folder) == {f"odd/{name}": data for name, data in (VALID_FILES | {"old": b"old"}).items()}
     assert {entry.path: (entry.version, entry.mode) for entry in drive.ls("/odd")} == before
     assert list(drive.trash()) == []
     assert drive.stat("/odd/old").modified_at == old_time
     assert "updated" not in output.partition("Uploaded")[2].partition("Downloaded")[2]
     for name in [*INVALID_NAMES, "été.txt", "docs", "in:ner", "link"]:
-        assert f"/odd/{name} was skipped because" in output
+        assert f"/odd/{name} was {'merged with' if name == 'docs' else 'skipped because'}" in output
         assert f"/odd/{name} was kept because" in output
     shutil.rmtree(anna.folder / "odd" / "Docs")
     (anna.folder / "odd" / "old").unlink()
@@ -161,13 +164,11 @@ def test_sync_in_either_direction_keeps_files_invalid_on_windows(
     assert [item.path for item in drive.trash()] == ["/odd/old"]
 
 
-def test_sync_applies_case_change_only_with_delete_option(anna: WindowsUser, drive: Drive) -> None:
+def test_sync_applies_case_change_and_keeps_replaced_files(anna: WindowsUser, drive: Drive) -> None:
     for name in ("Report.txt", "Photos/a"):
         drive.write_bytes(f"/d/{name}", b"theirs")
         anna.write(f"d/{name.lower()}", b"my own")
-    assert "identical to report.txt" in anna.run("sync", "drive:/d", "d")
-    assert files_in(anna.folder / "d") == {"report.txt": b"my own", "photos/a": b"my own"}
-    anna.run("sync", "--delete", "drive:/d", "d")
+    assert "Kept 2 replaced or deleted files" in anna.run("sync", "drive:/d", "d")
     assert files_in(anna.folder / "d") == {"Report.txt": b"theirs", "Photos/a": b"theirs"}
 
 
@@ -190,7 +191,12 @@ def test_library_and_fsspec_report_names_invalid_on_windows(anna: WindowsUser, o
                 return True
 
         with Drive() as drive:
-            assert len(drive.download_folder("/odd", "folder", delete=True).skipped) == {len(INVALID_NAMES) + 3}
+            try:
+                drive.download_folder("/odd", "folder", delete=True)
+            except errors.NameUnfit as error:
+                assert "/odd/in:ner was skipped" in "".join([str(error), *error.__notes__]), error
+            else:
+                raise AssertionError("nothing was reported")
             assert drive.upload_folder("folder", "/odd", delete=True).deleted == 0
             assert all(refused("/odd/" + name, "folder\\\\") for name in {[*INVALID_NAMES, "été.txt"]!r})
             assert refused("/odd/fine.txt", "folder\\\\stream:x")
@@ -216,7 +222,12 @@ def test_download_does_not_overwrite_file_through_its_short_name(anna: WindowsUs
         ctypes.windll.kernel32.GetShortPathNameW("d\\\\a long name.text", short, len(short))
         with Drive() as drive:
             drive.write_bytes("/d/" + os.path.basename(short.value), b"short")
-            assert "short name" in drive.download_folder("/d", "d").skipped[0]
+            try:
+                drive.download_folder("/d", "d")
+            except errors.NameUnfit as error:
+                assert "short name" in str(error), error
+            else:
+                raise AssertionError("nothing was reported")
     """)
     assert files_in(anna.folder) == {"d/a long name.text": b"long"}
 
