@@ -100,6 +100,15 @@ def test_rewind_keeps_file_that_left_a_folder_before_backup_key_deleted_it(datab
     assert list(read_tree(database, alice.root_id)) == ["/moved"]
 
 
+def test_rewind_leaves_what_was_moved_into_a_folder_that_backup_key_deleted(database, alice):
+    folder_id = database.mkdir(alice, "old")
+    moved_id = database.put(alice, "moved", 1)
+    restore_point = database.run(now)
+    database.run(changes.move, alice, moved_id, changes.MoveTarget(folder_id, "moved"), LIMITS)
+    database.run(changes.trash, add_backup_key(database, alice), folder_id)
+    assert rewind(database, alice, "", restore_point) == {"backup": ["/moved", "/old"]}
+
+
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.lengthy
 def test_rewind_after_random_changes_by_backup_key_changes_nothing(database, alice, seed):
@@ -131,3 +140,11 @@ def test_owner_is_emailed_once_when_backup_key_deletes_older_files(database, ali
     database.run(changes.trash, app, read_tree(database, alice.root_id)[deleted][0])
     database.run(changes.trash, app, other_id)
     assert list_emails() == [(f"restic: deleted {deleted}, and possibly more",)]
+
+
+def test_rewind_lists_file_that_comes_back_from_the_trash_with_backup_keys_content(database, alice):
+    file_id = database.put(alice, "index", 1)
+    restore_point = database.run(now)
+    database.put(add_backup_key(database, alice), "index", 2)
+    database.run(changes.trash, alice, file_id)
+    assert rewind(database, alice, "", restore_point) == {"restored": ["/index"], "backup": ["/index"]}

@@ -50,11 +50,10 @@ def add_to_target(
 
     changes = BackupChanges()
     deleted_ids = {entry_id for entry_id, state in written.items() if state is None or state.parent_id is None}
-    # A deleted folder is kept for a while, with whatever the app had put in it.
-    gone_ids = [entry_id for entry_id in deleted_ids if not before.is_live(entry_id)]
-    inside_ids = {inner for entry_id in gone_ids for inner in before.iter_descendants(entry_id)}
-    deleted_ids |= inside_ids & written.keys()
-    created_ids -= inside_ids
+    # A kept folder still has its contents, including what was moved into it after the restore point.
+    deleted_ids |= {
+        inner for entry_id in deleted_ids if not before.is_live(entry_id) for inner in before.iter_descendants(entry_id)
+    }
     for entry_id in sorted(deleted_ids):
         # The contents would otherwise be restored to another folder.
         changes.spared_ids.update(inner for inner in target.iter_descendants(entry_id) if not before.is_live(inner))
@@ -80,6 +79,12 @@ def add_to_target(
 
     # An entry in someone else's new folder stays where it is, and keeps that folder out of the trash.
     changes.spared_ids.update(entry_id for entry_id in kept_ids if not target.is_live(entry_id))
+
+    # Someone else has since deleted these, so they can only be listed now that it's known where they'd go.
+    listed_ids = {skipped.state.entry_id for skipped in changes.skipped}
+    for entry_id in (kept_ids & written.keys()) - listed_ids:
+        if not before.is_live(entry_id):
+            changes.skipped += _list_if_inside(target, entry_id, folder_id, is_live=entry_id not in changes.spared_ids)
     return changes
 
 
