@@ -1,6 +1,7 @@
 """Test nightly restic backups of a fixed-size data set, through rclone and WebDAV.
 
-With RECORD_RESTIC=1, the test that runs the real restic regenerates restic_nights.txt, which the other tests replay.
+The tests replay restic_nights.txt, which `RECORD_RESTIC=1 python3 scripts/test.py --release -k record_restic`
+regenerates. test_backup_month.py runs the real programs.
 """
 
 from __future__ import annotations
@@ -103,21 +104,17 @@ def test_restic_with_auto_free_stays_within_quota_after_owner_confirms_deletions
 
 
 @pytest.mark.release
-def test_restic_backs_up_nightly_and_restores_latest_snapshot(ada: GrpcUser, tmp_path: Path) -> None:
+@pytest.mark.skipif(not os.environ.get("RECORD_RESTIC"), reason="only regenerates restic_nights.txt")
+def test_record_restic_nights(ada: GrpcUser, tmp_path: Path) -> None:
     dav, log = DavClient(ada, folder="/restic", for_backups=True), tmp_path / "rclone.log"
     remote = {"TYPE": "webdav", "URL": dav.address, "VENDOR": "owncloud", "BEARER_TOKEN": dav.key}
     settings = {f"RCLONE_CONFIG_DRIVE_{name}": value for name, value in remote.items()}
     settings |= {"RESTIC_REPOSITORY": "rclone:drive:", "RESTIC_PASSWORD": "secret"}
-    if is_recording := bool(os.environ.get("RECORD_RESTIC")):
-        settings |= {"RCLONE_DUMP": "headers", "RCLONE_LOG_FILE": str(log)}
+    settings |= {"RCLONE_DUMP": "headers", "RCLONE_LOG_FILE": str(log)}
     run(tmp_path, "restic", "init", **settings)
     for night in range(NIGHTS):
         (tmp_path / "data").write_bytes(random.Random(night).randbytes(DATA_SET_BYTES))
         run(tmp_path, "restic", "backup", "data", **settings)
         run(tmp_path, "restic", "forget", "--keep-last=2", "--prune", **settings)
-    run(tmp_path, "restic", "check", "--read-data", **settings)
-    run(tmp_path, "restic", "restore", "latest", "--target=back", **settings)
-    assert (tmp_path / "back/data").read_bytes() == (tmp_path / "data").read_bytes()
-    assert ada.storage().used_bytes < 2.1 * DATA_SET_BYTES
-    if is_recording:
-        record(log.read_text())
+    record(log.read_text())
+    assert "DELETE" in RECORDING.read_text()
