@@ -6,10 +6,11 @@ version may be lost.
 
 from __future__ import annotations
 
+from collections import Counter
 from datetime import datetime
 from typing import TYPE_CHECKING
 
-from drive_model import trees
+from drive_model import kept_items, trees
 from drive_model.invariants import require
 from drive_model.model import Version
 
@@ -34,6 +35,27 @@ def adopt_tree(history: ModelHistory, owner: str) -> None:
             entries[trashed.file_id].trashed_at_s = datetime.fromisoformat(trashed.deleted_at).timestamp()
     difference = trees.describe_difference(trees.from_model(history.model, owner), tree)
     require(not difference, 1, f"{owner}'s drive {difference}")
+
+
+def adopt_rewound_kept_items(history: ModelHistory, owner: str) -> None:
+    """Record the kept items that a rewind has brought back. Call this before `adopt_tree`."""
+    model = history.model
+    if not model.kept_items(owner):
+        return
+    tree = trees.from_gateway(history.drive, history.users[owner])
+    trashed_ids = {trashed.file_id for trashed in history.own_trash(owner)}
+    for item in model.kept_items(owner):
+        if item.top.entry_id in trashed_ids or any(entry.entry_id in tree for entry in item.entries):
+            model.revive(item)
+    kept_ids = kept_items.list_ids(history.drive, history.users[owner])
+    for item in model.kept_items(owner):
+        if item.replaced_file_id in tree and item.top.entry_id not in kept_ids:
+            listed = history.call(owner, "ListVersions", file_id=item.replaced_file_id).versions
+            known = model.entries[item.replaced_file_id].versions
+            # Compare counts, because the file may have the same content in another version.
+            new_sizes = Counter(info.file_size for info in listed) - Counter(len(version.content) for version in known)
+            if any(len(version.content) in new_sizes for version in item.top.versions):
+                model.return_versions(item)
 
 
 def _adopt_version_numbers(history: ModelHistory, file: Entry) -> None:

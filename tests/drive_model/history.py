@@ -13,9 +13,19 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import grpc
 
-from drive_model import ownership, trees
+from drive_model import kept_items, ownership, trees
 from drive_model.invariants import Invariants, PreviewComparison
-from drive_model.model import COMMON_WORD, DAY_S, HOUR_S, ClusterModel, Entry, GrantKind, ModelAccount, ModelGrant
+from drive_model.model import (
+    COMMON_WORD,
+    DAY_S,
+    HOUR_S,
+    KEPT_ITEM_S,
+    ClusterModel,
+    Entry,
+    GrantKind,
+    ModelAccount,
+    ModelGrant,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -158,10 +168,10 @@ class ModelHistory:
     def pick_writer(self, owner: str, folder_id: str) -> str:
         """Choose the owner of a folder, or a member who can edit it."""
         folder = self.model.entries.get(folder_id)
-        members = [name for name in self.model.accounts if folder and self._can_write(name, folder)]
+        members = [name for name in self.model.accounts if folder and self.can_write(name, folder)]
         return self.pick([owner, *members])
 
-    def _can_write(self, member: str, folder: Entry) -> bool:
+    def can_write(self, member: str, folder: Entry) -> bool:
         shares = filter(self.model.is_open, self.model.shares_covering(folder, member))
         return any(share.may_write and share.way is GrantKind.SHARE and not share.is_lost for share in shares)
 
@@ -254,8 +264,10 @@ class ModelHistory:
         self.enrol_missing_users()
 
     def await_expiries(self) -> None:
-        """Wait until expired trash has been deleted and each quota matches the user's purchases."""
+        """Wait until expired trash and kept items have been deleted, and each quota matches the user's purchases."""
+        self.model.kept = [item for item in self.model.kept if item.kept_at_s + KEPT_ITEM_S > self.model.now_s]
         for name in self.model.accounts:
+            self.model.apply_kept_limits(name)
             for entry in self.model.expired_trash(name):
                 self.model.purge(entry)
             self.drive.eventually(lambda name=name: self._is_settled(name), f"{name}'s old trash and storage end")
@@ -266,7 +278,11 @@ class ModelHistory:
         _, max_bytes = self.model.used_bytes(name)
         if details.user.storage_used > max_bytes or details.user.storage_allocated != self.model.quota_bytes(name):
             return False
-        return not account.is_active or len(self.own_trash(name)) == len(self.model.trash(name))
+        if not account.is_active:
+            return True
+        known_ids = {item.top.entry_id for item in self.model.kept}
+        has_expired_items = kept_items.list_ids(self.drive, self.users[name]) - known_ids
+        return not has_expired_items and len(self.own_trash(name)) == len(self.model.trash(name))
 
     def own_trash(self, name: str) -> list[Any]:
         return [entry for entry in self.call(name, "ListTrash").entries if not entry.owner_email]

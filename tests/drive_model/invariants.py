@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 import grpc
 
-from drive_model import content_search, routes, trees
+from drive_model import content_search, kept_items, routes, trees
 from drive_model.audiences import AudienceCheck
 from drive_model.drive import NODE_IDS, InvariantViolation
 from drive_model.model import DAY_S, PHOTO_EXTENSION, TOP_FOLDER, GrantKind
@@ -87,8 +87,11 @@ class Invariants:
         self._is_full = is_full
         if outcome:
             self.check_preview(outcome)
+        for owner in self._model.accounts:
+            self._model.apply_kept_limits(owner)
         for owner in self._model.active_users():
             self.check_versions_readable(owner)
+            self.check_kept_items(owner)
             self.check_counters(owner)
             self.check_photo_timelines(owner)
             self.check_content_search(owner)
@@ -126,6 +129,18 @@ class Invariants:
                     require(
                         content == version.content, 1, f"version {version.number} of {self._describe(file)} is lost"
                     )
+
+    def check_kept_items(self, owner: str) -> None:
+        """Check that every promised kept item is listed, and none that the owner has erased or restored."""
+        items = self._model.kept_items(owner)
+        if not items and not self._checked.get(("kept", owner)):
+            return
+        self._checked["kept", owner] = bool(items)
+        listed_ids = kept_items.list_ids(self._drive, self._users[owner])
+        lost = [item.top.name for item in items if item.is_promised and item.top.entry_id not in listed_ids]
+        require(not lost, 1, f"{owner}'s kept items {lost} were erased")
+        surplus_ids = listed_ids - {item.top.entry_id for item in items}
+        require(not surplus_ids, 1, f"{owner} has {len(surplus_ids)} kept items that should be gone")
 
     # 2. No one can read a file, by any route, unless its owner has given them access. The server says who has.
 

@@ -13,6 +13,7 @@ from pathlib import PurePosixPath
 HOUR_S = 3600
 DAY_S = 24 * HOUR_S
 TRASH_S = 30 * DAY_S
+KEPT_ITEM_S = 7 * DAY_S
 REWIND_S = 30 * DAY_S
 CLOSED_ACCOUNT_S = 30 * DAY_S
 OFFER_S = 14 * DAY_S
@@ -36,12 +37,14 @@ COMMON_WORD = "memo"
 class Version:
     """A confirmed version of a file.
 
-    `is_promised` becomes False once a documented rule allows the server to delete the version.
+    `is_promised` becomes False once a documented rule allows the server to delete the version. `is_by_member` is
+    True if someone other than the owner uploaded it.
     """
 
     number: int
     content: bytes
     is_promised: bool = True
+    is_by_member: bool = False
 
 
 @dataclass
@@ -71,13 +74,46 @@ class Entry:
     def content(self) -> bytes:
         return self.versions[-1].content if self.versions else b""
 
-    def add_version(self, number: int, content: bytes) -> None:
-        self.versions.append(Version(number, content))
+    def add_version(self, number: int, content: bytes, *, is_by_member: bool = False) -> None:
+        self.versions.append(Version(number, content, is_by_member=is_by_member))
         self.apply_version_limit()
 
     def apply_version_limit(self) -> None:
         for version in self.versions[:-KEPT_VERSIONS]:
             version.is_promised = False
+
+
+@dataclass
+class KeptItem:
+    """What a backup key deleted or replaced.
+
+    `entries` are the deleted entry followed by its contents, or one file that has the replaced versions of
+    `replaced_file_id`. `is_promised` becomes False once a documented rule allows the server to erase the item.
+    """
+
+    entries: list[Entry]
+    kept_at_s: float
+    key_folder_id: str
+    replaced_file_id: str = ""
+    is_promised: bool = True
+
+    @property
+    def top(self) -> Entry:
+        return self.entries[0]
+
+    @property
+    def size_bytes(self) -> int:
+        return sum(len(version.content) for entry in self.entries for version in entry.versions)
+
+
+@dataclass(frozen=True)
+class BackupWrite:
+    """An upload by a backup key that is limited to `key_folder_id`."""
+
+    step_number: int
+    key_folder_id: str
+    file_id: str
+    content: bytes
 
 
 @dataclass
@@ -100,6 +136,7 @@ class ModelAccount:
     is_disabled: bool = False
     erased_at_s: float = NEVER  # set while the account is closed
     are_links_suspended: bool = False
+    has_auto_free: bool = False
 
     @property
     def is_active(self) -> bool:
@@ -220,6 +257,8 @@ class ClusterModel:
     suspect: set[bytes] = field(default_factory=set)
     offers: list[ModelOffer] = field(default_factory=list)
     transfers: list[ModelTransfer] = field(default_factory=list)
+    kept: list[KeptItem] = field(default_factory=list)  # oldest first
+    backup_writes: list[BackupWrite] = field(default_factory=list)
 
     def active_users(self) -> list[str]:
         """Return the names of the users whose accounts are active."""
@@ -278,13 +317,59 @@ class ClusterModel:
         return None
 
     def purge(self, top: Entry) -> None:
+        """Permanently delete an entry, along with the versions that backup keys have replaced in it."""
         for entry in self.subtree(top):
             del self.entries[entry.entry_id]
+            for item in self.kept:
+                if item.replaced_file_id == entry.entry_id:
+                    item.is_promised = False
+
+    def empty_trash(self, owner: str) -> None:
+        for entry in self.trash(owner):
+            self.purge(entry)
+        self.kept = [item for item in self.kept if item.top.owner != owner]
 
     def erase(self, owner: str) -> None:
         del self.accounts[owner]
         for entry in self.owned_entries(owner):
             del self.entries[entry.entry_id]
+
+    # Kept items
+
+    def kept_items(self, owner: str) -> list[KeptItem]:
+        return [item for item in self.kept if item.top.owner == owner]
+
+    def keep(self, top: Entry, key_folder_id: str) -> None:
+        """Record that a backup key has deleted an entry."""
+        entries = [top, *(entry for entry in self.subtree(top) if entry is not top)]
+        self.kept.append(KeptItem(entries, self.now_s, key_folder_id))
+        for entry in entries:
+            del self.entries[entry.entry_id]
+
+    def purge_kept(self, item: KeptItem) -> None:
+        self.revive(item)
+        self.purge(item.top)
+
+    def revive(self, item: KeptItem) -> None:
+        """Turn a kept item into an item in the trash, which a restore then adopts."""
+        self.kept.remove(item)
+        self.entries.update((entry.entry_id, entry) for entry in item.entries)
+        item.top.trashed_at_s = item.kept_at_s
+
+    def return_versions(self, item: KeptItem) -> None:
+        """Put the versions that a backup key replaced back into their file."""
+        self.kept.remove(item)
+        file = self.entries[item.replaced_file_id]
+        file.versions = sorted([*item.top.versions, *file.versions], key=lambda version: version.number)
+
+    def apply_kept_limits(self, owner: str, incoming_bytes: int = 0) -> None:
+        """Stop promising the kept items that don't fit in the unused quota. The oldest go first."""
+        _, max_bytes = self.used_bytes(owner)
+        unused_bytes = self.quota_bytes(owner) - max_bytes - incoming_bytes
+        for item in reversed(self.kept_items(owner)):
+            unused_bytes -= item.size_bytes
+            if unused_bytes < 0:
+                item.is_promised = False
 
     # Storage
 
@@ -380,11 +465,12 @@ class ClusterModel:
     # Time
 
     def deadlines_s(self) -> list[float]:
-        """Return the times at which grants, offers, closed accounts, purchases and trashed entries expire."""
+        """Return the times at which grants, offers, closed accounts, purchases and deleted entries expire."""
         return [
             *(grant.ends_at_s for grant in self.grants),
             *(offer.ends_at_s for offer in self.offers),
             *(account.erased_at_s for account in self.accounts.values()),
             *(purchase.ends_at_s for account in self.accounts.values() for purchase in account.purchases),
             *(entry.trashed_at_s + TRASH_S for entry in self.entries.values() if entry.trashed_at_s is not None),
+            *(item.kept_at_s + KEPT_ITEM_S for item in self.kept),
         ]

@@ -27,6 +27,9 @@ if TYPE_CHECKING:
 
 STEPS_PER_HISTORY = 150
 
+# A step may not be possible for the user or the file that it picks.
+REQUIRED_STEP_ATTEMPTS = 20
+
 # Events from earlier histories make the backups grow, so the cluster is replaced periodically.
 HISTORIES_PER_CLUSTER = 20
 
@@ -108,8 +111,9 @@ class ModelTestRunner:
             (chosen,) = history.dice.choices(choices, weights)
             self._try_step(history, chosen)
         for step in self.required_steps:
-            if not self.taken[step.take.__name__]:
-                self._try_step(history, step)
+            for _ in range(REQUIRED_STEP_ATTEMPTS):
+                if not self.taken[step.take.__name__]:
+                    self._try_step(history, step)
 
     def _try_step(self, history: ModelHistory, step: ModelStep) -> None:
         with suppress(StepNotApplicable):

@@ -14,13 +14,16 @@ from pathlib import Path
 import pytest
 
 from drive_model.runner import ModelTestRunner, choose_focus, list_topic_names
-from drive_model.steps import folder_transfers
+from drive_model.steps import backup_keys, folder_transfers
 from support.program import ROOT
 
 SOAK_STEPS = 100_000
 
 # The steps that a history on a topic must take.
-REQUIRED_STEPS = {"folder_transfers": folder_transfers.SCENARIOS}
+REQUIRED_STEPS = {
+    "backup_keys": [step.take.__name__ for step in backup_keys.REQUIRED_STEPS],
+    "folder_transfers": folder_transfers.SCENARIOS,
+}
 
 
 def make_runner(folder: Path) -> ModelTestRunner:
@@ -38,6 +41,8 @@ def choose_first_seed() -> int:
 def test_invariants_hold_for_history(tmp_path: Path, topic: str) -> None:
     seed = next(seed for seed in itertools.count(choose_first_seed()) if choose_focus(seed) == topic)
     runner = make_runner(tmp_path)
+    if topic == "backup_keys":
+        runner.required_steps = list(backup_keys.REQUIRED_STEPS)
     runner.run(seed, step_count=1)
     assert set(REQUIRED_STEPS.get(topic, ())) <= set(runner.taken)
 

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from grpc import StatusCode
 
+from drive_model import making_room
 from drive_model.history import step
 from drive_model.invariants import require
 from drive_model.model import KEPT_VERSIONS, TEXT_EXTENSION, Entry, Version
@@ -39,9 +40,9 @@ def exceed_version_limit(history: ModelHistory) -> None:
         write(history, file)
 
 
-def write(history: ModelHistory, file: Entry) -> None:
-    """Upload new content to a file, creating the file if needed."""
-    writer = history.pick_writer(file.owner, file.parent_id)
+def write(history: ModelHistory, file: Entry, writer: str = "") -> None:
+    """Upload new content to a file, creating the file if needed. By default, the writer is anyone who may edit it."""
+    writer = writer or history.pick_writer(file.owner, file.parent_id)
     content = history.new_content()
     history.say(f"{writer} uploads {len(content)} bytes to {file.owner}'s {history.model.path(file)}")
 
@@ -50,29 +51,35 @@ def write(history: ModelHistory, file: Entry) -> None:
         file.entry_id = stored.file_id
         return stored.version
 
-    add_version(history, file, content, send)
+    add_version(history, file, content, send, is_by_member=writer != file.owner)
     history.check()
 
 
-def add_version(history: ModelHistory, file: Entry, content: bytes, send: Callable[[], int]) -> None:
+def add_version(
+    history: ModelHistory, file: Entry, content: bytes, send: Callable[[], int], *, is_by_member: bool = False
+) -> None:
     """Call `send`, which returns the new version's number, and record the version in the model.
 
-    The server may reject the version, or drop previous versions, only if the drive is full.
+    The server may reject the version, or make room for it, only if the drive is full.
     """
     model = history.model
     if model.surely_fits(file.owner, len(content)):
-        number = send()
-    else:
-        number = history.attempt(send, StatusCode.RESOURCE_EXHAUSTED)
-        if number is None:
-            return
-        for version in file.versions:
-            version.is_promised = False
-        min_bytes, _ = model.used_bytes(file.owner)
-        is_over = min_bytes + len(content) > model.quota_bytes(file.owner)
-        require(not is_over or len(content) <= len(file.content), 3, f"{file.owner}'s drive took more than its quota")
-    file.add_version(number, content)
+        file.add_version(send(), content, is_by_member=is_by_member)
+        model.entries[file.entry_id] = file
+        return
+    allowance = making_room.Allowance() if is_by_member else making_room.find_allowance(model, file)
+    number = history.attempt(send, StatusCode.RESOURCE_EXHAUSTED)
+    if number is None:
+        making_room.adopt_deletions(history, file.owner, making_room.Allowance())
+        return
+    has_grown = len(content) > len(file.content)
+    model.apply_kept_limits(file.owner, incoming_bytes=len(content))
+    file.add_version(number, content, is_by_member=is_by_member)
     model.entries[file.entry_id] = file
+    making_room.adopt_deletions(history, file.owner, allowance)
+    min_bytes, _ = model.used_bytes(file.owner)
+    is_over = min_bytes > model.quota_bytes(file.owner)
+    require(not (is_over and has_grown), 3, f"{file.owner}'s drive took more than its quota")
 
 
 @step(5)

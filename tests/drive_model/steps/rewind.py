@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from drive_model import trees
-from drive_model.adoption import adopt_tree
+from drive_model.adoption import adopt_rewound_kept_items, adopt_tree
 from drive_model.drive import timestamp
 from drive_model.history import step
 from drive_model.invariants import PreviewComparison, require
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from drive_model.history import ModelCheckpoint, ModelHistory
-    from drive_model.model import ClusterModel, ModelTransfer
+    from drive_model.model import ClusterModel, Entry, ModelTransfer
 
 RECENT_RESTORE_POINTS = 40
 
@@ -49,11 +49,13 @@ def rewind_and_undo(history: ModelHistory) -> None:
 def _rewind_randomly(history: ModelHistory, owner: str) -> None:
     model = history.model
     folder_id = history.pick([TOP_FOLDER, *model.folder_ids(owner)])
-    recent = [
-        point for point in history.moments[-RECENT_RESTORE_POINTS:] if point.at_s > model.now_s - REWIND_S + DAY_S
-    ]
+    recent = [point for point in history.moments[-RECENT_RESTORE_POINTS:] if is_reachable(model, point)]
     restore_point = history.pick([point for point in recent if owner in point.trees])
     rewind_to(history, owner, folder_id, restore_point)
+
+
+def is_reachable(model: ClusterModel, restore_point: ModelCheckpoint) -> bool:
+    return restore_point.at_s > model.now_s - REWIND_S + DAY_S
 
 
 def rewind_to(history: ModelHistory, owner: str, folder_id: str, restore_point: ModelCheckpoint) -> None:
@@ -68,7 +70,15 @@ def rewind_to(history: ModelHistory, owner: str, folder_id: str, restore_point: 
     live_ids = trees.from_model(model, owner).keys()
     received = [transfer for transfer in transfers if transfer.folder_id in owned_ids]
     originals = _describe_originals(model, owner, transfers)
+    backups = _find_protected_backups(model, owner, folder_id, restore_point)
+    protected = [item for item in model.kept_items(owner) if not _is_aimed_at(folder_id, item.key_folder_id)]
     announced = _rewind(history, owner, request)
+
+    revived = [item.top.name for item in protected if item.top.entry_id in model.entries]
+    require(not revived, 1, f"the rewind has undone a backup key's deletion of {revived}")
+    for file, content in backups:
+        is_intact = model.is_live(file) and file.content == content
+        require(is_intact, 1, f"the rewind has undone a backup key's upload of {file.name}")
 
     changed = originals - _describe_originals(model, owner, transfers)
     require(not changed, 1, f"the rewind has changed the original of a transferred folder: {sorted(changed)}")
@@ -85,6 +95,26 @@ def rewind_to(history: ModelHistory, owner: str, folder_id: str, restore_point: 
     target = restore_point.trees[owner]
     if not (exceptions or originals or received) and target.keys() <= model.entries.keys():
         _require_tree(history, owner, target, "although the preview named no exception")
+
+
+def _is_aimed_at(folder_id: str, key_folder_id: str) -> bool:
+    """Return whether a rewind of this folder undoes the changes of a backup key for `key_folder_id`."""
+    return folder_id == key_folder_id != TOP_FOLDER
+
+
+def _find_protected_backups(
+    model: ClusterModel, owner: str, folder_id: str, restore_point: ModelCheckpoint
+) -> list[tuple[Entry, bytes]]:
+    """Return the files that still have what a backup key uploaded after the restore point, and that content."""
+    files = {file.entry_id: file for file in model.files(owner)}
+    return [
+        (files[write.file_id], write.content)
+        for write in model.backup_writes
+        if write.step_number > restore_point.step_number
+        and not _is_aimed_at(folder_id, write.key_folder_id)
+        and write.file_id in files
+        and files[write.file_id].content == write.content
+    ]
 
 
 def _require_as_arrived(model: ClusterModel, transfer: ModelTransfer, *, may_be_renamed: bool) -> None:
@@ -111,12 +141,13 @@ def _describe_originals(
 def _rewind(history: ModelHistory, owner: str, request: dict[str, Any]) -> Sequence[pb.RewindChange]:
     """Preview a rewind, run it, and return the changes that the preview listed."""
     before = trees.from_model(history.model, owner)
-    in_trash = trees.trash_from_model(history.model, owner)
     announced = history.call(owner, "PreviewRewind", **request).changes
     history.append_to_log(f", with the preview {[f'{change.action} {change.path}' for change in announced]}")
     is_finished = False
     while not is_finished:
         is_finished = history.call(owner, "Rewind", **request).is_finished
+    adopt_rewound_kept_items(history, owner)
+    in_trash = trees.trash_from_model(history.model, owner)
     adopt_tree(history, owner)
     after = trees.from_model(history.model, owner)
     outcome = PreviewComparison(announced, trees.find_changes(before, after, in_trash))

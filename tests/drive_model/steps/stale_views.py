@@ -140,6 +140,7 @@ def _purge(history: ModelHistory, view: View) -> None:
 def _empty_trash(history: ModelHistory, view: View) -> None:
     if _send(history, view, "EmptyTrash"):
         _note_purged(history, view, history.model.trash(view.owner), shown=view.seen.trash(view.owner))
+        history.model.empty_trash(view.owner)
 
 
 def _note_purged(history: ModelHistory, view: View, purged: list[Entry], shown: list[Entry]) -> None:

@@ -33,13 +33,18 @@ def restore(history: ModelHistory) -> None:
     owner = history.owner()
     entry = history.pick(history.model.trash(owner))
     history.say(f"{owner} restores {entry.name} from the trash")
-    former_id = entry.parent_id
     restored = history.call(owner, "RestoreFile", file_id=entry.entry_id, make_room=True)
     history.append_to_log(f" to {restored.path}")
+    record_restored_in_place(history, entry)
+    history.check(is_giving=False)
+
+
+def record_restored_in_place(history: ModelHistory, entry: Entry) -> None:
+    """Record the restore of an entry that goes back to its folder if it can."""
+    former_id = entry.parent_id
     _record_restored(history, entry)
     if entry.parent_id != former_id:
         _record_displaced(history, entry, history.model.entries.get(former_id))
-    history.check(is_giving=False)
 
 
 @step(2)
@@ -89,9 +94,8 @@ def delete_permanently(history: ModelHistory) -> None:
 @step(0.5)
 def empty_trash(history: ModelHistory) -> None:
     owner = history.owner()
-    history.skip_unless(history.model.trash(owner))
+    history.skip_unless(history.model.trash(owner) or history.model.kept_items(owner))
     history.say(f"{owner} empties the trash")
     history.call(owner, "EmptyTrash")
-    for entry in history.model.trash(owner):
-        history.model.purge(entry)
+    history.model.empty_trash(owner)
     history.check()
