@@ -175,11 +175,13 @@ def test_upload_is_rejected_if_someone_else_saves_while_it_is_sent(database: Met
 
 
 @WITH_AND_WITHOUT_AUTO_FREE
-def test_restoring_a_version_never_evicts_someone_elses_latest(database: Meta, bob: Caller, is_on: bool) -> None:
-    ada, _, file_id = create_edited_file(database, bob, is_on=is_on)
-    database.sql("UPDATE version SET mime_type = 'text/html' WHERE number = 1")
-    database.run(versions.restore, ada, file_id, 1, None, KEEP)
-    assert version_sizes(database, ada, file_id) == [50, 35]
+def test_copying_over_a_file_never_evicts_someone_elses_latest(database: Meta, bob: Caller, is_on: bool) -> None:
+    ada, folder, file_id = create_edited_file(database, bob, is_on=is_on)
+    database.sql(f"UPDATE account SET quota_bytes = 155 WHERE account_id = '{ada.account_id}'")
+    source_id = database.put(ada, "source", 55)
+    with pytest.raises(QuotaExceeded):
+        database.run(copying.copy, ada, source_id, copying.CopyTarget(folder, "plan", replace=True), LIMITS, KEEP)
+    assert version_sizes(database, ada, file_id) == [35, 50]
 
 
 def test_auto_free_deletes_nothing_in_a_drive_that_is_already_over_quota(database: Meta) -> None:
