@@ -153,6 +153,16 @@ def test_case_change_on_exfat_renames_remote_entry(fs: DriveFileSystem, stick: P
     assert fs.find("/t") == ["/t/photos/a", "/t/photos/empty", "/t/report"]
 
 
+def test_case_change_in_drive_does_not_end_local_exclusion(fs: DriveFileSystem, stick: Path) -> None:
+    write_files(stick, {".cloudgrpcignore": "/Work/salaries\n*.tmp", "Work/salaries": "secret", "Notes/a.tmp": "a"})
+    fs.pipe({"/t/work/new/plan": b"plan", "/t/notes/b": b"b"})
+    for _ in range(2):
+        fs.drive.download_folder("/t", stick, delete=True)
+    assert set(read_files(stick)) == {".cloudgrpcignore", "Work/salaries", "Work/new/plan", "notes/a.tmp", "notes/b"}
+    fs.drive.upload_folder(stick, "/t")
+    assert not fs.glob("/t/*/salaries")
+
+
 def test_case_collision_is_detected_in_name_with_sharp_s(fs: DriveFileSystem, stick: Path) -> None:
     fs.pipe("/straße", b"theirs")
     (stick / "Straße").write_bytes(b"my own")

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc import Drive
+from cloudgrpc.client.transfers.partial_file import make_partial_name
 from cloudgrpc.errors import Exit, LocalFile, UsageWrong
 from support.clients.local_folders import after_planning, read_files, write_files
 from support.clients.shell_user import ShellUser
@@ -173,6 +174,27 @@ def test_oldest_copies_are_pruned_to_make_room(drive: Drive, stick: Path) -> Non
         runs += [backdate(synced.backup_dir, days=9 - number)] if synced.kept else []
     assert [run.exists() for run in runs] == [False, True, True]
     assert "Removed the copies from 1 earlier sync" in synced.notes[1]
+
+
+def test_no_copy_is_given_up_for_a_file_that_can_never_fit(drive: Drive, stick: Path) -> None:
+    write_files(stick / "mirror", {"plan": "yesterday"})
+    earlier = drive.download_folder("/docs", stick / "mirror").backup_dir
+    write_files(stick / "mirror", {"plan": "today"})
+    drive.write_bytes("/docs/film", b"n" * shutil.disk_usage(stick).total)
+    with pytest.raises(LocalFile):
+        drive.download_folder("/docs", stick / "mirror")
+    assert read_files(earlier) == {"plan": "yesterday"}
+    assert "today" in read_files(stick).values()
+
+
+def test_resumed_download_only_needs_room_for_the_rest(shell: ShellUser, drive: Drive, stick: Path) -> None:
+    size = shutil.disk_usage(stick).free * 6 // 10
+    drive.write_bytes("/docs/film", b"n" * size)
+    film = drive.stat("/docs/film")
+    partial_name = make_partial_name("film", film.id, film.version)
+    write_files(stick / "mirror", {"plan": "today", partial_name: "n" * (size - MIB)})
+    report = json.loads(shell.shell("sync", "drive:/docs", str(stick / "mirror"), "--json"))["report"]
+    assert (report["kept_files"], report["not_kept"], report["extra_files"]) == (1, [], 0)
 
 
 def fill_with_film(drive: Drive, stick: Path) -> None:

@@ -246,3 +246,29 @@ def test_drive_ignore_file_protects_local_files_if_there_is_no_local_one(drive: 
     drive.write_bytes("/docs/.cloudgrpcignore", b"private/\n*.log")
     assert drive.download_folder("/docs", docs, delete=True).deleted_files == 1
     assert set(read_files(docs)) == {".cloudgrpcignore", "inner/plan", "private/a", "old/b.log"}
+
+
+def test_download_spares_file_that_local_ignore_file_links_to(drive: Drive, docs: Path) -> None:
+    write_files(docs, {".gitignore": "salaries"})
+    (docs / ".cloudgrpcignore").symlink_to(".gitignore")
+    drive.download_folder("/docs", docs, delete=True)
+    assert (docs / ".gitignore").exists()
+    drive.write_bytes("/docs/.gitignore", b"*.tmp")
+    assert "your own ignore file" in drive.download_folder("/docs", docs, delete=True).skipped[0]
+    assert (docs / ".cloudgrpcignore").read_text() == "salaries"
+
+
+def test_folder_with_only_an_ignore_file_counts_as_empty(drive: Drive, tmp_path: Path) -> None:
+    write_files(tmp_path / "bare", {".cloudgrpcignore": "*.tmp"})
+    with pytest.raises(InvalidField, match="is empty"):
+        drive.upload_folder(tmp_path / "bare", "/docs", delete=True)
+    drive.mkdir("/empty")
+    assert drive.download_folder("/empty", tmp_path / "bare", delete=True).deleted == 0
+
+
+def test_invalid_pattern_in_downloaded_ignore_file_names_the_file(drive: Drive, docs: Path) -> None:
+    drive.write_bytes("/docs/.cloudgrpcignore", b"[z-a]")
+    drive.download_folder("/docs", docs)
+    with pytest.raises(UsageWrong, match="backwards") as raised:
+        drive.download_folder("/docs", docs)
+    assert str(docs / ".cloudgrpcignore") in str(raised.value)

@@ -51,7 +51,11 @@ class ExcludePatterns:
         """Like `anchored_to`, but also apply the folder's ignore file. Raises: LocalFile, UsageWrong."""
         path = folder / IGNORE_FILE
         exists = os.path.isfile(path)  # noqa: PTH113 - Path raises for a folder that cannot be read
-        return self.anchored_to(folder, read_patterns(path) if exists else ())
+        lines = read_patterns(path) if exists else []
+        for line in lines:
+            # The file may have come from someone else, so say where the pattern is.
+            _parse(line, source=f" in {path}")
+        return self.anchored_to(folder, lines)
 
     def matches(self, path: PurePath, top: PurePath, *, is_folder: bool) -> bool:
         """Return whether `path`, which is inside the folder `top`, is excluded or is in an excluded folder."""
@@ -116,13 +120,13 @@ def _build_rules(line: str, folder: Path | None, base: Path | None) -> list[Igno
     return [*_parse(line), *anchored]
 
 
-def _parse(line: str) -> list[IgnoreRule]:
+def _parse(line: str, source: str = "") -> list[IgnoreRule]:
     # On Windows, Tab ends a folder's path with a backslash, which would be an unfinished escape.
     pattern = f"{line[:-1]}/" if line.endswith(os.sep) else line
     try:
         rule = parse_rule(name_key(pattern))
     except ValueError as error:
-        raise UsageWrong(reason=f"invalid exclude pattern {line}: {error}") from error
+        raise UsageWrong(reason=f"invalid exclude pattern {line}{source}: {error}") from error
     return [rule] if rule else []
 
 

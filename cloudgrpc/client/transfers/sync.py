@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers.attributes import supports_attributes
 from cloudgrpc.client.transfers.backup_folders import SyncExcludes
+from cloudgrpc.client.transfers.folder_download import is_ignore_file
 from cloudgrpc.client.transfers.local_files import opened
 from cloudgrpc.client.transfers.parallel import Outcome
 from cloudgrpc.client.transfers.sync_backups import LocalBackups
@@ -33,6 +34,7 @@ if TYPE_CHECKING:
     from cloudgrpc.client.progress import Meter
     from cloudgrpc.client.transfers.excludes import ExcludePatterns
     from cloudgrpc.client.transfers.sync_backups import BackupOptions
+    from cloudgrpc.client.transfers.sync_sides import SyncSide
     from cloudgrpc.client.transfers.transfer import Transfers
     from cloudgrpc.core.files.sync import SyncPlan, SyncStep
     from cloudgrpc.core.files.sync_case import CaseTwin
@@ -73,7 +75,7 @@ def open_sync(places: Places, transfers: Transfers, request: SyncRequest) -> Upl
 
 def would_empty_target(sync: UploadSync | DownloadSync) -> bool:
     """Return whether syncing with deletion would delete every file, for example if a disk isn't mounted."""
-    return not sync.source.has_files and sync.target.has_files
+    return not _has_content(sync.source) and _has_content(sync.target)
 
 
 def preview_sync(sync: UploadSync | DownloadSync, plan: SyncPlan) -> SyncReport:
@@ -163,7 +165,7 @@ def describe_skipped(sync: UploadSync | DownloadSync, step: SyncStep) -> str:
 
 def _start_report(sync: UploadSync | DownloadSync, plan: SyncPlan, report: SyncReport) -> list[SyncStep]:
     """Report what is already known to be skipped, and return the other steps. None of this prevents deletions."""
-    if not sync.source.has_files and not sync.source.failures:
+    if not _has_content(sync.source) and not sync.source.failures:
         advice = " If it's on another disk, check that the disk is mounted." if isinstance(sync, UploadSync) else ""
         report.warnings.append(f"{sync.source.path} has no files to sync.{advice}")
     report.failures += [_explain_twin(sync, twin) for twin in sync.case_matches.twins]
@@ -216,6 +218,11 @@ def _delete_and_finish(sync: UploadSync | DownloadSync, plan: SyncPlan, report: 
         sync.update_folders()
     except CloudError as error:
         report.failures.append(error)
+
+
+def _has_content(side: SyncSide) -> bool:
+    """Return whether a side has any file apart from ignore files, which a download never deletes."""
+    return any(item.kind is SyncItemKind.FILE and not is_ignore_file(item.names[-1]) for item in side.items)
 
 
 def _explain_twin(sync: UploadSync | DownloadSync, twin: CaseTwin) -> NameUnfit:

@@ -151,14 +151,25 @@ class LocalBackups:
         if self._record.is_recovering:
             self._defaults.save_record(ServerRecord(self._record.fingerprints))
 
-    def plan_space(self, replaced: Sequence[SyncItem], deleted: Sequence[SyncItem], transfer_bytes: int) -> None:
-        """Choose the earlier runs to remove and the files that can't be kept, without changing anything."""
+    def plan_space(
+        self, replaced: Sequence[SyncItem], deleted: Sequence[SyncItem], transfer_sizes: Sequence[int]
+    ) -> None:
+        """Choose the earlier runs to remove and the files that can't be kept, without changing anything.
+
+        `transfer_sizes` has the number of bytes that each download still has to write.
+        """
         runs = [run for run in self._defaults.list_removable_runs() if run not in self._runs_to_pin]
         self._runs_to_remove = [run for run in runs if run.is_expired]
         target = self._defaults.target
         losses = [*replaced, *deleted]
         folder = self._options.folder or (self._defaults.choose_folder() if losses else None)
         target_disk = _DiskSpace(target, runs)
+        transfer_bytes = sum(transfer_sizes)
+        if transfer_bytes > target_disk.free_bytes:
+            # Don't give up any copy for a file that wouldn't fit even if all of them were gone.
+            most_bytes = target_disk.free_bytes + target_disk.measure_removable_bytes()
+            most_bytes += sum(item.size for item in replaced)
+            transfer_bytes = sum(size for size in transfer_sizes if size <= most_bytes)
         unkept: Sequence[SyncItem] = losses
         if losses and self._options.is_enabled:
             self.summary.not_kept_reason = "there isn't enough room" if folder else "there's no writable folder"

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.client.transfers.attributes import restore
 from cloudgrpc.client.transfers.digest_cache import DigestCache, get_change_token
 from cloudgrpc.client.transfers.disk_names import fold_name
-from cloudgrpc.client.transfers.excludes import NO_EXCLUDES, ExcludePatterns
+from cloudgrpc.client.transfers.excludes import IGNORE_FILE, NO_EXCLUDES, ExcludePatterns
 from cloudgrpc.client.transfers.folder_download import is_ignore_file
 from cloudgrpc.client.transfers.local_files import checksum_of, local_fault
 from cloudgrpc.client.transfers.local_tree import LocalFolder, LocalTree, left_out_words, walk
@@ -55,6 +55,7 @@ class LocalSide(SyncSide):
         self.backups = backups or LocalBackups(path, NO_BACKUPS)
         # Items omitted from `items` because another item has the same key.
         self.duplicate_names: list[SyncItem] = []
+        self._excludes = excludes
         self._with_links = with_links
         self._tree = LocalTree()
         if path.is_dir():
@@ -93,6 +94,21 @@ class LocalSide(SyncSide):
         path = self.path.joinpath(*item.names)
         with suppress(OSError):
             return path in self._tree.misnamed and stat.S_IFMT(path.lstat().st_mode) in {stat.S_IFREG, stat.S_IFDIR}
+        return False
+
+    def is_ignore_file(self, key: Key) -> bool:
+        """Return whether an item is an ignore file, or the file that the folder's ignore file links to."""
+        return is_ignore_file(key[-1]) or (key in self.files and self.files[key].path == self._real_ignore_file)
+
+    def would_end_exclusion(self, renamed: Key) -> bool:
+        """Return whether giving a folder the drive's spelling would stop something in it from being excluded."""
+        for item in self._excluded_items:
+            if item.key[: len(renamed)] == renamed:
+                # The disk ignores case, so the new spelling already finds the item.
+                path = self.path.joinpath(*item.names)
+                is_folder = os.path.isdir(path) and not files.is_link(path)  # noqa: PTH112 - Path raises without access
+                if not self._excludes.matches(path, self.path, is_folder=is_folder):
+                    return True
         return False
 
     def get_cached_checksum(self, key: Key) -> str:
@@ -168,10 +184,10 @@ class LocalSide(SyncSide):
         if not os.path.lexists(path):
             files.replace(new, path)
             return
-        if is_ignore_file(path.name):
-            raise LocalFile(path=path, reason="is your own ignore file, so it wasn't replaced")
         names = self._split_relative_path(path)
         key = path_key(names)
+        if self.is_ignore_file(key):
+            raise LocalFile(path=path, reason="is your own ignore file, so it wasn't replaced")
         if self.backups.will_keep(key):
             self.backups.replace(new, path, names)
         elif key in self.files and self._is_unchanged(key, path.lstat()):
@@ -198,6 +214,17 @@ class LocalSide(SyncSide):
         if not blocked:
             self._set_aside.pop(item.key, None)
         return not blocked
+
+    @cached_property
+    def _excluded_items(self) -> list[SyncItem]:
+        return [item for item in self.items if item.kind is SyncItemKind.EXCLUDED]
+
+    @cached_property
+    def _real_ignore_file(self) -> Path:
+        """The path of the file that has the folder's patterns, such as .gitignore if the ignore file links to that."""
+        with suppress(ValueError):
+            return self.path / os.path.relpath(os.path.realpath(self.path / IGNORE_FILE), os.path.realpath(self.path))
+        return self.path / IGNORE_FILE
 
     def _delete_one(self, item: SyncItem) -> None:
         """Delete an empty folder, or a file that hasn't changed since it was listed. Raises: LocalFile."""

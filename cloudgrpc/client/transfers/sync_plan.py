@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 import os
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING
@@ -11,7 +12,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.client.transfers import sync_names
 from cloudgrpc.client.transfers.attributes import has_attributes
 from cloudgrpc.client.transfers.excludes import IGNORE_FILE
-from cloudgrpc.client.transfers.folder_download import is_ignore_file
+from cloudgrpc.client.transfers.partial_file import make_partial_name
 from cloudgrpc.client.transfers.sync_directions import DownloadSync, UploadSync
 from cloudgrpc.core.files.sync import (
     SyncAction,
@@ -22,6 +23,7 @@ from cloudgrpc.core.files.sync import (
     find_rename_candidates,
     is_within,
     list_deleted_items,
+    path_key,
     protect_links,
     reuse_existing_files,
     sort_steps,
@@ -70,11 +72,14 @@ def plan_sync(
     }
     # A file that is only on this computer may have the content of a remote file with another name.
     local_only_checksums = {key: checksum for key, checksum in checksums.items() if key not in remote_checksums}
+    renames = sync.case_matches.renames
     if isinstance(sync, UploadSync):
         plan = _plan_upload(sync, differing_keys, local_only_checksums, is_deleting=is_deleting)
     else:
         plan = _plan_download(sync, differing_keys, local_only_checksums, is_deleting=is_deleting)
-    plan.steps = sort_steps([*sync.case_matches.renames, *plan.steps])
+        # Otherwise, someone who renames Work to work would make the next upload send the excluded /Work/salaries.
+        renames = [step for step in renames if not sync.local.would_end_exclusion(step.item.key)]
+    plan.steps = sort_steps([*renames, *plan.steps])
     return plan
 
 
@@ -137,12 +142,28 @@ def _plan_download(
         )
     plan.steps = steps
     deleted = [] if sync.find_listing_failures(plan) else list_deleted_items(steps, target)
+    downloads = [step.item for step in steps if step.action is SyncAction.SEND]
+    resumed_sizes = _measure_partial_files(sync, downloads)
+    plan.extra_files -= len(resumed_sizes)
     sync.local.backups.plan_space(
         list_replaced_files(sync, steps),
         [item for item in deleted if item.kind is SyncItemKind.FILE],
-        transfer_bytes=sum(step.item.size for step in steps if step.action is SyncAction.SEND),
+        transfer_sizes=[max(item.size - resumed_sizes.get(item.key, 0), 0) for item in downloads],
     )
     return plan
+
+
+def _measure_partial_files(sync: DownloadSync, downloads: Sequence[SyncItem]) -> dict[Key, int]:
+    """Return how much of each download an interrupted sync has already written, for those that it started."""
+    others = {item.key for item in sync.local.items if item.kind is SyncItemKind.OTHER}
+    sizes = {}
+    for item in downloads if others else ():
+        file = sync.drive.places[item.key].file
+        name = make_partial_name(item.names[-1], file.file_id, file.version) if file else ""
+        if path_key((*item.names[:-1], name)) in others:
+            with suppress(OSError):
+                sizes[item.key] = (sync.local.path_of(item.names[:-1]) / name).lstat().st_size
+    return sizes
 
 
 def _protect_from_deletion(sync: DownloadSync, target: Sequence[SyncItem]) -> list[SyncItem]:
@@ -161,7 +182,7 @@ def _protect_from_deletion(sync: DownloadSync, target: Sequence[SyncItem]) -> li
             marked.append(item)
         elif protected and is_within(item.key, protected):
             continue
-        elif is_ignore_file(item.names[-1]) or (
+        elif sync.local.is_ignore_file(item.key) or (
             patterns
             and patterns.matches(PurePosixPath(*item.names), PurePosixPath(), is_folder=item.key in sync.local.folders)
         ):
@@ -174,7 +195,11 @@ def _protect_from_deletion(sync: DownloadSync, target: Sequence[SyncItem]) -> li
 
 def _spare_ignore_file(sync: DownloadSync, step: SyncStep) -> SyncStep:
     """Skip a download that would replace a local ignore file, and so change what the next upload sends."""
-    if step.action is SyncAction.SEND and step.item.key in sync.local.files and is_ignore_file(step.item.names[-1]):
+    if (
+        step.action is SyncAction.SEND
+        and step.item.key in sync.local.files
+        and sync.local.is_ignore_file(step.item.key)
+    ):
         return SyncStep(SyncAction.LEAVE, step.item, reason="a download never replaces your own ignore file")
     return step
 

@@ -42,10 +42,6 @@ class SyncSide(ABC):
         # The items that are out of the way of their replacements, with their former names.
         self._set_aside: dict[Key, tuple[SyncItem, str]] = {}
 
-    @property
-    def has_files(self) -> bool:
-        return any(item.kind is SyncItemKind.FILE for item in self.items)
-
     @abstractmethod
     def display_path(self, item: SyncItem) -> str: ...
 
