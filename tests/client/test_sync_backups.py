@@ -13,6 +13,7 @@ import pytest
 from cloudgrpc import Drive
 from cloudgrpc.client.transfers.partial_file import make_partial_name
 from cloudgrpc.errors import Exit, LocalFile, UsageWrong
+from cloudgrpc.system import files
 from support.clients.local_folders import after_planning, read_files, write_files
 from support.clients.shell_user import ShellUser
 from support.settings import IDLE
@@ -118,6 +119,13 @@ def test_copies_expire_after_30_days(drive: Drive, mirror: Path, tmp_path: Path)
     assert (recent.exists(), expired.exists()) == (True, False)
 
 
+def test_copies_of_a_running_sync_are_not_removed(drive: Drive, mirror: Path, tmp_path: Path) -> None:
+    run = backdate(drive.download_folder("/docs", mirror).backup_dir, days=31)
+    with os.fdopen(files.open_locked(f"{run}.lock", 0o600)):
+        drive.download_folder("/docs", tmp_path / "other")
+    assert read_files(run) == {"plan": "today"}
+
+
 def test_sync_of_home_folder_leaves_backups_and_cache_alone(drive: Drive, tmp_path: Path) -> None:
     home = tmp_path / "user"
     write_files(home, {"plan": "today", "usb/.cloudgrpc-backups-7/a": "someone else's"})
@@ -188,13 +196,15 @@ def test_no_copy_is_given_up_for_a_file_that_can_never_fit(drive: Drive, stick: 
 
 
 def test_resumed_download_only_needs_room_for_the_rest(shell: ShellUser, drive: Drive, stick: Path) -> None:
-    size = shutil.disk_usage(stick).free * 6 // 10
+    size = shutil.disk_usage(stick).free * 55 // 100
+    write_files(stick / "mirror", {"plan": "y" * MIB})
+    drive.download_folder("/docs", stick / "mirror")
     drive.write_bytes("/docs/film", b"n" * size)
     film = drive.stat("/docs/film")
     partial_name = make_partial_name("film", film.id, film.version)
     write_files(stick / "mirror", {"plan": "today", partial_name: "n" * (size - MIB)})
     report = json.loads(shell.shell("sync", "drive:/docs", str(stick / "mirror"), "--json"))["report"]
-    assert (report["kept_files"], report["not_kept"], report["extra_files"]) == (1, [], 0)
+    assert (report["kept_files"], report["pruned_backups"], report["extra_files"]) == (1, 0, 0)
 
 
 def fill_with_film(drive: Drive, stick: Path) -> None:
@@ -236,6 +246,9 @@ def test_copies_never_expire_or_go_missing_after_server_is_reverted(make_cluster
     with Drive(cluster.address, key=cluster.login(alice.email).add_key("new").key) as drive:
         drive.download_folder("/docs", mirror.with_name("first sync after the revert"))
         assert "restored or reverted" in drive.download_folder("/docs", mirror).notes[0]
+        save = after_planning(lambda: write_files(mirror, {"new/idea": "a better idea"}))
+        with pytest.raises(LocalFile, match="changed during the sync"):
+            drive.download_folder("/docs", mirror, delete=True, progress=save)
         during = backdate(drive.download_folder("/docs", mirror, delete=True).backup_dir, days=32)
         write_files(mirror, {"plan": "later"})
         after = backdate(drive.download_folder("/docs", mirror).backup_dir, days=33)
@@ -245,3 +258,9 @@ def test_copies_never_expire_or_go_missing_after_server_is_reverted(make_cluster
         with pytest.raises(LocalFile, match="film: was left unchanged because there isn't enough room"):
             drive.download_folder("/docs", stick / "mirror", delete=True)
         assert read_files(stick / "mirror")["film"][0] == "o"
+
+        drive.remove("/docs/film")
+        write_files(stick, {"filler": "f" * (shutil.disk_usage(stick).free - MIB // 8)})
+        with pytest.raises(LocalFile, match="film: was left unchanged because there isn't enough room"):
+            drive.download_folder("/docs", stick / "mirror", delete=True)
+        assert (stick / "mirror/film").exists()

@@ -272,3 +272,16 @@ def test_invalid_pattern_in_downloaded_ignore_file_names_the_file(drive: Drive, 
     with pytest.raises(UsageWrong, match="backwards") as raised:
         drive.download_folder("/docs", docs)
     assert str(docs / ".cloudgrpcignore") in str(raised.value)
+
+
+def test_download_does_not_delete_through_folder_that_became_a_symlink(drive: Drive, docs: Path) -> None:
+    write_files(docs, {"old/a": "a"})
+    archive = docs.with_name("archive")
+
+    def move_and_link() -> None:
+        (docs / "old").rename(archive)
+        (docs / "old").symlink_to(archive)
+
+    with pytest.raises(LocalFile, match="behind a symlink"):
+        drive.download_folder("/docs", docs, delete=True, progress=after_planning(move_and_link))
+    assert read_files(archive) == {"a": "a"}

@@ -62,6 +62,7 @@ CRITICAL_PATHS = (
     "tests/accounts/test_accounts.py",
     "tests/accounts/test_email_change.py",
     "tests/client/test_disk_names.py",
+    "tests/client/test_round_trip.py::test_folder_download_keeps_local_ignore_file",
     "tests/page/files/test_free_up_storage.py",
     "tests/page/phone_backup/test_safe_to_delete.py",
     "tests/replication/test_garbage_collection.py",
