@@ -139,7 +139,7 @@ EXCLUDED_MIGRATIONS = frozenset(
         "0025_folder_offers",
         "0026_search_index",
         "0027_places",
-        "0028_backup_keys",
+        "0028_safety_nets",
     }
 )
 
