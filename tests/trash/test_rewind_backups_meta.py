@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import random
 
 import pytest
@@ -10,8 +11,9 @@ from access.test_credentials_meta import add_key
 from cloudgrpc.core.accounts.access_keys import AccessKeyOptions
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import changes
+from support.metadata.backup_keys import version_sizes
 from support.metadata.meta_database import LIMITS
-from trash.test_rewind_meta import make_random_change, preview_and_rewind, read_tree, rewind
+from trash.test_rewind_meta import make_random_change, make_rewinds, preview_and_rewind, read_tree, rewind
 
 pytestmark = pytest.mark.quick
 
@@ -148,3 +150,20 @@ def test_rewind_lists_file_that_comes_back_from_the_trash_with_backup_keys_conte
     database.put(add_backup_key(database, alice), "index", 2)
     database.run(changes.trash, alice, file_id)
     assert rewind(database, alice, "", restore_point) == {"restored": ["/index"], "backup": ["/index"]}
+
+
+@pytest.mark.parametrize("cause", ["erased", "no room"])
+def test_rewind_of_keys_folder_keeps_new_files_if_old_ones_cannot_all_return(database, alice, cause):
+    repository = database.mkdir(alice, "restic")
+    restore_point = back_up_and_prune(database, add_backup_key(database, alice, "/restic"), repository)
+    if cause == "erased":
+        ((pack_id,),) = database.rows("SELECT entry_id FROM entry WHERE name = 'old pack'")
+        database.run(changes.purge, alice, pack_id)
+    else:
+        database.sql("UPDATE account SET quota_bytes = used_bytes + 1")
+
+    outcome = asyncio.run(make_rewinds(database).rewind(alice, repository, restore_point))
+    assert outcome.left_count == (cause == "no room")
+    tree = read_tree(database, repository)
+    assert sorted(tree) == ["/data", "/data/ab", "/data/ab/new pack", "/index"]
+    assert version_sizes(database, alice, tree["/index"][0])[-1] == 1

@@ -4,6 +4,9 @@ A backup repository is only usable as a whole. Once the app has pruned it, even 
 so undoing the app's changes would break them all. They're only undone by a rewind of the backup key's own folder, which
 shows that the owner means it. A key that covers the whole drive has no such folder.
 
+If such a rewind can't bring back all that the app deleted or replaced, the app's new files stay. They may now have the
+only copy of the old files' data.
+
 A file that someone else has changed since the app wrote it, such as ransomware, goes back to what the app wrote.
 """
 
@@ -11,6 +14,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
+
+from cloudgrpc.core.files.timeline import DELETED_VERSION
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -86,6 +91,32 @@ def add_to_target(
         if not before.is_live(entry_id):
             changes.skipped += _list_if_inside(target, entry_id, folder_id, is_live=entry_id not in changes.spared_ids)
     return changes
+
+
+def is_irreversible(
+    timeline: DriveTimeline, folder_id: str, *, before: DriveTree, target: DriveTree, has_room: bool
+) -> bool:
+    """Return whether a rewind of a backup key's own folder may fail to restore something that the key removed.
+
+    `has_room` is whether the drive's kept items fit in its quota.
+    """
+    if folder_id == timeline.root_id:
+        return False
+    for entry_id, states in timeline.former.items():
+        was_live = target.is_live(entry_id) or target.is_purged(entry_id)
+        if was_live and any(state.backup_folder_id == folder_id for state in states):
+            is_lost = entry_id not in before.states or target.states[entry_id].version_id == DELETED_VERSION
+            if is_lost or not has_room:
+                return True
+    return False
+
+
+def spare_created(changes: BackupChanges, created: Mapping[str, str], folder_id: str, before: DriveTree) -> None:
+    """Add the entries that the rewound folder's own backup key has created to `changes`."""
+    for entry_id, mark in created.items():
+        if mark == folder_id and before.is_live(entry_id):
+            changes.spared_ids.add(entry_id)
+            changes.skipped += _list_if_inside(before, entry_id, folder_id, is_live=True)
 
 
 def _find_written_states(timeline: DriveTimeline, unskipped_marks: set[str]) -> dict[str, EntryState | None]:

@@ -68,8 +68,8 @@ def _rewind_once(session: Session, preview: pb.PreviewRewindResponse, *, is_dry_
     failed_count = history.rewind(session, preview, _print_progress, if_match=preview.change_token if must_ask else "")
     if failed_count:
         print(
-            f"Couldn't make {render.count(failed_count, 'change')} because a name is already in use or a path is too "
-            "long."
+            f"Couldn't make {render.count(failed_count, 'change')} because your storage is full, a name is already in "
+            "use or a path is too long."
         )
     print(f"Rewound to {moment}. To undo this, run: rewind --undo")
     _check_complete(preview, failed_count)
