@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import pytest
 
+from backups.test_revocations_meta import make_link, moderate_link
 from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.core.sharing.removal import RemovalScope
 from cloudgrpc.errors import AccessKeyConfined, Missing, NotInTrash, PlacePublished, PreconditionFailed, QuotaExceeded
 from cloudgrpc.meta.accounts import closed_accounts, exports
 from cloudgrpc.meta.backups import restore_mode
@@ -25,8 +27,9 @@ from cloudgrpc.meta.files import (
 )
 from cloudgrpc.meta.files.changes import DeleteConditions, MoveTarget
 from cloudgrpc.meta.files.trash import RestoreTarget
+from cloudgrpc.meta.links import links
 from cloudgrpc.meta.replication import consistency
-from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.meta.sharing import members, sharing
 from support import large_folder
 from support.metadata.backup_keys import add_backup_key, free_spare_space, kept_paths, list_kept, version_sizes
 from support.metadata.meta_database import KEEP, LIMITS
@@ -315,3 +318,35 @@ def test_backup_key_marks_what_it_creates_and_changes(database, ada):
     marked = f"WHERE backup_folder_id = '{folder}' ORDER BY name"
     assert database.rows(f"SELECT name FROM entry {marked}") == [("copied",), ("made",), ("uploaded",), ("uploaded",)]
     assert database.rows(f"SELECT name FROM former_state {marked}") == [("own",)]
+
+
+def test_links_and_shares_of_a_kept_folder_can_be_ended_before_it_is_restored(database, ada, key, bob):
+    folder = database.mkdir(ada, "f")
+    inner = database.mkdir(ada, "inner", folder)
+    link_id = make_link(database, ada, links.LinkTarget(inner))
+    database.run(sharing.share, ada, inner, bob.email, sharing.Terms("read", None))
+    database.run(changes.trash, key, folder)
+
+    def list_access():
+        return (
+            [link.state for link in database.read(links.list_own, ada, "", None, 9)[0]],
+            [share.path for share in database.read(sharing.list_owned, ada, "", None, 9)[0]],
+            [member.email for member in database.read(members.list_page, ada, "", 9)[0]],
+        )
+
+    assert list_access() == (["trashed"], [""], [bob.email])
+    assert len(database.read(members.plan_removal, ada, bob.email, "", RemovalScope.EVERYTHING).removed) == 1
+    database.run(links.disable, ada, link_id)
+    assert list_access()[0] == []
+    database.run(changes.purge, ada, folder)
+    assert list_access() == ([], [], [])
+
+
+def test_takedown_blocks_what_a_link_showed_before_a_backup_key_replaced_it(database, ada, key):
+    for size in (10, 11):
+        file_id = database.put(key, "a", size)
+    link_id = make_link(database, ada, links.LinkTarget(file_id))
+    for size in (12, 13):
+        database.put(key, "a", size)
+    moderate_link(database, link_id, "take_down")
+    assert database.rows("SELECT size_bytes FROM taken_down ORDER BY 1") == [(11,), (12,), (13,)]

@@ -15,16 +15,16 @@ class Ancestry:
     """A cache of entries and their ancestors. Only valid within one transaction."""
 
     def __init__(self) -> None:
-        # Maps each ID to the entry's name, its parent's ID and whether it's purged.
-        self._known: dict[str, tuple[str, str | None, bool]] = {}
+        # Maps each ID to the entry's name, its parent's ID, whether it's purged and whether it's a kept item.
+        self._known: dict[str, tuple[str, str | None, bool, bool]] = {}
 
     def load(self, entry_ids: Iterable[str]) -> None:
         """Load these entries and all their ancestors into the cache."""
         missing = set(entry_ids) - self._known.keys()
         while missing:
             self._known |= {
-                entry_id: (name, parent, bool(purged))
-                for entry_id, name, parent, purged in _select_entries(sorted(missing))
+                entry_id: (name, parent, bool(purged), bool(kept))
+                for entry_id, name, parent, purged, kept in _select_entries(sorted(missing))
             }
             missing = {
                 parent for entry_id in missing if (parent := self._known[entry_id][1]) is not None
@@ -37,7 +37,7 @@ class Ancestry:
         """
         names = []
         while entry_id != top_id:
-            name, parent_id, _ = self._known[entry_id]
+            name, parent_id, *_ = self._known[entry_id]
             if parent_id is None:
                 return None
             names.append(name)
@@ -60,10 +60,16 @@ class Ancestry:
             entry_id = parent_id
         return self._known[entry_id][2]
 
+    def is_erased(self, entry_id: str) -> bool:
+        """Return whether the entry is purged, and can't be restored as a kept item either (see `kept_items`)."""
+        _, _, is_purged, is_kept = self._known[self.list_ids_to_root(entry_id)[-1]]
+        return is_purged and not is_kept
 
-@prepared.rows(tuple[str, str, str | None, int])
+
+@prepared.rows(tuple[str, str, str | None, int, int])
 def _select_entries(ids: Sequence[str]) -> Any:
     # Root folders are the only other parentless entries that aren't trashed or purged, and they have no name.
     is_unfinished_copy = Entry.parent.is_null() & Entry.trashed_at.is_null() & (Entry.name != "")
-    query = Entry.select(Entry.entry_id, Entry.name, Entry.parent, Entry.purged_at.is_null(False) | is_unfinished_copy)
+    is_purged = Entry.purged_at.is_null(False) | is_unfinished_copy
+    query = Entry.select(Entry.entry_id, Entry.name, Entry.parent, is_purged, Entry.kept_bytes.is_null(False))
     return query.where(Entry.entry_id.in_(ids))

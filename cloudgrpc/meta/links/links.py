@@ -322,7 +322,7 @@ def _to_listed_links(link_rows: Sequence[Link]) -> list[ListedLink]:
     return [
         _to_listed_link(link, ancestry.get_relative_names(link.entry_id, link.account.root_id), moment)
         for link in link_rows
-        if not ancestry.is_purged(link.entry_id)
+        if not ancestry.is_erased(link.entry_id)
     ]
 
 

@@ -17,6 +17,7 @@ from cloudgrpc.errors import InvalidField
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.files.kept_items import HAS_REPLACED_VERSIONS
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.links import albums, takedowns
 from cloudgrpc.meta.links.models import Link, ReportedFile
@@ -169,9 +170,17 @@ def _list_contents_since_creation(link: Link, file_ids: Collection[str]) -> set[
     for batch in tree.split_batches(list(file_ids)):
         # A removed account's rows remain for a while, but its key is gone.
         versions = Version.select().join(Account, on=(Account.account_id == Version.owner_id))
-        for version in versions.where(Version.entry.in_(batch), Account.root_id != "").order_by(Version.number):
+        # The owner can still restore the versions that a backup key has replaced.
+        holders = Entry.select(Entry.entry_id, Entry.replaced_file_id).where(HAS_REPLACED_VERSIONS)
+        file_id_by_holder = dict(rows(holders.where(Entry.replaced_file_id.in_(batch))))
+        found = [
+            version
+            for entry_ids in tree.split_batches([*batch, *file_id_by_holder])
+            for version in versions.where(Version.entry.in_(entry_ids), Account.root_id != "")
+        ]
+        for version in sorted(found, key=lambda version: version.number):
             if version.created_at < link.created_at:
-                at_creation[version.entry_id] = version
+                at_creation[file_id_by_holder.get(version.entry_id, version.entry_id)] = version
             else:
                 later.append(version)
     # If the link's folder was transferred after the report, the reported files are in the former owner's drive.

@@ -64,7 +64,7 @@ def list_page(principal: Principal, after: str, limit: int) -> tuple[list[Member
     shares = rows(query.where(is_owned, Share.email > after, Share.email <= page[-1]))
     ancestry = Ancestry()
     ancestry.load(entry_id for _, entry_id, _ in shares)
-    counts = Counter(email for email, entry_id, _ in shares if not ancestry.is_purged(entry_id))
+    counts = Counter(email for email, entry_id, _ in shares if not ancestry.is_erased(entry_id))
     names = authors.get_names(email for email, _, consent in shares if consent == ACCEPTED)
     members = [Member(email, names.get(email, ""), counts[email]) for email in page if counts[email]]
     return members, page[-1] if len(emails) > limit else ""
@@ -96,13 +96,12 @@ def plan_removal(principal: Principal, email: str, entry_id: str, scope: Removal
     purged_ids = []
     for share in sorted(shares, key=lambda share: (not share.path, share.path)):
         fate = decide_fate(scope, paths.get(entry_id, ()), paths[share.entry_id])
-        if not ancestry.is_purged(share.entry_id):
+        if not ancestry.is_erased(share.entry_id):
             by_fate[fate].append(share)
         elif fate is ShareFate.REMOVED:
             purged_ids.append(share.share_id)
     removed, kept_inside = by_fate[ShareFate.REMOVED], by_fate[ShareFate.KEPT_INSIDE]
-    # A share of a kept item (see `files.kept_items`) would work again if the item were restored.
-    if not removed and not purged_ids:
+    if not removed:
         raise ShareUnknown(what=what)
     affected_ids = {*filter(None, [entry_id]), *(share.entry_id for share in removed + kept_inside)}
     has_folder = scope is RemovalScope.INSIDE or any(share.is_folder for share in removed)

@@ -358,7 +358,7 @@ def list_owned(
     shares = [_to_outgoing_share(row, ancestry) for row in share_rows[:limit]]
     count = count_fitting(len(outgoing_share.path.encode()) for outgoing_share in shares)
     return [
-        outgoing_share for outgoing_share in shares[:count] if not ancestry.is_purged(outgoing_share.entry_id)
+        outgoing_share for outgoing_share in shares[:count] if not ancestry.is_erased(outgoing_share.entry_id)
     ], _next_cursor(share_rows, limit, count)
 
 
