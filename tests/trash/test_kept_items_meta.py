@@ -13,6 +13,7 @@ from cloudgrpc.meta.accounts import closed_accounts, exports
 from cloudgrpc.meta.backups import restore_mode
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import (
+    auto_free,
     changes,
     copying,
     kept_items,
@@ -350,3 +351,23 @@ def test_takedown_blocks_what_a_link_showed_before_a_backup_key_replaced_it(data
         database.put(key, "a", size)
     moderate_link(database, link_id, "take_down")
     assert database.rows("SELECT size_bytes FROM taken_down ORDER BY 1") == [(11,), (12,), (13,)]
+
+
+def test_restore_never_exceeds_the_quota_even_with_automatic_freeing(database, ada, key):
+    database.run(auto_free.set_enabled, ada, is_on=True)
+    file_id = put_and_delete(database, key, "a", 60)
+    database.run(changes.trash, ada, database.put(ada, "in the trash", 50))
+    with pytest.raises(QuotaExceeded):
+        restore(database, ada, file_id)
+
+
+def test_restored_copy_hides_versions_from_before_the_file_was_shared(database, ada, key, bob):
+    folder = database.mkdir(ada, "f")
+    database.run(sharing.share, ada, folder, bob.email, sharing.Terms("read", None))
+    for size in (10, 20):
+        file_id = database.put(ada, "a", size)
+    database.run(changes.move, ada, file_id, MoveTarget(folder, "a"), LIMITS)
+    database.put(key, "a", 5, parent_id=folder)
+    (item,) = list_kept(database, ada)
+    restore(database, ada, item.entry_id, RestoreTarget(None, "old"))
+    assert [version_sizes(database, person, item.entry_id) for person in (ada, bob)] == [[10, 20], [20]]

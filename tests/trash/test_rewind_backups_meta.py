@@ -11,6 +11,7 @@ from access.test_credentials_meta import add_key
 from cloudgrpc.core.accounts.access_keys import AccessKeyOptions
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import changes
+from cloudgrpc.meta.sharing import sharing
 from support.metadata.backup_keys import version_sizes
 from support.metadata.meta_database import LIMITS
 from trash.test_rewind_meta import make_random_change, make_rewinds, preview_and_rewind, read_tree, rewind
@@ -167,3 +168,15 @@ def test_rewind_of_keys_folder_keeps_new_files_if_old_ones_cannot_all_return(dat
     tree = read_tree(database, repository)
     assert sorted(tree) == ["/data", "/data/ab", "/data/ab/new pack", "/index"]
     assert version_sizes(database, alice, tree["/index"][0])[-1] == 1
+
+
+def test_rewind_undoes_what_a_members_backup_key_did(database, alice, bob):
+    folder_id = database.mkdir(alice, "team")
+    file_id = database.put(alice, "plan", 1, parent_id=folder_id)
+    database.run(sharing.share, alice, folder_id, bob.email, sharing.Terms("write", None))
+    drive, restore_point = read_tree(database, alice.root_id), database.run(now)
+    app = add_backup_key(database, bob)
+    database.run(changes.trash, app, file_id)
+    database.put(app, "new", 1, parent_id=folder_id)
+    rewind(database, alice, "", restore_point)
+    assert read_tree(database, alice.root_id) == drive
