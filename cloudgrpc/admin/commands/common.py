@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 import time
 from typing import TYPE_CHECKING
 
@@ -30,17 +31,29 @@ def add_json(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--json", action="store_true", help="print as JSON")
 
 
-def confirm_unless_yes(args: argparse.Namespace, lines: Sequence[str], question: str) -> bool:
-    """Show `lines` and ask for confirmation, unless --yes is given. Return whether to continue.
+def confirm_unless_yes(
+    args: argparse.Namespace, lines: Sequence[str], question: str, *, warnings: Sequence[str] = ()
+) -> bool:
+    """Show `lines` and `warnings`, and ask for confirmation. Return whether to continue.
+
+    --yes only answers the question. It skips `lines`, which repeat what the admin asked for, but `warnings` still go to
+    stderr. Anything that the admin may not know, such as what will be lost, belongs in `warnings`.
 
     Raises: UsageWrong if there is neither --yes nor a terminal.
     """
     if args.yes:
+        print_warnings(warnings)
         return True
     terminal.check_can_ask(args)
-    for line in lines:
-        print(render.printable(line))
+    for line in (*lines, *warnings):
+        print_status(line)
     return terminal.confirm_change(question)
+
+
+def print_warnings(lines: Sequence[str]) -> None:
+    """Print to stderr, so that a script's JSON stays clean."""
+    for line in lines:
+        print(render.printable(line), file=sys.stderr)
 
 
 def print_status(line: str) -> None:

@@ -39,13 +39,22 @@ def admin(cluster: LocalCluster, *words: object, exit_code: int = Exit.OK) -> st
     return output.getvalue()
 
 
+def admin_streams(cluster: LocalCluster, *words: object, exit_code: int = Exit.OK) -> tuple[str, str]:
+    """Like `admin`, but return standard output and standard error separately."""
+    with redirect_stdout(io.StringIO()) as stdout, redirect_stderr(io.StringIO()) as stderr:
+        actual = cli.run(admin_args(cluster, *words))
+    assert actual == exit_code, f"{actual} instead of {exit_code}:\n{stdout.getvalue()}{stderr.getvalue()}"
+    return stdout.getvalue(), stderr.getvalue()
+
+
 def admin_exit_code(cluster: LocalCluster, *words: str) -> int:
     with redirect_stdout(io.StringIO()), redirect_stderr(io.StringIO()):
         return cli.run(admin_args(cluster, *words))
 
 
 def admin_json(cluster: LocalCluster, *words: object, exit_code: int = Exit.OK) -> Any:
-    return json.loads(admin(cluster, *words, "--json", exit_code=exit_code))
+    stdout, _ = admin_streams(cluster, *words, "--json", exit_code=exit_code)
+    return json.loads(stdout)
 
 
 def warning_codes(cluster: LocalCluster) -> set[str]:
