@@ -27,7 +27,7 @@ def replace_disk(data_folder: Path, args: argparse.Namespace) -> int:
     folder = args.replace_disk.resolve()
     export = schedule.read(data_folder)
     if export and export.folder == str(folder):
-        if not (args.yes or _confirm(folder)):
+        if not _confirm(folder, is_confirmed=args.yes):
             return Exit.FAILED
         nightly_export.accept_disk(folder, disks.list_folders(read_state(data_folder), data_folder))
         report(tr("All files will be copied to {folder} every night at 02:30.", folder=folder))
@@ -36,7 +36,7 @@ def replace_disk(data_folder: Path, args: argparse.Namespace) -> int:
     # Try it on a copy of the state first, so that the admin isn't asked about a disk that can't be used.
     disk = _replace(read_state(data_folder), folder, data_folder)
     report(tr("The copies that {node} stored on its old disk will count as lost.", node=disk.node_id))
-    if not (args.yes or _confirm(folder)):
+    if not _confirm(folder, is_confirmed=args.yes):
         return Exit.FAILED
     with edit_state(data_folder) as state:
         _replace(state, folder, data_folder)
@@ -54,9 +54,9 @@ def _replace(state: ServerState, folder: Path, data_folder: Path) -> KnownDisk:
     return disk
 
 
-def _confirm(folder: Path) -> bool:
+def _confirm(folder: Path, *, is_confirmed: bool) -> bool:
     disks.check_writable(folder if folder.exists() else folder.parent)
     mount = find_mount(folder)
     free = size_words(shutil.disk_usage(mount.point).free)
     report(tr("{folder} is on {device}, which has {size} free.", folder=folder, device=mount.source, size=free))
-    return terminal.confirm_change(tr("Is that the new disk?"))
+    return is_confirmed or terminal.confirm_change(tr("Is that the new disk?"))

@@ -264,12 +264,13 @@ def _rename(client: AdminClient, args: argparse.Namespace) -> None:
     terminal.check_can_ask(args)
     before = client.account(args.who)
     lines = [f"{_format_user(before)} -> {args.email or before.email} ({args.name or before.name})"]
+    warnings = []
     if args.email:
-        lines.append(
+        warnings.append(
             f"The owner of {args.email} will get all of this account's files. All sessions will be signed out, and "
             "both addresses will be notified by email."
         )
-    if common.confirm_unless_yes(args, lines, "Update this account?"):
+    if common.confirm_unless_yes(args, lines, "Update this account?", warnings=warnings):
         common.print_status(
             f"The account is now {_format_user(client.rename_user(before.user_id, args.name, args.email))}."
         )
@@ -279,10 +280,14 @@ def _remove(client: AdminClient, args: argparse.Namespace) -> None:
     terminal.check_can_ask(args)
     details = client.user(args.who)
     user = details.user
-    if not args.yes:
+    summary = f"{_format_user(user)}: {_format_usage(user)}, {render.count(user.file_count, 'file')}"
+    if args.yes:
+        lost = dependents.format_lines(details)
+        common.print_warnings([summary, *(["Other people were using these items:", *lost] if lost else [])])
+    else:
         for line in folder_offers.describe_dependents(details):
             print(line)
-        common.print_status(f"{_format_user(user)}: {_format_usage(user)}, {render.count(user.file_count, 'file')}")
+        common.print_status(summary)
         print(
             "This account's files, shares, links and quota will be permanently deleted. To keep them, use `user "
             "disable` instead."
@@ -291,8 +296,6 @@ def _remove(client: AdminClient, args: argparse.Namespace) -> None:
             return
     client.remove_user(user, if_match="" if args.yes else user.change_token)
     common.print_status(f"Removed {user.email} and deleted their files.")
-    if args.yes and (lost := dependents.format_lines(details)):
-        print("Other people were using these items:", *lost, sep="\n")
 
 
 def _format_user(user: pb.UserInfo) -> str:

@@ -130,9 +130,12 @@ def _confirm(client: AdminClient, args: argparse.Namespace, *, attach: bool = Fa
     received = parse_amount(args.amount, claimed.currency)
     amount = format_money(received, claimed.currency)
     _warn_of_earlier_use(client, args.transaction, claimed.payment_id)
-    lines = [f"{claimed.email}  {receipt.format_summary(claimed)}", STATEMENT_WARNING]
+    lines = [f"{claimed.email}  {receipt.format_summary(claimed)}"]
     if not common.confirm_unless_yes(
-        args, lines, f"Does your statement show transaction {args.transaction} for {amount}?"
+        args,
+        lines,
+        f"Does your statement show transaction {args.transaction} for {amount}?",
+        warnings=[STATEMENT_WARNING],
     ):
         return
     claimed_id = claimed.operator_reference if attach else None

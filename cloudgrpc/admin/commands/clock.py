@@ -75,6 +75,6 @@ def _run(client: AdminClient, args: argparse.Namespace) -> None:
         "Items in the trash, closed accounts and unused chunks that have expired by this time will be permanently "
         "deleted."
     )
-    if common.confirm_unless_yes(args, [warning], "Is the cluster's time correct?"):
+    if common.confirm_unless_yes(args, [], "Is the cluster's time correct?", warnings=[warning]):
         client.confirm_clock(status.asked_at)
         print("Time confirmed. Deletion of expired data has resumed.")

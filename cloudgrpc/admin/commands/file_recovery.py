@@ -58,7 +58,7 @@ def _run(client: AdminClient, args: argparse.Namespace) -> int:
     results: dict[str, Sequence[pb.RecoveredDrive]] = {}
     is_unfinished = False
     if timelines and not args.dry_run:
-        if not common.confirm_unless_yes(args, lines, "Copy these files to their owners' drives?"):
+        if not common.confirm_unless_yes(args, [], "Copy these files to their owners' drives?", warnings=lines):
             return Exit.OK
         lines = []
         for timeline in timelines:

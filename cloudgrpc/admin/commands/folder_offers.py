@@ -75,7 +75,7 @@ def _run(client: AdminClient, args: argparse.Namespace) -> None:
         return
     terminal.check_can_ask(args)
     preview = [f"If {args.editor} accepts, they will own {path}, with its shares and public links."]
-    if common.confirm_unless_yes(args, preview, "Offer this folder?"):
+    if common.confirm_unless_yes(args, [], "Offer this folder?", warnings=preview):
         offer = client.offer_folder(args.who, path, args.editor)
         common.print_status(
             f"Offered {path} ({format_size(offer.size_bytes)}) to {offer.recipient_email}. They can accept it under "

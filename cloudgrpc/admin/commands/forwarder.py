@@ -105,7 +105,7 @@ def _set(client: AdminClient, args: argparse.Namespace) -> None:
         warnings.append(FAKE_SMS_WARNING)
     if request.new_key and before.has_key:
         warnings.append("The phone's current URL will stop working.")
-    if not warnings or common.confirm_unless_yes(args, warnings, "Continue?"):
+    if not warnings or common.confirm_unless_yes(args, [], "Continue?", warnings=warnings):
         _show(client, args, client.set_forwarder(request))
 
 
@@ -114,14 +114,14 @@ def _confirm_balance(client: AdminClient, args: argparse.Namespace) -> None:
     if not debits:
         print("There's no balance to confirm.")
     for debit in debits:
-        lines = [
+        warnings = [
             render.printable(
                 f"{render.local_time(debit.sent_at)} {debit.sender}: {debit.amount} {debit.currency} sent"
             ),
             "Check your mobile money account, because an SMS can be faked.",
         ]
         question = f"Was the fee {debit.fee} {debit.currency}, leaving {debit.balance} {debit.currency}?"
-        if common.confirm_unless_yes(args, lines, question):
+        if common.confirm_unless_yes(args, [], question, warnings=warnings):
             client.confirm_balance(debit.sms_id)
             print("Balance confirmed.")
 

@@ -119,9 +119,10 @@ def _restore(client: AdminClient, listing: pb.ListNodeBackupsResponse, args: arg
     name = chosen.name if chosen else args.restore
     title = f"Backup from {render.local_time(chosen.made_at)}" if chosen else f"Backup {render.printable(name)}"
     lines = [title, "The gateway must be empty. After the restore, it will be read-only."]
+    warnings = []
     if not (chosen and chosen.is_whole):
-        lines.append("Files that have been permanently deleted since this backup may be incomplete.")
-    if common.confirm_unless_yes(args, lines, "Restore the backup?"):
+        warnings.append("Files that have been permanently deleted since this backup may be incomplete.")
+    if common.confirm_unless_yes(args, lines, "Restore the backup?", warnings=warnings):
         database.show_restored(client, client.restore_from_nodes(name, args.lost))
 
 

@@ -100,8 +100,8 @@ def _add_example(client: AdminClient, args: argparse.Namespace) -> None:
         )
     example = {tier.tier_id: pb.TierSetting(**_to_dict(tier)) for tier in EXAMPLE_TIERS}
     lines = [_format_tier(tier, currency) for tier in example.values()]
-    lines.append("These prices are only examples. Check them against your costs.")
-    if common.confirm_unless_yes(args, lines, "Sell these plans too?"):
+    warnings = ["These prices are only examples. Check them against your costs."]
+    if common.confirm_unless_yes(args, lines, "Sell these plans too?", warnings=warnings):
         # If an existing tier has the same ID as an example, keep the admin's version.
         tiers = _fetch_tiers(client)
         _print_tiers(client.set_tiers((tiers | example | tiers).values(), currency))

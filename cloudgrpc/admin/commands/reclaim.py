@@ -17,6 +17,11 @@ if TYPE_CHECKING:
     from cloudgrpc.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
+UNRESTORABLE_WARNING = (
+    "Once this data is deleted, no earlier backup or database dump can restore those files. Other files aren't "
+    "affected."
+)
+
 
 def build_parser(subcommand: str) -> CommandParser:
     prog = f"cloudgrpc admin {subcommand}"
@@ -43,18 +48,18 @@ def _reclaim(client: AdminClient, args: argparse.Namespace) -> None:
         print("There's no space to free up.")
         return
     print(f"Permanently deleted files and aborted uploads are still using {_format_sizes(preview)}.")
-    print(
-        "Once this data is deleted, no earlier backup or database dump can restore those files. Other files aren't "
-        "affected."
-    )
+    warnings = [UNRESTORABLE_WARNING]
     for backup in preview.backups:
-        print(
+        warnings.append(
             f"  The backup from {render.local_time(backup.made_at)} will lose {format_size(backup.lost_bytes)} of "
             "content."
         )
     if not preview.backups:
-        print("  No backup within the grace period contains these files.")
-    if args.dry_run or not common.confirm_unless_yes(args, [], "Delete this data now?"):
+        warnings.append("  No backup within the grace period contains these files.")
+    if args.dry_run:
+        print(*warnings, sep="\n")
+        return
+    if not common.confirm_unless_yes(args, [], "Delete this data now?", warnings=warnings):
         return
     result = client.reclaim(until_us=preview.until_us)
     print(f"Freed {_format_sizes(result, result.waiting_bytes)}.")

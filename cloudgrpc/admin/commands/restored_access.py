@@ -136,13 +136,15 @@ def _suspend_or_resume(client: AdminClient, args: argparse.Namespace) -> None:
     before = client.review_restored_access(args.user, with_accounts=args.accounts, page_size=1)
     if args.action == "suspend":
         lines = [placeholders.fill(RESUME_HINT, {})]
+        warnings = []
         question = f"Suspend {_format_counts(before.working)}?"
         verb = "Suspended"
     else:
-        lines = [REVOCATION_WARNING]
+        lines = []
+        warnings = [REVOCATION_WARNING]
         question = f"Resume {_format_counts(before.suspended)}?"
         verb = "Resumed"
-    if not common.confirm_unless_yes(args, lines, question):
+    if not common.confirm_unless_yes(args, lines, question, warnings=warnings):
         return
     changed = client.review_restored_access(
         args.user, with_accounts=args.accounts, action=args.action, page_size=1
@@ -167,7 +169,7 @@ def _apply_newer_backup(client: AdminClient, args: argparse.Namespace) -> None:
     terminal.check_can_ask(args)
     summary = backup_file.read(args.later)
     made_at = render.local_time(summary.made_at)
-    lines = [
+    warnings = [
         (
             f"Links and shares will get any restrictions they had on {made_at}, and keep their current ones. Any that "
             "were no longer active, or have no permissions left, will be permanently revoked."
@@ -177,7 +179,7 @@ def _apply_newer_backup(client: AdminClient, args: argparse.Namespace) -> None:
             "files will change."
         ),
     ]
-    if not common.confirm_unless_yes(args, lines, "Apply the newer backup?"):
+    if not common.confirm_unless_yes(args, [], "Apply the newer backup?", warnings=warnings):
         return
     with show_progress(args.later.name, summary.size) as meter:
         revoked = client.restore(backup_file.read_blocks(args.later, meter), is_later=True).ended

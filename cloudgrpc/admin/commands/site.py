@@ -174,8 +174,9 @@ def _set(client: AdminClient, args: argparse.Namespace) -> None:
     values = values | _get_country_defaults(site, values)
     before = _to_dict(site)
     lines = [f"{name}: {_format_value(before[name])} -> {_format_value(value)}" for name, value in values.items()]
+    warnings = []
     if values.get("currency", site.settings.currency).upper() != site.settings.currency:
-        lines.append(placeholders.fill(CURRENCY_WARNING, {}))
+        warnings.append(placeholders.fill(CURRENCY_WARNING, {}))
     for name in values.keys() & LIST_SETTINGS:
         values[name] = values[name].replace(",", " ").split()
     for name in values.keys() & TRANSLATIONS:
@@ -186,7 +187,7 @@ def _set(client: AdminClient, args: argparse.Namespace) -> None:
         values["sells"] = args.sells == "yes"
     if "logo" in values:
         values["logo"] = _read_logo(Path(args.logo)) if args.logo else b""
-    if common.confirm_unless_yes(args, lines, "Change these site settings?"):
+    if common.confirm_unless_yes(args, lines, "Change these site settings?", warnings=warnings):
         _print_settings(client.set_site(**values))
 
 
