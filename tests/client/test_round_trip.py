@@ -187,6 +187,13 @@ def test_folder_download_keeps_local_ignore_file(alice: ShellUser) -> None:
     assert contents("back/docs") == {".cloudgrpcignore": b"mine"}
 
 
+def test_folder_download_keeps_file_that_local_ignore_file_links_to(alice: ShellUser) -> None:
+    write("docs/.gitignore", b"theirs"), write("back/docs/.gitignore", b"mine")
+    Path("back/docs/.cloudgrpcignore").symlink_to(".gitignore")
+    alice.script_in_process("upload -r docs", "download -r /docs back")
+    assert Path("back/docs/.cloudgrpcignore").read_bytes() == b"mine"
+
+
 def test_keep_both_avoids_names_used_by_other_downloaded_files(alice: ShellUser) -> None:
     write("docs/a", b"first"), write("docs/a (2)", b"second"), write("back/docs/a", b"local")
     alice.script_in_process("upload -r docs", "download -r --keep-both /docs back")

@@ -148,6 +148,7 @@ def walk(
     `lists` is a sync's cache, which avoids listing unchanged folders again.
     """
     pending = [(RemoteEntry(top, path, depth=-1, is_different=is_new), TOP)]
+    real_ignore_file = find_real_ignore_file(path) if is_local else None
     while pending:
         folder, relative = pending.pop()
         found.folders.append(folder)
@@ -157,7 +158,8 @@ def walk(
                 relative / entry.place.name, TOP, is_folder=entry.place.is_folder
             )
             # Someone else's ignore file must not replace the user's own. A sync makes this decision in its plan.
-            is_protected = is_local and is_ignore_file(entry.place.name) and os.path.lexists(entry.path)
+            has_patterns = is_ignore_file(entry.place.name) or entry.path == real_ignore_file
+            is_protected = is_local and has_patterns and os.path.lexists(entry.path)
             (found.excluded if is_excluded or is_protected else children).append(entry)
         children = _filter_storable(folder.path, children, found) if is_local else children
         found.files += [entry for entry in children if not entry.place.is_folder]
@@ -303,6 +305,13 @@ class TreeDownload:
 def is_ignore_file(name: str) -> bool:
     """Return whether a name is that of an ignore file, at least on a disk that ignores case."""
     return name.lower() == IGNORE_FILE
+
+
+def find_real_ignore_file(folder: Path) -> Path:
+    """Return the path of the file that has a folder's patterns, such as .gitignore if the ignore file links to that."""
+    with suppress(ValueError):
+        return folder / os.path.relpath(os.path.realpath(folder / IGNORE_FILE), os.path.realpath(folder))
+    return folder / IGNORE_FILE
 
 
 def with_time(file: pb.FileEntry) -> FileAttributes:

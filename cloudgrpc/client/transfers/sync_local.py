@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING
 from cloudgrpc.client.transfers.attributes import restore
 from cloudgrpc.client.transfers.digest_cache import DigestCache, get_change_token
 from cloudgrpc.client.transfers.disk_names import fold_name
-from cloudgrpc.client.transfers.excludes import IGNORE_FILE, NO_EXCLUDES, ExcludePatterns
-from cloudgrpc.client.transfers.folder_download import is_ignore_file
+from cloudgrpc.client.transfers.excludes import NO_EXCLUDES, ExcludePatterns
+from cloudgrpc.client.transfers.folder_download import find_real_ignore_file, is_ignore_file
 from cloudgrpc.client.transfers.local_files import checksum_of, local_fault
 from cloudgrpc.client.transfers.local_tree import LocalFolder, LocalTree, left_out_words, walk
 from cloudgrpc.client.transfers.sync_backups import NO_BACKUPS, LocalBackups
@@ -221,10 +221,7 @@ class LocalSide(SyncSide):
 
     @cached_property
     def _real_ignore_file(self) -> Path:
-        """The path of the file that has the folder's patterns, such as .gitignore if the ignore file links to that."""
-        with suppress(ValueError):
-            return self.path / os.path.relpath(os.path.realpath(self.path / IGNORE_FILE), os.path.realpath(self.path))
-        return self.path / IGNORE_FILE
+        return find_real_ignore_file(self.path)
 
     def _delete_one(self, item: SyncItem) -> None:
         """Delete an empty folder, or a file that hasn't changed since it was listed. Raises: LocalFile."""
