@@ -34,7 +34,9 @@ class ClockMonitor:
     def __init__(self, database: Database, config: Config, clocks: MachineClocks) -> None:
         self._db = database
         self._clocks = clocks
-        self._repair = TimestampRepair(_compute_max_deadline_spans(config))
+        self._config = config
+        self._durations = _compute_max_deadline_spans(config)
+        self._repair = TimestampRepair(self._durations)
         self._lock = asyncio.Lock()
         # The monotonic time at which the last check started.
         self._checked_us: int | None = None
@@ -72,7 +74,7 @@ class ClockMonitor:
         async with self._lock:
             began_us = self._clocks.monotonic()
             read = partial(self._read_clocks, self._clocks.wall())
-            reading, verdict = await self._db.run(checks.check, read, self._repair)
+            reading, verdict = await self._db.run(checks.check, read, self._get_repair())
             self._checked_us = began_us
             self._off_us = reading.gateway_off_us
             self._has_own_clock |= bool(self._off_us)
@@ -85,7 +87,7 @@ class ClockMonitor:
     async def confirm(self, admin: AdminIdentity, shown_at: int) -> None:
         """Accept an admin's confirmation that the time `shown_at` is correct. Raises: ClockDiffers."""
         await self.check()
-        await self._db.run(checks.confirm, shown_at, admin.name, self._repair)
+        await self._db.run(checks.confirm, shown_at, admin.name, self._get_repair())
 
     async def get_warnings(self) -> list[AdminWarning]:
         state = await self._db.read(confirmed_time.get_state)
@@ -94,6 +96,13 @@ class ClockMonitor:
             offset = format_offset(self._off_us)
             warnings.append(GatewayClockOff(ahead_s=max(0, off_s), behind_s=max(0, -off_s), offset=offset))
         return warnings
+
+    def _get_repair(self) -> TimestampRepair:
+        """Return the repair for the settings in effect. It's only rebuilt if they change, as it prepares a query."""
+        durations = _compute_max_deadline_spans(self._config)
+        if durations != self._durations:
+            self._durations, self._repair = durations, TimestampRepair(durations)
+        return self._repair
 
     def _read_clocks(self, wall_before: int, now: int) -> ClockReading:
         """Compare the database time `now` with this gateway's clock, and collect the independent clocks' times.

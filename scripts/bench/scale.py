@@ -212,7 +212,7 @@ def _measure_database(database: db.Database, files: int, repair_batches: int) ->
     say("measuring the audit, repair and inventories …")
     figures = {
         "first chunk audit after upgrading or restoring, CPU s": measure_db_cpu_s(
-            database, lambda: asyncio.run(ChunkAudit(database, COPIES).run_once())
+            database, lambda: asyncio.run(ChunkAudit(database, config.Cluster(replication_factor=COPIES)).run_once())
         )
     }
     counts = database.call(cluster_totals.count, COPIES)
@@ -239,7 +239,7 @@ def _measure_repair_s(database: db.Database) -> float:
         survey = await database.read(spread.take_survey, COPIES, 0)
         short = await database.read(copies.find_shortages, survey, BATCH)
         await database.run(audit.request_recount, [chunk.chunk_id for chunk in short])
-        await ChunkAudit(database, COPIES).recount_changed()
+        await ChunkAudit(database, config.Cluster(replication_factor=COPIES)).recount_changed()
 
     return measure_db_cpu_s(database, lambda: asyncio.run(batch()))
 

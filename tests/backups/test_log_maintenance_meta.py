@@ -19,7 +19,6 @@ from cloudgrpc.actions.backups.timelines import Timelines
 from cloudgrpc.core.backups.change_log import MAX_SEGMENTS
 from cloudgrpc.meta.backups import change_log
 from cloudgrpc.meta.backups.models import NodeBackup
-from support.metadata.meta_database import HOUR
 from support.metadata.transfers import Gateway, three_nodes
 
 if TYPE_CHECKING:
@@ -46,7 +45,7 @@ class BackupGateway:
         registry = Gateway(database, self.nodes).nodes
         db = database.database
         settings = config.Upkeep()
-        mode = RestoreMode(db, sells=False, grace_us=HOUR)
+        mode = RestoreMode(db, sells=False, settings=settings)
         self.store = BackupStore(registry, get_keys, lambda _: False, folder)
         timelines = Timelines(db, self.store, registry, mode, settings, keys=get_keys)
         self.shipper = LogShipper(

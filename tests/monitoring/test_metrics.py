@@ -278,7 +278,7 @@ def make_gateway_metrics(folder: Path) -> GatewayMetrics:
     overviews = StatusCollector(
         database,
         nodes,
-        ClusterTotalsReader(database, 2),
+        ClusterTotalsReader(database, config.Cluster()),
         OvercommitPolicy(1, 2, 4.0),
         get_warnings=ComponentRegistry().get_warnings,
         certificate_expiry=CertificateExpiry(database, list),

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from cloudgrpc import config
 from cloudgrpc.actions.replication.audit import ChunkAudit
 from cloudgrpc.core.replication.repair import CopyOrder
 from cloudgrpc.errors import NodeNotOffline
@@ -50,7 +51,7 @@ def alice(database: Meta, monkeypatch: pytest.MonkeyPatch) -> Caller:
         database.add_node(node_id, capacity=1 << 50)
     database.run(generated.files, person.account_id, 0, FILES, len(NODES))
     database.sql(f"UPDATE account SET used_bytes = {1 << 40}, entry_count = 200, version_count = 200")
-    asyncio.run(ChunkAudit(database.database, 2).run_once())
+    asyncio.run(ChunkAudit(database.database, config.Cluster()).run_once())
     return person
 
 
@@ -69,7 +70,7 @@ def run_full_pass(database: Meta) -> None:
 
 
 def process_notes(database: Meta) -> None:
-    while not asyncio.run(ChunkAudit(database.database, 2).recount_changed()):
+    while not asyncio.run(ChunkAudit(database.database, config.Cluster()).recount_changed()):
         pass
 
 
@@ -154,7 +155,7 @@ def test_untallied_chunks_are_found_soon_after_their_node_dies(database: Meta, a
     database.set_offline("new")
     assert database.read(shortages, 2, 0, 100) == []
     for _ in range(2):
-        asyncio.run(ChunkAudit(database.database, 2).run_once())
+        asyncio.run(ChunkAudit(database.database, config.Cluster()).run_once())
     assert database.read(audit.find_overdue_range) is None
     assert {item.chunk_id for item in database.read(shortages, 2, 0, 100)} == set(ids)
 
@@ -184,7 +185,7 @@ def test_lost_file_alarm_clears_in_first_audit_run_after_deletion(database: Meta
     assert database.read(cluster_totals.count, 2).lost == 1
     database.run(changes.purge, alice, file_id)
     database.sweep()
-    asyncio.run(ChunkAudit(database.database, 2).run_once())
+    asyncio.run(ChunkAudit(database.database, config.Cluster()).run_once())
     assert database.read(cluster_totals.count, 2).lost == 0
 
 

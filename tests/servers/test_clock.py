@@ -128,7 +128,7 @@ ALL_EXPIRING_KINDS = {"trash.ended", "account.removed", "session.expired", "shar
 def run_expiry(meta: Meta) -> set[str]:
     """Run every task that deletes expired data, and return the kinds of data that were found."""
     asyncio.run(Trash(meta.database, config.Drive()).delete_expired())
-    asyncio.run(AccountSelfService(meta.database, 30 * 86400).clean_up())
+    asyncio.run(AccountSelfService(meta.database, config.Upkeep()).clean_up())
     asyncio.run(ShareManager(meta.database).delete_expired())
     results = {kind: meta.events(kind) for kind in ALL_EXPIRING_KINDS} | {
         "orphan": meta.run(orphans.mark_orphans_for_deletion, GRACE_US, 10),

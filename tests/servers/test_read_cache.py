@@ -12,7 +12,7 @@ import pytest
 from backups.test_restore_mode import mark_restored
 from cloudgrpc.actions.accounts.site import SiteAdmin
 from cloudgrpc.actions.backups.restore_mode import RestoreMode
-from cloudgrpc.config import Config
+from cloudgrpc.config import Config, Upkeep
 from cloudgrpc.core.accounts.admin_roles import AdminIdentity, AdminRole
 from cloudgrpc.errors import DriveRestored
 from nodes.test_certificates_meta import NodeJoinHarness, invite, join
@@ -40,7 +40,7 @@ def delayed_read(database, reading):
 
 
 def test_reopened_server_accepts_next_upload_despite_stale_read(database):
-    mode = RestoreMode(database.database, sells=False, grace_us=0)
+    mode = RestoreMode(database.database, sells=False, settings=Upkeep())
     mark_restored(database)
     with delayed_read(database, mode.is_paused()):
         asyncio.run(mode.reconcile(BOSS, is_opening=True, force=True))
@@ -48,7 +48,7 @@ def test_reopened_server_accepts_next_upload_despite_stale_read(database):
 
 
 def test_restored_server_rejects_next_upload_despite_stale_read(database):
-    mode = RestoreMode(database.database, sells=False, grace_us=0)
+    mode = RestoreMode(database.database, sells=False, settings=Upkeep())
     with delayed_read(database, mode.is_paused()):
         mark_restored(database)
         mode.invalidate()

@@ -192,7 +192,7 @@ def test_export_stops_when_session_is_signed_out(database: Meta, alice: Caller) 
     database.mkdir(alice, "private")
 
     async def work() -> None:
-        pieces = AccountSelfService(database.database, 1).export(alice)
+        pieces = AccountSelfService(database.database, config.Upkeep()).export(alice)
         await anext(pieces)
         await database.database.run(sessions.revoke, alice, alice.session_id, visitor())
         async for piece in pieces:

@@ -169,7 +169,7 @@ def test_mass_change_check_sees_changes_made_after_folders_were_counted(database
 def overwrite(database: Meta, person: Caller, source_id: str, files: int, keep: int = 10) -> int:
     """Copy a file over the 100-byte files created by `fill`. Return how many copies were rejected."""
     targets = [CopyTarget("", f"100-{number}", replace=True) for number in range(files)]
-    limits, rejected = replace(LIMITS, keep_versions=keep), 0
+    limits, rejected = replace(LIMITS, get_keep_versions=lambda: keep), 0
     for target in targets:
         try:
             database.run(saves.copy, person, source_id, target, limits)

@@ -15,6 +15,7 @@ from cloudgrpc.meta.transfers import access
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
+    from cloudgrpc.config import Upkeep
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.accounts.exports import Row, Section
     from cloudgrpc.meta.accounts.sessions import ActiveSession
@@ -27,9 +28,13 @@ REMOVAL_BATCH_SIZE = 100
 
 
 class AccountSelfService:
-    def __init__(self, database: Database, closed_account_s: float) -> None:
+    def __init__(self, database: Database, settings: Upkeep) -> None:
         self._db = database
-        self._grace_us = int(closed_account_s * 1_000_000)
+        self._settings = settings
+
+    @property
+    def _grace_us(self) -> int:
+        return int(self._settings.closed_account_s * 1_000_000)
 
     async def sessions(self, caller: Caller) -> list[ActiveSession]:
         return await self._db.read(sessions.list_active, caller.account_id)

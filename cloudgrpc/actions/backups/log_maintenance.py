@@ -71,7 +71,7 @@ class LogMaintenance:
         self._shipper = shipper
         self._nodes = nodes
         self._every_us = int(settings.backup_s * SECOND_US)
-        self._grace_us = int(settings.grace_s * SECOND_US)
+        self._settings = settings
         self._get_earliest_rollback_time = get_earliest_rollback_time
         # The name of the full backup whose log has grown larger than the backup itself.
         self.outgrown_name = ""
@@ -82,6 +82,10 @@ class LogMaintenance:
         self._compared_s = -math.inf
         self._rounds_since = 0
         self._silent_since_s: dict[str, float] = {}
+
+    @property
+    def _grace_us(self) -> int:
+        return int(self._settings.grace_s * SECOND_US)
 
     async def run_once(self) -> None:
         if not self._every_us:

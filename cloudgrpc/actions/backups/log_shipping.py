@@ -73,7 +73,7 @@ class LogShipper:
         self._store = store
         self._nodes = nodes
         self._every_us = int(settings.backup_s * SECOND_US)
-        self._grace_us = int(settings.grace_s * SECOND_US)
+        self._settings = settings
         self._get_earliest_rollback_time = get_earliest_rollback_time
         self._lock = asyncio.Lock()
         self._flush_tasks: set[asyncio.Task[None]] = set()
@@ -81,6 +81,10 @@ class LogShipper:
         self._distinct_marks = 0
         # Held from the start of the gateway's shutdown until it has sent its last segment.
         self._shutdown = asyncio.Lock()
+
+    @property
+    def _grace_us(self) -> int:
+        return int(self._settings.grace_s * SECOND_US)
 
     async def run_once(self) -> None:
         """Write a segment if anything has changed. Failures are recorded, and retried on the next run."""

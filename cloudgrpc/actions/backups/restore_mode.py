@@ -11,6 +11,7 @@ from cloudgrpc.meta.backups import restore_mode
 from cloudgrpc.meta.db import PRECONDITION
 
 if TYPE_CHECKING:
+    from cloudgrpc.config import Upkeep
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
     from cloudgrpc.meta.backups.restore_mode import Reconciliation
     from cloudgrpc.meta.db import Database
@@ -23,16 +24,21 @@ class RestoreMode:
     """Tracks whether the server is read-only, either after a restore or for a move.
 
     `sells` is whether this gateway has a Campay account. If so, payments must be reconciled with Campay's records
-    before changes are allowed again. `grace_us` is how long other timelines stay on the nodes after that.
+    before changes are allowed again.
     """
 
-    def __init__(self, database: Database, *, sells: bool, grace_us: int) -> None:
-        self.grace_us = grace_us
+    def __init__(self, database: Database, *, sells: bool, settings: Upkeep) -> None:
+        self._settings = settings
         self._db = database
         self._sells = sells
         self._is_read_only = ReadCache(
             partial(database.quick_read, restore_mode.is_read_only), STATE_CACHE_S, initial=False
         )
+
+    @property
+    def grace_us(self) -> int:
+        """How long other timelines stay on the nodes once changes are allowed again."""
+        return int(self._settings.grace_s * 1_000_000)
 
     async def check(self) -> None:
         """Check that user data can be modified. Raises: DriveRestored, DriveMoving."""

@@ -93,8 +93,7 @@ class Timelines:
         self._mode = mode
         self._keys = keys
         self._is_on = bool(settings.backup_s)
-        self._grace_us = int(settings.grace_s * SECOND_US)
-        self._retention_us = int(retention_s(settings.backup_s, settings.grace_s) * SECOND_US)
+        self._settings = settings
         self._started_at = clock.wall_us()
         self._first_check: asyncio.Task[None] | None = None
         self._probes: dict[str, asyncio.Task[bool]] = {}
@@ -112,6 +111,14 @@ class Timelines:
         # The database's latest backup or log position name, as of the last call to `run_once`.
         self._last_name = ""
         self._replay_at_s = 0.0
+
+    @property
+    def _retention_us(self) -> int:
+        return int(retention_s(self._settings.backup_s, self._settings.grace_s) * SECOND_US)
+
+    @property
+    def _grace_us(self) -> int:
+        return int(self._settings.grace_s * SECOND_US)
 
     @property
     def _is_comparison_due(self) -> bool:

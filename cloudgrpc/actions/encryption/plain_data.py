@@ -60,7 +60,7 @@ class BackgroundEncryptor:
     def __init__(self, database: Database, nodes: NodeRegistry, config: Config, busy: Callable[[], float]) -> None:
         self._db = database
         self._nodes = nodes
-        self._grace_us = int(config.upkeep.grace_s * 1_000_000)
+        self._upkeep = config.upkeep
         self._throttle = Throttle(config.encryption.background_mib_s, busy)
         # The last ID that each pass attempted. The next run resumes after it, so that rows that keep failing don't hold
         # up the rest.
@@ -72,6 +72,10 @@ class BackgroundEncryptor:
         self._has_storage = True
         # Errors from the current run.
         self._failures: list[CloudError] = []
+
+    @property
+    def _grace_us(self) -> int:
+        return int(self._upkeep.grace_s * 1_000_000)
 
     def get_error(self) -> TaskError | None:
         """Return the last error from the latest attempt to encrypt data."""

@@ -23,6 +23,7 @@ from cloudgrpc.system import clock
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 
+    from cloudgrpc.config import Upkeep
     from cloudgrpc.meta.db import Database
 
     Check = Callable[[], Awaitable[None]]
@@ -62,11 +63,11 @@ class FeedRequest:
 
 
 class EventFeed:
-    """Delivers events to all of this gateway's subscribed clients. Events are kept for `keep_days`."""
+    """Delivers events to all of this gateway's subscribed clients."""
 
-    def __init__(self, database: Database, keep_days: float) -> None:
+    def __init__(self, database: Database, settings: Upkeep) -> None:
         self._db = database
-        self._keep_us = int(keep_days * DAY_US)
+        self._settings = settings
         self._followers = 0
         self._reading: asyncio.Task[None] | None = None
         self._notified = asyncio.Event()
@@ -75,6 +76,10 @@ class EventFeed:
         # Set and then replaced with a new event whenever `last` increases or the feed closes.
         self.new_events = asyncio.Event()
         self.is_closed = False
+
+    @property
+    def _keep_us(self) -> int:
+        return int(self._settings.event_days * DAY_US)
 
     @contextlib.asynccontextmanager
     async def follow(self, request: FeedRequest, check: Check) -> AsyncIterator[EventSubscription]:

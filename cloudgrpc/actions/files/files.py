@@ -219,4 +219,4 @@ def _parse_page_token(page_token: str) -> tuple[str, str, str] | None:
 
 
 def limits_from_settings(settings: Drive) -> DriveLimits:
-    return DriveLimits(settings.max_depth, settings.max_path_bytes, settings.keep_versions)
+    return DriveLimits(settings.max_depth, settings.max_path_bytes, lambda: settings.keep_versions)

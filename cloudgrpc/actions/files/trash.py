@@ -53,8 +53,15 @@ class Trash:
     def __init__(self, database: Database, settings: Drive) -> None:
         self._db = database
         self._limits = limits_from_settings(settings)
-        self._age_us = int(settings.trash_days * DAY_US)
-        self._kept_age_us = get_kept_age_us(self._age_us)
+        self._settings = settings
+
+    @property
+    def _age_us(self) -> int:
+        return int(self._settings.trash_days * DAY_US)
+
+    @property
+    def _kept_age_us(self) -> int:
+        return get_kept_age_us(self._age_us)
 
     async def list(
         self, principal: Principal, page_size: int, page_token: str, folder_id: str = ""

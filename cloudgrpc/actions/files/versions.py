@@ -34,10 +34,16 @@ SCAN_INTERVAL_S = 3600.0
 class FileVersions:
     def __init__(self, database: Database, settings: Drive) -> None:
         self._db = database
-        self._keep = settings.keep_versions
+        self._settings = settings
         # The last file examined. The scan resumes after it.
         self._examined_id = ""
         self._pause_until = 0.0
+        # The limit that the scan is applying.
+        self._scanned_limit = settings.keep_versions
+
+    @property
+    def _keep(self) -> int:
+        return self._settings.keep_versions
 
     async def list(
         self, principal: Principal, file_id: str, page_size: int, page_token: str
@@ -81,6 +87,8 @@ class FileVersions:
         Each upload already prunes its own file, so excess versions exist only after the limit has been lowered. That's
         why each run examines only some of the files, and the scan pauses for an hour after the last file.
         """
+        if self._keep != self._scanned_limit:
+            self._scanned_limit, self._examined_id, self._pause_until = self._keep, "", 0.0
         if clock.monotonic() < self._pause_until:
             return
         file_ids, last = await self._db.read(versions.find_over_limit, self._examined_id, self._keep, EXAMINED_AT_ONCE)

@@ -11,16 +11,17 @@ from cloudgrpc.meta.monitoring import cluster_totals
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
+    from cloudgrpc.config import Cluster
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.monitoring.cluster_totals import ClusterTotals
 
 
 class ClusterTotalsReader:
-    """Counts files and chunks. `factor` is the replication factor."""
+    """Counts files and chunks."""
 
-    def __init__(self, database: Database, factor: int) -> None:
+    def __init__(self, database: Database, settings: Cluster) -> None:
         self._db = database
-        self._factor = factor
+        self._settings = settings
         self._counting = asyncio.Lock()
         self._last: ClusterTotals | None = None
         self._began_at = 0.0
@@ -35,7 +36,7 @@ class ClusterTotalsReader:
         async with self._counting:
             if self._last is None or self._began_at <= requested_at:
                 started_at = clock.monotonic()
-                self._last = await self._db.read(cluster_totals.count, self._factor)
+                self._last = await self._db.read(cluster_totals.count, self._settings.replication_factor)
                 self._began_at = started_at
                 self._trend = trends.add_sample(self._trend, ProgressSample(started_at, self._last.bytes_missing))
             return self._last

@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.jobs import Jobs
     from cloudgrpc.actions.transfers.downloads import Downloads
     from cloudgrpc.actions.transfers.upload_receiver import TransferContext
+    from cloudgrpc.config import Upkeep
     from cloudgrpc.core.encryption.sealing import ContentCipher
     from cloudgrpc.decoder.messages import DecodeResult
     from cloudgrpc.decoder.process import Decoder
@@ -41,7 +42,7 @@ PRIORITIES: dict[media.Size, CachePriority] = {"thumbnail": CachePriority.THUMBN
 
 
 class PreviewGenerator:
-    def __init__(self, context: TransferContext, downloads: Downloads, jobs: Jobs, grace_s: float) -> None:
+    def __init__(self, context: TransferContext, downloads: Downloads, jobs: Jobs, settings: Upkeep) -> None:
         self._context = context
         self._jobs = jobs
         self._db = context.db
@@ -49,7 +50,11 @@ class PreviewGenerator:
         self._writer = context.writer
         self._downloads = downloads
         self._cache = context.cache
-        self.grace_us = int(grace_s * 1_000_000)
+        self._settings = settings
+
+    @property
+    def grace_us(self) -> int:
+        return int(self._settings.grace_s * 1_000_000)
 
     async def attempt(self, version_id: str, decoder: Decoder, *, is_urgent: bool = False) -> int:
         """Make one attempt if the version's job can be claimed, and return the number of bytes read.

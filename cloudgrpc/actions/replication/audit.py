@@ -12,6 +12,7 @@ from cloudgrpc.system import clock
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from cloudgrpc.config import Cluster
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.replication.tallies import IdSpan
 
@@ -24,15 +25,16 @@ MAX_OVERDUE_RANGES = 16
 class ChunkAudit:
     """Maintains the totals that status reports, repair and rebalancing rely on.
 
-    `factor` is the replication factor. `idle_since` returns the time of the last change if the cluster is idle, or None
-    if it's active.
+    `idle_since` returns the time of the last change if the cluster is idle, or None if it's active.
     """
 
-    def __init__(self, database: Database, factor: int, idle_since: Callable[[], int | None] = lambda: None) -> None:
+    def __init__(
+        self, database: Database, settings: Cluster, idle_since: Callable[[], int | None] = lambda: None
+    ) -> None:
         self.is_behind = True
         self._idle_since = idle_since
         self._db = database
-        self._factor = factor
+        self._settings = settings
         self._counting = asyncio.Lock()
         # The search for changed ranges resumes after this chunk ID, so that busy ranges can't starve the others.
         self._after = ""
@@ -72,5 +74,5 @@ class ChunkAudit:
         """Recount the chunks in a span of IDs, and return the number of audit ranges now covering it."""
         result = await self._db.read(audit.recount, span)
         if result.changes_rows:
-            await self._db.run(audit.store, result, self._factor)
+            await self._db.run(audit.store, result, self._settings.replication_factor)
         return len(result.counted)

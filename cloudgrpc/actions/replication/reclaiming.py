@@ -46,14 +46,7 @@ class SpaceReclaimer:
         self._nodes = nodes
         self._collector = collector
         self._trash = trash
-        # An unused chunk is kept for transfers that are still finishing, for downloads that started before background
-        # encryption replaced it, and for backups that refer to it.
-        self._retention_periods = ChunkRetentionPeriods(
-            transfer_us=int(config.drive.silence_s * 1_000_000),
-            unsealed_us=int(config.drive.upload_lease_s * 1_000_000) if config.encryption.at_rest else 0,
-            backup_us=int(config.upkeep.grace_s * 1_000_000),
-        )
-        self._copies = config.cluster.replication_factor
+        self._config = config
         # A deleted chunk's row is kept until every node has had an inventory at least this long after the chunk's last
         # use. Such an inventory also finds any copy that a slow sender delivered late.
         self._settled_us = int((config.upkeep.inventory_s + config.drive.upload_lease_s) * 1_000_000)
@@ -70,6 +63,17 @@ class SpaceReclaimer:
         # time at which it expires.
         self._is_space_coming = False
         self._answer_valid_until = 0.0
+
+    @property
+    def _retention_periods(self) -> ChunkRetentionPeriods:
+        # An unused chunk is kept for transfers that are still finishing, for downloads that started before background
+        # encryption replaced it, and for backups that refer to it.
+        config = self._config
+        return ChunkRetentionPeriods(
+            transfer_us=int(config.drive.silence_s * 1_000_000),
+            unsealed_us=int(config.drive.upload_lease_s * 1_000_000) if config.encryption.at_rest else 0,
+            backup_us=int(config.upkeep.grace_s * 1_000_000),
+        )
 
     async def trim_full_nodes(self) -> None:
         """Delete the oldest unused chunks from nodes that are nearly full. Called on every maintenance run."""
@@ -141,11 +145,12 @@ class SpaceReclaimer:
 
     async def _free_spare_space(self) -> None:
         """Delete kept items and extra versions if the pool would be nearly full even without its unused chunks."""
+        copies = self._config.cluster.replication_factor
         nodes = self._nodes.find_required_nodes(await self._nodes.view())
         # A node's reported usage still includes what it has just deleted until its next heartbeat.
         if any(self._outdated.get(node.node_id) == node.last_heartbeat_at for node in nodes if node.is_online):
             return
-        if not compute_pool_excess_bytes(((node.used_bytes, node.capacity_bytes) for node in nodes), self._copies):
+        if not compute_pool_excess_bytes(((node.used_bytes, node.capacity_bytes) for node in nodes), copies):
             return
         # Sweep first, so that the chunks from deleted versions count as unused.
         await self._trash.sweep()
@@ -154,7 +159,7 @@ class SpaceReclaimer:
             for node in nodes
         ]
         shares = await self._db.read(
-            spare_space.sum_first_to_go, compute_pool_excess_bytes(needed, self._copies), DELETE_BATCH_SIZE
+            spare_space.sum_first_to_go, compute_pool_excess_bytes(needed, copies), DELETE_BATCH_SIZE
         )
         for owner_id, size_bytes in shares.items():
             await self._db.run(spare_space.free, owner_id, DELETE_BATCH_SIZE, size_bytes)

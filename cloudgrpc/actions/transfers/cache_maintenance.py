@@ -34,10 +34,14 @@ class CacheMaintenance:
         self._gateway_count = config.gateway.processes
         self._is_loaded = False
         self._unchecked: list[str] = []
-        self._grace_us = int(config.upkeep.grace_s * 1_000_000)
+        self._upkeep = config.upkeep
         max_bytes = config.cache.size_mb * MIB // self._gateway_count
         reserve_bytes = config.cache.disk_reserve_mb * MIB
         self.cache = ChunkCache(self._folder / str(config.gateway.number), max_bytes, reserve_bytes)
+
+    @property
+    def _grace_us(self) -> int:
+        return int(self._upkeep.grace_s * 1_000_000)
 
     async def trim(self) -> None:
         """Shrink the cache to its allowed size. The first call loads the chunks left by a previous process."""

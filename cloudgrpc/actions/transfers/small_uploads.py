@@ -119,7 +119,6 @@ class SmallUploads:
     def __init__(self, context: TransferContext, settings: Drive, refused: Callable[[CloudError], None]) -> None:
         self._context = context
         self._lease_us = int(settings.upload_lease_s * 1_000_000)
-        self._keep = settings.keep_versions
         self._limits = limits_from_settings(settings)
         self._count_in = context.metrics.transferred_bytes.labels("in").inc
         self._refused = refused
@@ -244,7 +243,9 @@ class SmallUploads:
             for upload in uploads
         ]
         for upload, outcome in zip(
-            uploads, await self._context.db.run(upload_commit.commit_all, stored_uploads, self._keep), strict=True
+            uploads,
+            await self._context.db.run(upload_commit.commit_all, stored_uploads, self._limits.keep_versions),
+            strict=True,
         ):
             upload.outcome = outcome
 

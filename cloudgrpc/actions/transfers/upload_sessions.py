@@ -71,7 +71,6 @@ class UploadSessions:
         self._db = context.db
         self._downloads = downloads
         self.lease_us = int(settings.upload_days * 86400 * 1_000_000)
-        self._keep = settings.keep_versions
         self._limits = limits_from_settings(settings)
         # In-memory running digests of uploads, so that finishing doesn't have to read every chunk again.
         self._digests = UploadDigests()
@@ -223,7 +222,7 @@ class UploadSessions:
                 checksum,
                 expected_version,
                 quorum=quorum,
-                keep=self._keep,
+                keep=self._limits.keep_versions,
                 attributes=attributes,
             )
         except (UploadDiffers, InvalidField):

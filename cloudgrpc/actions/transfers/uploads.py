@@ -39,7 +39,6 @@ class Uploads:
     def __init__(self, context: TransferContext, settings: Drive) -> None:
         self._context = context
         self._lease_us = int(settings.upload_lease_s * 1_000_000)
-        self._keep_versions = settings.keep_versions
         self.limits = limits_from_settings(settings)
         # Locks keyed by account and request_id, so that attempts at the same upload begin in arrival order. Each
         # attempt replaces the one that began before it. Without the lock, the first attempt could begin after its retry
@@ -91,7 +90,7 @@ class Uploads:
             stored_upload = upload_commit.StoredUpload(
                 upload_id, receiver.pending_acks, content.digest, receiver.quorum, checksums=content.checksums
             )
-            return await run(commit, stored_upload, self._keep_versions)
+            return await run(commit, stored_upload, self.limits.keep_versions)
         except BaseException as error:
             await run(uploads.abort_all, [upload_id], sorted(chunk_range.unsent))
             # Overwrites rejected by a full drive still count towards ransomware detection.

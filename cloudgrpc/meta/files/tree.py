@@ -32,7 +32,7 @@ from cloudgrpc.meta.links.models import AlbumMember
 from cloudgrpc.meta.sharing.models import FolderOffer, Share, is_unexpired
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Sequence
 
     from cloudgrpc.core.accounts.access_keys import KeyScope
     from cloudgrpc.core.files.folder_history import EntryPath
@@ -102,8 +102,12 @@ class DriveLimits:
 
     max_depth: int
     max_path_bytes: int
-    # The number of versions to keep per file.
-    keep_versions: int = 10
+    # The number of versions to keep per file. It's a function because the limit can change while a gateway runs.
+    get_keep_versions: Callable[[], int] = lambda: 10
+
+    @property
+    def keep_versions(self) -> int:
+        return self.get_keep_versions()
 
 
 @dataclass(frozen=True)

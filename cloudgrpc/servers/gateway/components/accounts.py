@@ -72,7 +72,7 @@ class AccountComponents:
         web_urls = [shared.web_url, *config.web.other_urls] if shared.web_url else []
         self.sign_in_links = SignInLinks(database, self.accounts.hash_sign_in_link, shared.overcommit, web_urls)
         self.imports = ImportSessions(database, self.accounts, shared.digest_key)
-        self.self_service = AccountSelfService(database, config.upkeep.closed_account_s)
+        self.self_service = AccountSelfService(database, config.upkeep)
         registry.add({"closed accounts": MaintenanceTask(self.self_service.clean_up)})
         self.access_keys = AccessKeys(
             database, self.accounts.hash_access_key, tree_limits, is_at_home=config.web.has_home_http_url

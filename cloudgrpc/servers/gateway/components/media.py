@@ -37,7 +37,7 @@ class PhotoComponents:
         registry = shared.registry
         config = dependencies.config
         downloads = transfers.downloads
-        generator = PreviewGenerator(transfers.context, downloads, shared.jobs, config.upkeep.grace_s)
+        generator = PreviewGenerator(transfers.context, downloads, shared.jobs, config.upkeep)
         self.throttle = throttle = Throttle(config.previews.background_mib_s, shared.get_transfer_load)
         sidecar_files = SidecarFiles(transfers.context, downloads, shared.jobs, shared.restore_mode)
         self.scheduler = PreviewScheduler(

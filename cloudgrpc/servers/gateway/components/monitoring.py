@@ -42,7 +42,7 @@ class MonitoringComponents:
         registry = shared.registry
         config = dependencies.config
         database = dependencies.database
-        self.feed = EventFeed(database, config.upkeep.event_days)
+        self.feed = EventFeed(database, config.upkeep)
         registry.add({"old events": MaintenanceTask(self.feed.clean_up, is_pausable=False)})
         registry.add({"event trimming": MaintenanceTask(RecordTrimmer(database).round)})
         self.speeds = SpeedMonitor(shared.metrics, TrafficLog(config.data_folder, config.gateway.number))
@@ -65,7 +65,7 @@ class MonitoringComponents:
         self.status_collector = StatusCollector(
             database,
             cluster.nodes,
-            ClusterTotalsReader(database, config.cluster.replication_factor),
+            ClusterTotalsReader(database, config.cluster),
             shared.overcommit,
             certificate_expiry=cluster.certificate_expiry,
             is_key_unsaved=shared.is_key_unsaved,

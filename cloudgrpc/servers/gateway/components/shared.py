@@ -22,7 +22,6 @@ from cloudgrpc.actions.visitors.access_check import DownloadAccessCheck
 from cloudgrpc.actions.visitors.meter import PublicDownloadMeter
 from cloudgrpc.config import MIB
 from cloudgrpc.core.accounts.shared_quotas import has_shared_quotas, is_legacy_shared_space
-from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.errors import DatabaseUnavailable
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.meta.clock import liveness
@@ -85,7 +84,7 @@ class SharedComponents:
             partial(self.admission.renew_warning, lease_us(round_s)), get_renewal_interval_s(config)
         )
         registry.add(process_tasks={"overload": renew_overload}, warnings=self.admission.get_warnings)
-        self.restore_mode = RestoreMode(database, sells=has_campay, grace_us=int(config.upkeep.grace_s * SECOND_US))
+        self.restore_mode = RestoreMode(database, sells=has_campay, settings=config.upkeep)
         # Limits the total quota across all accounts.
         self.overcommit = OvercommitPolicy(
             config.drive.new_account_mb * MIB,

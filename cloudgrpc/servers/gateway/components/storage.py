@@ -161,7 +161,7 @@ class ReplicationComponents:
             database,
             nodes,
             settings,
-            audit=ChunkAudit(database, config.cluster.replication_factor, shared.activity.idle_since),
+            audit=ChunkAudit(database, config.cluster, shared.activity.idle_since),
             repair=ChunkRepair(database, nodes, copier, metrics, fast=repair_throttle, slow=rebalance_throttle),
             surplus_copies=surplus,
             rebalance=Rebalancer(database, copier, surplus, metrics, throttle=rebalance_throttle, settings=settings),
