@@ -94,11 +94,11 @@ def add_to_target(
 
 
 def is_irreversible(
-    timeline: DriveTimeline, folder_id: str, *, before: DriveTree, target: DriveTree, has_room: bool
+    timeline: DriveTimeline, folder_id: str, *, before: DriveTree, target: DriveTree, has_quota: bool
 ) -> bool:
     """Return whether a rewind of a backup key's own folder may fail to restore something that the key removed.
 
-    `has_room` is whether the drive's kept items fit in its quota.
+    `has_quota` is whether the drive's kept items fit in its quota.
     """
     if folder_id == timeline.root_id:
         return False
@@ -106,7 +106,7 @@ def is_irreversible(
         was_live = target.is_live(entry_id) or target.is_purged(entry_id)
         if was_live and any(state.backup_folder_id == folder_id for state in states):
             is_lost = entry_id not in before.states or target.states[entry_id].version_id == DELETED_VERSION
-            if is_lost or not has_room:
+            if is_lost or not has_quota:
                 return True
     return False
 

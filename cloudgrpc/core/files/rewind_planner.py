@@ -72,7 +72,7 @@ class RewindContext:
     # For each entry that a backup key has created since the restore point, that key's folder.
     created_by_backup_keys: Mapping[str, str]
     # Whether the quota has room to restore everything that backup keys have deleted or replaced.
-    has_room_for_kept: bool
+    has_quota_for_kept: bool
     # Entries whose steps have failed and won't be retried.
     failed_ids: Set[str]
     # Returns the ID of the entry that currently has a given name in a folder. Needed because the timeline doesn't
@@ -144,7 +144,7 @@ class RewindPlanner:
             timeline, context.created_by_backup_keys, request.folder_id, before=self._before, target=self._target
         )
         if rewind_backups.is_irreversible(
-            timeline, request.folder_id, before=self._before, target=self._target, has_room=context.has_room_for_kept
+            timeline, request.folder_id, before=self._before, target=self._target, has_quota=context.has_quota_for_kept
         ):
             rewind_backups.spare_created(self._backups, context.created_by_backup_keys, request.folder_id, self._before)
         self._spared_ids |= self._backups.spared_ids

@@ -131,7 +131,7 @@ def restore_since(
     return result, last if last and last[0] >= since else None
 
 
-def has_room(owner_id: str) -> bool:
+def has_quota(owner_id: str) -> bool:
     """Return whether a drive has room to restore all of its kept items."""
     usage = kept_items.get_usage(owner_id)
     return usage is None or quota.get_balance(owner_id).fits(usage.size_bytes)

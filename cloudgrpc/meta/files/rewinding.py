@@ -326,7 +326,7 @@ def _simulate(job: RewindJob, failed_ids: Set[str]) -> RewindSimulation:
         audiences=audiences.find_for_drive(job.account_id),
         new_photo_ids=set(_list_new_photo_ids(job.account_id, job.target_at)),
         created_by_backup_keys=dict(_list_created_by_backup_keys(job.account_id, job.target_at)),
-        has_room_for_kept=kept_restores.has_room(job.account_id),
+        has_quota_for_kept=kept_restores.has_quota(job.account_id),
         failed_ids=failed_ids,
         child_id=find_child_id,
     )
