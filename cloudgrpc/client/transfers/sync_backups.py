@@ -167,9 +167,9 @@ class LocalBackups:
         transfer_bytes = sum(transfer_sizes)
         if transfer_bytes > target_disk.free_bytes:
             # Don't give up any copy for a file that wouldn't fit even if all of them were gone.
-            most_bytes = target_disk.free_bytes + target_disk.measure_removable_bytes()
-            most_bytes += sum(item.size for item in replaced)
-            transfer_bytes = sum(size for size in transfer_sizes if size <= most_bytes)
+            max_bytes = target_disk.free_bytes + target_disk.measure_removable_bytes()
+            max_bytes += sum(item.size for item in replaced)
+            transfer_bytes = sum(size for size in transfer_sizes if size <= max_bytes)
         unkept: Sequence[SyncItem] = losses
         if losses and self._options.is_enabled:
             self.summary.not_kept_reason = "there isn't enough room" if folder else "there's no writable folder"

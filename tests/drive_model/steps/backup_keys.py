@@ -14,7 +14,7 @@ from urllib.parse import quote
 
 from grpc import StatusCode
 
-from drive_model import kept_items, making_room, trees
+from drive_model import eviction, kept_items, trees
 from drive_model.adoption import adopt_tree
 from drive_model.history import step
 from drive_model.invariants import require
@@ -141,7 +141,7 @@ def _put(history: ModelHistory, file: Entry, key_folder_id: str) -> None:
         require(status in {HTTPStatus.CREATED, HTTPStatus.NO_CONTENT}, 6, f"the upload failed with {status}")
         _record_upload(history, file, content, key_folder_id)
         model.backup_writes.append(BackupWrite(len(history.said), key_folder_id, file.entry_id, content))
-    making_room.adopt_deletions(history, file.owner, making_room.Allowance())
+    eviction.adopt_deletions(history, file.owner, eviction.Allowance())
     history.check()
 
 
@@ -152,7 +152,7 @@ def _record_upload(history: ModelHistory, file: Entry, content: bytes, key_folde
     stored = user.resolve(model.path(file)).file
     require(file.entry_id in {"", stored.file_id}, 1, f"{file.name} was replaced by a different file")
     file.entry_id = stored.file_id
-    numbers = making_room.list_version_numbers(history, file)
+    numbers = eviction.list_version_numbers(history, file)
     replaced = [version for version in file.versions if version.number not in numbers]
     if file.versions and file.versions[-1].is_by_member:
         require(file.versions[-1].number in numbers, 1, f"{file.name} has lost a member's latest version")
@@ -245,7 +245,7 @@ def fail_upload_and_delete(history: ModelHistory) -> None:
             require(status >= HTTPStatus.BAD_REQUEST, 3, f"the upload got {status}")
             status = send("DELETE")
         require(status == HTTPStatus.CONFLICT, 1, f"the deletion after a failed upload got {status}")
-        making_room.adopt_deletions(history, file.owner, making_room.Allowance())
+        eviction.adopt_deletions(history, file.owner, eviction.Allowance())
         history.check()
 
 

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from grpc import StatusCode
 
-from drive_model import making_room
+from drive_model import eviction
 from drive_model.history import step
 from drive_model.invariants import require
 from drive_model.model import KEPT_VERSIONS, TEXT_EXTENSION, Entry, Version
@@ -67,16 +67,16 @@ def add_version(
         file.add_version(send(), content, is_by_member=is_by_member)
         model.entries[file.entry_id] = file
         return
-    allowance = making_room.Allowance() if is_by_member else making_room.find_allowance(model, file)
+    allowance = eviction.Allowance() if is_by_member else eviction.find_allowance(model, file)
     number = history.attempt(send, StatusCode.RESOURCE_EXHAUSTED)
     if number is None:
-        making_room.adopt_deletions(history, file.owner, making_room.Allowance())
+        eviction.adopt_deletions(history, file.owner, eviction.Allowance())
         return
     has_grown = len(content) > len(file.content)
     model.apply_kept_limits(file.owner, incoming_bytes=len(content))
     file.add_version(number, content, is_by_member=is_by_member)
     model.entries[file.entry_id] = file
-    making_room.adopt_deletions(history, file.owner, allowance)
+    eviction.adopt_deletions(history, file.owner, allowance)
     min_bytes, _ = model.used_bytes(file.owner)
     is_over = min_bytes > model.quota_bytes(file.owner)
     require(not (is_over and has_grown), 3, f"{file.owner}'s drive took more than its quota")
