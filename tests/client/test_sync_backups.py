@@ -218,7 +218,7 @@ def test_script_without_room_carries_on_and_reports_it(shell: ShellUser, drive: 
     fill_with_film(drive, stick)
     output = shell.shell("sync", "drive:/docs", str(stick / "mirror"))
     assert f"not kept  {stick}/mirror/film\n" in output
-    assert "1 file was replaced or deleted without a copy, because there isn't enough room." in output
+    assert "1 file was replaced or deleted without a backup copy because there isn't enough room." in output
     assert sorted(text[:5] for text in read_files(stick).values()) == ["last ", "nnnnn", "today"]
 
 

@@ -232,7 +232,7 @@ def test_download_never_replaces_or_deletes_local_ignore_file(drive: Drive, docs
     write_files(docs, mine)
     drive.download_folder("/docs", docs, delete=True)
     drive.write_bytes("/docs/.cloudgrpcignore", b"*.tmp")
-    assert "your own ignore file" in drive.download_folder("/docs", docs, delete=True).skipped[0]
+    assert "your local ignore file" in drive.download_folder("/docs", docs, delete=True).skipped[0]
     assert read_files(docs) == mine
     drive.upload_folder(docs, "/docs")
     assert drive.read_bytes("/docs/.cloudgrpcignore") == b"salaries"
@@ -254,7 +254,7 @@ def test_download_spares_file_that_local_ignore_file_links_to(drive: Drive, docs
     drive.download_folder("/docs", docs, delete=True)
     assert (docs / ".gitignore").exists()
     drive.write_bytes("/docs/.gitignore", b"*.tmp")
-    assert "your own ignore file" in drive.download_folder("/docs", docs, delete=True).skipped[0]
+    assert "your local ignore file" in drive.download_folder("/docs", docs, delete=True).skipped[0]
     assert (docs / ".cloudgrpcignore").read_text() == "salaries"
 
 
@@ -282,6 +282,6 @@ def test_download_does_not_delete_through_folder_that_became_a_symlink(drive: Dr
         (docs / "old").rename(archive)
         (docs / "old").symlink_to(archive)
 
-    with pytest.raises(LocalFile, match="behind a symlink"):
+    with pytest.raises(LocalFile, match="symlink in its path"):
         drive.download_folder("/docs", docs, delete=True, progress=after_planning(move_and_link))
     assert read_files(archive) == {"a": "a"}

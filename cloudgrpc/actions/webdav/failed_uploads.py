@@ -74,7 +74,7 @@ class FailedUploads:
             if record:
                 await self._db.run(rate_limits.exhaust, record)
         except CloudError as error:
-            log.debug("didn't share a failed upload with the other gateways: %s", error)
+            log.debug("couldn't notify the other gateways about a failed upload: %s", error)
 
     def has_just_failed(self, key: str, names: Names) -> bool:
         """Return whether the key's last upload to the path via this gateway is unfinished or has just failed."""

@@ -377,4 +377,4 @@ def _copy(path: Path, backup: Path, state: os.stat_result) -> None:
     after = path.lstat()
     if (after.st_size, after.st_mtime_ns, after.st_ctime_ns) != (state.st_size, state.st_mtime_ns, state.st_ctime_ns):
         backup.unlink()
-        raise LocalFile(path=path, reason="changed while a copy was being kept, so it was left unchanged")
+        raise LocalFile(path=path, reason="changed while it was being backed up, so it was skipped")

@@ -187,7 +187,7 @@ class LocalSide(SyncSide):
         names = self._split_relative_path(path)
         key = path_key(names)
         if self.is_ignore_file(key):
-            raise LocalFile(path=path, reason="is your own ignore file, so it wasn't replaced")
+            raise LocalFile(path=path, reason="is your local ignore file, so it wasn't replaced")
         if self.backups.will_keep(key):
             self.backups.replace(new, path, names)
         elif key in self.files and self._is_unchanged(key, path.lstat()):
@@ -231,7 +231,7 @@ class LocalSide(SyncSide):
             if not os.path.lexists(path):
                 return
             if any(map(files.is_link, path.parents[: len(item.names) - 1])):
-                raise LocalFile(path=path, reason="is now behind a symlink, so it wasn't deleted")
+                raise LocalFile(path=path, reason="now has a symlink in its path, so it wasn't deleted")
             if item.kind is SyncItemKind.FOLDER:
                 path.rmdir()
                 self.deleted_folders += 1

@@ -200,7 +200,7 @@ def _spare_ignore_file(sync: DownloadSync, step: SyncStep) -> SyncStep:
         and step.item.key in sync.local.files
         and sync.local.is_ignore_file(step.item.key)
     ):
-        return SyncStep(SyncAction.LEAVE, step.item, reason="a download never replaces your own ignore file")
+        return SyncStep(SyncAction.LEAVE, step.item, reason="a download never replaces your local ignore file")
     return step
 
 

@@ -51,13 +51,13 @@ class SyncReport:
             lines.append(f"{removed} the copies from {count_noun(backups.pruned_runs, 'earlier sync')} to make room.")
         if backups.is_server_restored:
             lines.append(
-                "The server was restored or reverted, so it may have lost files. The copies kept so far, and until a "
-                "sync with --delete completes, will never be removed automatically."
+                "The server was restored or reverted, so it may have lost files. Existing copies will never be "
+                "removed automatically. The same applies to new copies until a sync with --delete completes."
             )
         if backups.not_kept and backups.not_kept_reason:
             files = count_noun(len(backups.not_kept), "file")
             lost = "would be" if self.is_dry_run else "was" if len(backups.not_kept) == 1 else "were"
-            lines.append(f"{files} {lost} replaced or deleted without a copy, because {backups.not_kept_reason}.")
+            lines.append(f"{files} {lost} replaced or deleted without a backup copy because {backups.not_kept_reason}.")
         return lines
 
 

@@ -71,7 +71,7 @@ class SyncSide(ABC):
                 self._rename(key, name)
             except CloudError:
                 aside = replace(item, names=(*item.names[:-1], self._get_current_name(key)))
-                self.warnings.append(f"The old {self.display_path(item)} is now {self.display_path(aside)}.")
+                self.warnings.append(f"The old {self.display_path(item)} was moved to {self.display_path(aside)}.")
         self._set_aside.clear()
 
     @abstractmethod

@@ -530,14 +530,14 @@ class ManyFilesOverwritten(Notification):
 
 class OlderFilesDeletedByBackupKey(Notification):
     code = "backup_key_deleted_older_files"
-    words = "{device}: deleted {path}, and possibly more"
+    words = "{device}: deleted {path}, and possibly other files"
     page = "/trash"
     follows_account = False
     subject = "A backup app deleted some of your older files"
     closing = (
         "These files were in your drive before you created the app's access key. If you didn't expect this, revoke "
         "the key. Then open the trash in the web app and select “Deleted by backup apps”. Do this soon, because these "
-        "files are only kept for a few days, and only while you have free storage."
+        "files are only kept for a few days, and only while you have unused storage."
     )
     device: str
     path: str

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
 
 TRASH_ITEM_HELP = "the item's name, original path, ID or ID prefix"
-KEPT_HELP = "use what backup keys deleted or replaced in the last 7 days, instead of the trash"
+KEPT_HELP = "use items that backup keys deleted or replaced in the last 7 days, instead of items in the trash"
 
 
 def _build_restore_parser() -> CommandParser:
@@ -70,7 +70,7 @@ def _build_rewind_parser() -> CommandParser:
         Anything added since then is moved to the trash, except photos and videos. Nothing
         is permanently deleted. Links and shares won't reveal anything they haven't shown
         before. A backup key's changes are skipped, unless you rewind that key's own folder.
-        The command fails, after doing the rest, if something couldn't be restored.
+        If an item can't be restored, the command finishes the rest and then exits with an error.
         """,
         """
         rewind / --to 2h                   rewind your whole drive by two hours
@@ -147,7 +147,7 @@ class HistoryCommands:
         empty = actions.add(
             "empty",
             self._empty,
-            "Permanently delete everything in the trash, and all kept items.",
+            "Permanently delete everything in the trash, and all items that backup keys deleted or replaced.",
             "trash empty\ntrash empty --yes",
         )
         add_yes(empty)
@@ -224,7 +224,7 @@ class HistoryCommands:
 
     def _empty(self, args: argparse.Namespace) -> None:
         if args.kept:
-            raise UsageWrong(reason="trash empty deletes both the trash and the kept items, so it doesn't take --kept")
+            raise UsageWrong(reason="trash empty doesn't accept --kept, because it always deletes those items too")
         ShellTrash(self._session(), self._places()).empty(args.yes)
 
     def _remove(self, args: argparse.Namespace) -> None:

@@ -173,8 +173,9 @@ def _build_sync_parser() -> CommandParser:
         In your drive, changed files get a new version and deleted files go to the trash. On
         this computer, replaced and deleted files are kept for 30 days if there's room, and
         the summary says where. If there's a conflict, such as a file where a folder is
-        needed, the item is left unchanged and the sync fails. With --delete, it's replaced,
-        unless it's a special file or a symlink that points outside the folder.
+        needed, the item is left unchanged and the sync fails. With --delete, the conflicting
+        item is replaced, unless it's a special file or a symlink that points outside the
+        folder.
         """,
         """
         sync ~/photos drive:/photos
@@ -207,7 +208,7 @@ def _build_sync_parser() -> CommandParser:
     parser.add_argument(
         "--yes",
         action="store_true",
-        help="use --delete even if SOURCE is empty, and don't ask if there's no room to keep the old files",
+        help="allow --delete even if SOURCE is empty, and skip confirmation if there's no room to keep the old files",
     )
     parser.add_argument("--json", action="store_true", help="print the differences and the result as JSON")
     _add_flush(parser)

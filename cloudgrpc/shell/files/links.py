@@ -45,9 +45,8 @@ class ShellLinks:
                 more = ", ..." if preview.withheld_count > len(preview.withheld_names) else ""
                 names = render.printable(", ".join(preview.withheld_names) + more)
                 print(f"Visitors can't download these files, as they may contain a location: {names}", file=sys.stderr)
-                terminal.print_hint(
-                    f"To allow them, run: links change {link.link_id[:SHORT_ID_LENGTH]} --no-hide-position"
-                )
+                command = f"links change {link.link_id[:SHORT_ID_LENGTH]} --no-hide-position"
+                terminal.print_hint(f"To share them with their locations, run: {command}")
             if preview.is_partly_checked:
                 print("Not all files were checked for locations that can't be removed.", file=sys.stderr)
 

@@ -50,9 +50,7 @@ class ShellTrash:
         if rows:
             StreamTable(["ID", "Size", "Deleted", "Expires", "Path"], right=["Size"]).add(rows)
         else:
-            print(
-                "Nothing that a backup key deleted or replaced is being kept." if self._kept else "The trash is empty."
-            )
+            print("There are no items from backup keys to restore." if self._kept else "The trash is empty.")
         if terminal.can_hint() and (hints := self._list_hints(has_rows=bool(rows))):
             terminal.print_hint(*hints)
 

@@ -118,7 +118,7 @@ export function KeyFields({ folders = [] }: { folders?: string[] }): JSX.Element
           </label>
           <p class="hint" id="key-backups-hint">
             {t(
-              "Files deleted or replaced with this key skip the trash, so they don't use your storage. You can restore them for up to 7 days, if you have free storage. Only choose this option for apps that keep their own history, such as restic.",
+              "Files deleted or replaced with this key skip the trash, so they don't use your storage. You can restore them for up to 7 days, as long as you have enough unused storage. Only choose this option for apps that keep their own history, such as restic.",
             )}
           </p>
         </div>

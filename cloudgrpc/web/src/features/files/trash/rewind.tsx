@@ -33,7 +33,7 @@ const HEADINGS = {
   lost: msg("Can't be restored: {what}"),
   kept: msg("New photos and videos will be kept: {what}"),
   withheld: msg("Will be skipped for privacy: {what}"),
-  backup: msg("Changes by backup apps will be kept: {what}"),
+  backup: msg("Changes made by backup apps won't be undone: {what}"),
 } as const;
 
 /** The actions that change something. The others leave the file as it is. */

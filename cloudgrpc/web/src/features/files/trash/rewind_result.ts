@@ -12,6 +12,6 @@ export function resultText(counts: Counts, failed: number): string {
   if (lost) sentences.push(t("Items that couldn't be restored: {n}.", { n: lost }));
   if (failed) sentences.push(t("Changes that failed: {n}.", { n: failed }));
   if (kept) sentences.push(t("New photos and videos were kept."));
-  if (backup) sentences.push(t("Changes by backup apps were kept."));
+  if (backup) sentences.push(t("Changes made by backup apps weren't undone."));
   return sentences.join(" ");
 }

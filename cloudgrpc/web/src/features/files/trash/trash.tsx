@@ -142,8 +142,8 @@ function TrashList({ keptOnly }: { keptOnly: boolean }): JSX.Element {
                   {t(
                     keptOnly
                       ? plural(
-                        "Files that a backup app deletes or replaces are kept for up to {n} day, if you have free storage. They only count towards your storage if you restore them.",
-                        "Files that a backup app deletes or replaces are kept for up to {n} days, if you have free storage. They only count towards your storage if you restore them.",
+                        "Files that a backup app deletes or replaces are kept for up to {n} day, as long as you have enough unused storage. They only count towards your storage if you restore them.",
+                        "Files that a backup app deletes or replaces are kept for up to {n} days, as long as you have enough unused storage. They only count towards your storage if you restore them.",
                       )
                       : plural(
                         "Deleted files are kept for {n} day and count towards your storage. They're using {size}.",
