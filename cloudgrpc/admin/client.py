@@ -325,6 +325,15 @@ class AdminClient:
         node: pb.NodeInfo = self._gateway.call(self._admin.ChangeNode, request).node
         return node
 
+    def preview_drain(self, node_id: str) -> list[pb.NodeInfo]:
+        """Return all nodes, with a forecast of this one's drain."""
+        request = pb.ListNodesRequest(admin_key=self._key, preview_drain=node_id)
+        return list(self._gateway.call(self._admin.ListAllNodes, request, COUNT_TIMEOUT_S).nodes)
+
+    def readmit(self, node_id: str) -> None:
+        request = pb.ChangeNodeRequest(admin_key=self._key, node_id=node_id, readmit=True)
+        self._gateway.call(self._admin.ChangeNode, request)
+
     def remove(self, node_id: str, *, lost: bool, dry_run: bool = False) -> pb.RemoveNodeResponse:
         request = pb.RemoveNodeRequest(admin_key=self._key, node_id=node_id, lost=lost, dry_run=dry_run)
         return self._gateway.call(self._admin.RemoveNode, request, COUNT_TIMEOUT_S)

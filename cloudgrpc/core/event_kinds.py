@@ -772,6 +772,9 @@ class NodeUndrained(NodeEvent):
 class NodeDrained(NodeEvent):
     code = "node.drained"
     words = "{node_id} is empty and can be removed"
+class NodeReadmitted(NodeEvent):
+    code = "node.readmitted"
+    words = "{node_id} was readmitted, so its data folder can rejoin to be drained"
 class NodeRemovedEvent(NodeEvent):
     code = "node.removed"
     words = (

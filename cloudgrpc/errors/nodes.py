@@ -63,10 +63,27 @@ class NodeRemoved(NotNow):
     code = "node_removed"
     words = "An admin removed node {node_id} and this data folder from the cluster."
     hint = (
-        "To add it back as a new, empty node, move its folder elsewhere and start it again. If you use certificates, "
-        "it also needs a new join code: {cloudgrpc:certs invite ID}"
+        "To recover its files, run: {cloudgrpc:admin node readmit ID}   To add it back as a new, empty node, move its "
+        "folder elsewhere and start it again. If you use certificates, it also needs a new join code: "
+        "{cloudgrpc:certs invite ID}"
     )
     shown_in = Shown.IN_ENGLISH
+    node_id: str
+
+
+class NodeNotRemoved(Missing):
+    code = "node_not_removed"
+    words = "No node named {node_id} has been removed."
+    hint = "List the removed nodes with: {cloudgrpc:admin --events --type node.removed}"
+    shown_in = Shown.CONSOLE
+    node_id: str
+
+
+class NodeNameReused(NotNow):
+    code = "node_name_reused"
+    words = "A different data folder now uses the name {node_id}. Drain and remove that node first."
+    hint = "Drain it with: {cloudgrpc:admin node drain $node_id}"
+    shown_in = Shown.CONSOLE
     node_id: str
 
 

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: b41eadc70f95725da2992651bfb133e9ceb8a155b80db455c73a007b2be83feb
+# sha256 of the proto: 2bcd25627600140cc7b3021633d3f6e89e94b1733059cdcff6e4826b47b4cfab

@@ -11629,6 +11629,7 @@ class RegisterNodeRequest(_message.Message):
     OPENS_TUNNELS_FIELD_NUMBER: _builtins.int
     CLOCK_ID_FIELD_NUMBER: _builtins.int
     PROGRAM_FIELD_NUMBER: _builtins.int
+    PROCESS_ID_FIELD_NUMBER: _builtins.int
     node_id: _builtins.str
     host: _builtins.str
     port: _builtins.int
@@ -11650,6 +11651,8 @@ class RegisterNodeRequest(_message.Message):
     opens_tunnels: _builtins.bool
     """if true, the gateway tests host and port before it responds"""
     clock_id: _builtins.str
+    """as in HeartbeatRequest"""
+    process_id: _builtins.int
     """as in HeartbeatRequest"""
     @_builtins.property
     def problem(self) -> Global___Coded: ...
@@ -11675,10 +11678,11 @@ class RegisterNodeRequest(_message.Message):
         opens_tunnels: _builtins.bool = ...,
         clock_id: _builtins.str = ...,
         program: Global___NodeProgram | None = ...,
+        process_id: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["problem", b"problem", "program", b"program"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["chunk_count", b"chunk_count", "clock_id", b"clock_id", "cluster_id", b"cluster_id", "cpu_cores", b"cpu_cores", "host", b"host", "instance_id", b"instance_id", "metrics_address", b"metrics_address", "node_id", b"node_id", "opens_tunnels", b"opens_tunnels", "port", b"port", "problem", b"problem", "program", b"program", "read_only", b"read_only", "read_only_reason", b"read_only_reason", "storage_capacity", b"storage_capacity", "storage_used", b"storage_used", "zone", b"zone"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["chunk_count", b"chunk_count", "clock_id", b"clock_id", "cluster_id", b"cluster_id", "cpu_cores", b"cpu_cores", "host", b"host", "instance_id", b"instance_id", "metrics_address", b"metrics_address", "node_id", b"node_id", "opens_tunnels", b"opens_tunnels", "port", b"port", "problem", b"problem", "process_id", b"process_id", "program", b"program", "read_only", b"read_only", "read_only_reason", b"read_only_reason", "storage_capacity", b"storage_capacity", "storage_used", b"storage_used", "zone", b"zone"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -11756,6 +11760,7 @@ class HeartbeatRequest(_message.Message):
     KIT_FIELD_NUMBER: _builtins.int
     IS_STOPPING_FIELD_NUMBER: _builtins.int
     STORES_ON_DISK_FIELD_NUMBER: _builtins.int
+    PROCESS_ID_FIELD_NUMBER: _builtins.int
     node_id: _builtins.str
     storage_used: _builtins.int
     chunk_count: _builtins.int
@@ -11778,6 +11783,8 @@ class HeartbeatRequest(_message.Message):
     """the node is about to stop, so the gateway sends its pending changes before it responds"""
     stores_on_disk: _builtins.bool
     """false for an object store; always false up to 0.7.0"""
+    process_id: _builtins.int
+    """a random number that changes whenever the node starts; 0 up to 0.9.0"""
     @_builtins.property
     def problem(self) -> Global___Coded:
         """read_only_reason in coded form; not sent by nodes before 0.4.0"""
@@ -11812,10 +11819,11 @@ class HeartbeatRequest(_message.Message):
         kit: Global___HeldKit | None = ...,
         is_stopping: _builtins.bool = ...,
         stores_on_disk: _builtins.bool = ...,
+        process_id: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["kit", b"kit", "problem", b"problem", "program", b"program"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["authorities_digest", b"authorities_digest", "chunk_count", b"chunk_count", "clock_id", b"clock_id", "clock_us", b"clock_us", "gateway_host", b"gateway_host", "instance_id", b"instance_id", "is_stopping", b"is_stopping", "kit", b"kit", "node_id", b"node_id", "problem", b"problem", "program", b"program", "read_only", b"read_only", "read_only_reason", b"read_only_reason", "refused", b"refused", "storage_capacity", b"storage_capacity", "storage_used", b"storage_used", "stores_on_disk", b"stores_on_disk"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["authorities_digest", b"authorities_digest", "chunk_count", b"chunk_count", "clock_id", b"clock_id", "clock_us", b"clock_us", "gateway_host", b"gateway_host", "instance_id", b"instance_id", "is_stopping", b"is_stopping", "kit", b"kit", "node_id", b"node_id", "problem", b"problem", "process_id", b"process_id", "program", b"program", "read_only", b"read_only", "read_only_reason", b"read_only_reason", "refused", b"refused", "storage_capacity", b"storage_capacity", "storage_used", b"storage_used", "stores_on_disk", b"stores_on_disk"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -14830,6 +14838,7 @@ class ChangeNodeRequest(_message.Message):
     LIMIT_BYTES_FIELD_NUMBER: _builtins.int
     TRUST_FIELD_NUMBER: _builtins.int
     UPGRADE_FIELD_NUMBER: _builtins.int
+    READMIT_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     node_id: _builtins.str
     limit_bytes: _builtins.int
@@ -14838,6 +14847,8 @@ class ChangeNodeRequest(_message.Message):
     """trust the node again"""
     upgrade: _builtins.bool
     """queue the node for an upgrade to the offered version, or cancel the upgrade"""
+    readmit: _builtins.bool
+    """let a removed node's data folder rejoin to be drained; the other fields are ignored"""
     def __init__(
         self,
         *,
@@ -14846,10 +14857,11 @@ class ChangeNodeRequest(_message.Message):
         limit_bytes: _builtins.int | None = ...,
         trust: _builtins.bool = ...,
         upgrade: _builtins.bool | None = ...,
+        readmit: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_limit_bytes", b"_limit_bytes", "_upgrade", b"_upgrade", "limit_bytes", b"limit_bytes", "upgrade", b"upgrade"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_limit_bytes", b"_limit_bytes", "_upgrade", b"_upgrade", "admin_key", b"admin_key", "limit_bytes", b"limit_bytes", "node_id", b"node_id", "trust", b"trust", "upgrade", b"upgrade"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_limit_bytes", b"_limit_bytes", "_upgrade", b"_upgrade", "admin_key", b"admin_key", "limit_bytes", b"limit_bytes", "node_id", b"node_id", "readmit", b"readmit", "trust", b"trust", "upgrade", b"upgrade"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__limit_bytes: _TypeAlias = _typing.Literal["limit_bytes"]  # noqa: Y015
     _WhichOneofArgType__limit_bytes: _TypeAlias = _typing.Literal["_limit_bytes", b"_limit_bytes"]  # noqa: Y015
@@ -14957,12 +14969,35 @@ Global___RemoveNodeRequest: _TypeAlias = RemoveNodeRequest  # noqa: Y015
 class RemoveNodeResponse(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
+    @_typing.final
+    class FilesByOfflineNodeEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
+
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        value: _builtins.int
+        def __init__(
+            self,
+            *,
+            key: _builtins.str = ...,
+            value: _builtins.int = ...,
+        ) -> None: ...
+        _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
+
     SUCCESS_FIELD_NUMBER: _builtins.int
     MESSAGE_FIELD_NUMBER: _builtins.int
     COPIES_FIELD_NUMBER: _builtins.int
     CHUNKS_LOST_FIELD_NUMBER: _builtins.int
     FILES_LOST_FIELD_NUMBER: _builtins.int
     FILES_FIELD_NUMBER: _builtins.int
+    FILES_AT_RISK_FIELD_NUMBER: _builtins.int
+    FILES_BY_OFFLINE_NODE_FIELD_NUMBER: _builtins.int
+    NODES_UNCHECKED_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     message: _builtins.str
     copies: _builtins.int
@@ -14970,9 +15005,19 @@ class RemoveNodeResponse(_message.Message):
     chunks_lost: _builtins.int
     """chunks with no other good copy"""
     files_lost: _builtins.int
+    files_at_risk: _builtins.int
+    """files whose only other copies are on offline nodes"""
     @_builtins.property
     def files(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """a sample of the lost files, each with its owner and path"""
+
+    @_builtins.property
+    def files_by_offline_node(self) -> _containers.ScalarMap[_builtins.str, _builtins.int]:
+        """how many of those files each offline node has a copy of"""
+
+    @_builtins.property
+    def nodes_unchecked(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """online nodes whose copies are still being compared with the database"""
 
     def __init__(
         self,
@@ -14983,10 +15028,13 @@ class RemoveNodeResponse(_message.Message):
         chunks_lost: _builtins.int = ...,
         files_lost: _builtins.int = ...,
         files: _abc.Iterable[_builtins.str] | None = ...,
+        files_at_risk: _builtins.int = ...,
+        files_by_offline_node: _abc.Mapping[_builtins.str, _builtins.int] | None = ...,
+        nodes_unchecked: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["chunks_lost", b"chunks_lost", "copies", b"copies", "files", b"files", "files_lost", b"files_lost", "message", b"message", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["chunks_lost", b"chunks_lost", "copies", b"copies", "files", b"files", "files_at_risk", b"files_at_risk", "files_by_offline_node", b"files_by_offline_node", "files_lost", b"files_lost", "message", b"message", "nodes_unchecked", b"nodes_unchecked", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -15000,7 +15048,7 @@ class StartRepairRequest(_message.Message):
     NOW_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     now: _builtins.bool
-    """don't wait for nodes that have only just gone offline"""
+    """compare the nodes with the database, and don't wait for nodes that have only just gone offline"""
     def __init__(
         self,
         *,
@@ -15025,10 +15073,15 @@ class StartRepairResponse(_message.Message):
     MESSAGE_FIELD_NUMBER: _builtins.int
     CHUNKS_MISSING_FIELD_NUMBER: _builtins.int
     CHUNKS_LOST_FIELD_NUMBER: _builtins.int
+    NODES_UNCHECKED_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     message: _builtins.str
     chunks_missing: _builtins.int
     chunks_lost: _builtins.int
+    @_builtins.property
+    def nodes_unchecked(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """with now: online nodes that are still being compared with the database"""
+
     def __init__(
         self,
         *,
@@ -15036,10 +15089,11 @@ class StartRepairResponse(_message.Message):
         message: _builtins.str = ...,
         chunks_missing: _builtins.int = ...,
         chunks_lost: _builtins.int = ...,
+        nodes_unchecked: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["chunks_lost", b"chunks_lost", "chunks_missing", b"chunks_missing", "message", b"message", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["chunks_lost", b"chunks_lost", "chunks_missing", b"chunks_missing", "message", b"message", "nodes_unchecked", b"nodes_unchecked", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -19168,18 +19222,22 @@ class ListNodesRequest(_message.Message):
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
     PROBE_FIELD_NUMBER: _builtins.int
+    PREVIEW_DRAIN_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     probe: _builtins.bool
     """also probe idle nodes in the next run, so that a later request shows whether they still respond"""
+    preview_drain: _builtins.str
+    """a node whose drain_ fields should be set as if it were being drained"""
     def __init__(
         self,
         *,
         admin_key: _builtins.str = ...,
         probe: _builtins.bool = ...,
+        preview_drain: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "probe", b"probe"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "preview_drain", b"preview_drain", "probe", b"probe"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -19195,6 +19253,7 @@ class ListNodesResponse(_message.Message):
     NODES_FIELD_NUMBER: _builtins.int
     OFFERED_VERSION_FIELD_NUMBER: _builtins.int
     UPGRADE_LINE_FIELD_NUMBER: _builtins.int
+    REMOVED_NODE_IDS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     offered_version: _builtins.str
     """version of the release that nodes can download; empty if this server doesn't have one"""
@@ -19202,6 +19261,10 @@ class ListNodesResponse(_message.Message):
     """command to upgrade a node's machine manually"""
     @_builtins.property
     def nodes(self) -> _containers.RepeatedCompositeFieldContainer[Global___NodeInfo]: ...
+    @_builtins.property
+    def removed_node_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """removed nodes that can be readmitted with ChangeNode"""
+
     def __init__(
         self,
         *,
@@ -19209,10 +19272,11 @@ class ListNodesResponse(_message.Message):
         nodes: _abc.Iterable[Global___NodeInfo] | None = ...,
         offered_version: _builtins.str = ...,
         upgrade_line: _builtins.str = ...,
+        removed_node_ids: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["nodes", b"nodes", "offered_version", b"offered_version", "success", b"success", "upgrade_line", b"upgrade_line"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["nodes", b"nodes", "offered_version", b"offered_version", "removed_node_ids", b"removed_node_ids", "success", b"success", "upgrade_line", b"upgrade_line"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -19264,6 +19328,9 @@ class NodeInfo(_message.Message):
     UPGRADE_FIELD_NUMBER: _builtins.int
     UPGRADE_REASON_FIELD_NUMBER: _builtins.int
     LAST_ANSWER_FIELD_NUMBER: _builtins.int
+    DRAIN_COPIES_WANTED_FIELD_NUMBER: _builtins.int
+    DRAIN_COPIES_BEFORE_FIELD_NUMBER: _builtins.int
+    DRAIN_BYTES_SHORT_FIELD_NUMBER: _builtins.int
     node_id: _builtins.str
     host: _builtins.str
     port: _builtins.int
@@ -19331,6 +19398,14 @@ class NodeInfo(_message.Message):
     """why the upgrade failed"""
     last_answer: _builtins.str
     """when a gateway last recorded that it could read from the node"""
+    drain_copies_wanted: _builtins.int
+    """The next three fields are only set for a draining node, or for the node named in preview_drain.
+    number of copies of each chunk without this node
+    """
+    drain_copies_before: _builtins.int
+    """the same, with this node"""
+    drain_bytes_short: _builtins.int
+    """the other online nodes need at least this much more space to finish the drain"""
     @_builtins.property
     def problem(self) -> Global___Coded:
         """reason in coded form"""
@@ -19380,10 +19455,13 @@ class NodeInfo(_message.Message):
         upgrade: _builtins.str = ...,
         upgrade_reason: _builtins.str = ...,
         last_answer: _builtins.str = ...,
+        drain_copies_wanted: _builtins.int = ...,
+        drain_copies_before: _builtins.int = ...,
+        drain_bytes_short: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["problem", b"problem"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["chunk_count", b"chunk_count", "collecting", b"collecting", "copies_left", b"copies_left", "copies_stuck", b"copies_stuck", "cpu_cores", b"cpu_cores", "distrusted_since", b"distrusted_since", "drain_seconds_left", b"drain_seconds_left", "draining_since", b"draining_since", "earned", b"earned", "error_rate", b"error_rate", "failure_zone", b"failure_zone", "health_score", b"health_score", "heartbeat_age_s", b"heartbeat_age_s", "host", b"host", "instance_id", b"instance_id", "inventory_at", b"inventory_at", "last_answer", b"last_answer", "last_heartbeat", b"last_heartbeat", "latency_ms", b"latency_ms", "limit_bytes", b"limit_bytes", "metrics_address", b"metrics_address", "node_id", b"node_id", "offered_bytes", b"offered_bytes", "offline_since", b"offline_since", "port", b"port", "problem", b"problem", "read_bytes_s", b"read_bytes_s", "reason", b"reason", "registered_at", b"registered_at", "scrub_bad", b"scrub_bad", "scrub_progress", b"scrub_progress", "scrubbed_at", b"scrubbed_at", "status", b"status", "storage_capacity", b"storage_capacity", "storage_used", b"storage_used", "unreachable", b"unreachable", "upgrade", b"upgrade", "upgrade_reason", b"upgrade_reason", "version", b"version", "way", b"way", "write_bytes_s", b"write_bytes_s", "zone", b"zone"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["chunk_count", b"chunk_count", "collecting", b"collecting", "copies_left", b"copies_left", "copies_stuck", b"copies_stuck", "cpu_cores", b"cpu_cores", "distrusted_since", b"distrusted_since", "drain_bytes_short", b"drain_bytes_short", "drain_copies_before", b"drain_copies_before", "drain_copies_wanted", b"drain_copies_wanted", "drain_seconds_left", b"drain_seconds_left", "draining_since", b"draining_since", "earned", b"earned", "error_rate", b"error_rate", "failure_zone", b"failure_zone", "health_score", b"health_score", "heartbeat_age_s", b"heartbeat_age_s", "host", b"host", "instance_id", b"instance_id", "inventory_at", b"inventory_at", "last_answer", b"last_answer", "last_heartbeat", b"last_heartbeat", "latency_ms", b"latency_ms", "limit_bytes", b"limit_bytes", "metrics_address", b"metrics_address", "node_id", b"node_id", "offered_bytes", b"offered_bytes", "offline_since", b"offline_since", "port", b"port", "problem", b"problem", "read_bytes_s", b"read_bytes_s", "reason", b"reason", "registered_at", b"registered_at", "scrub_bad", b"scrub_bad", "scrub_progress", b"scrub_progress", "scrubbed_at", b"scrubbed_at", "status", b"status", "storage_capacity", b"storage_capacity", "storage_used", b"storage_used", "unreachable", b"unreachable", "upgrade", b"upgrade", "upgrade_reason", b"upgrade_reason", "version", b"version", "way", b"way", "write_bytes_s", b"write_bytes_s", "zone", b"zone"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -7833,7 +7833,7 @@ class AdminServiceServicer:
     def ChangeNode(self, request, context):
         """--- Nodes and maintenance ---
 
-        Limit a node's capacity, or trust it again after it has failed proofs.
+        Limit a node's capacity, trust it again after it has failed proofs, or readmit a removed node.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -7905,7 +7905,8 @@ class AdminServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def CheckCluster(self, request, context):
-        """Compare the metadata with the chunks on the nodes, in both directions. Nothing is changed.
+        """Compare the metadata with the chunks on the nodes, in both directions. Missing and rediscovered copies are
+        recorded, so that repair can use them.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -2565,7 +2565,7 @@ class AdminServiceStub:
     ChangeNode: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeNodeRequest, _cloud_storage_pb2.ChangeNodeResponse]
     """--- Nodes and maintenance ---
 
-    Limit a node's capacity, or trust it again after it has failed proofs.
+    Limit a node's capacity, trust it again after it has failed proofs, or readmit a removed node.
     """
     DrainNode: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DrainNodeRequest, _cloud_storage_pb2.DrainNodeResponse]
     """Drain a node, so that it gets no new chunks and its copies move to other nodes. This can be undone."""
@@ -2590,7 +2590,9 @@ class AdminServiceStub:
     StartSearchDownloads: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.StartSearchDownloadsRequest, _cloud_storage_pb2.StartSearchDownloadsResponse]
     """Let content search download existing files from remote nodes and object stores, to read them in the background."""
     CheckCluster: _grpc.UnaryStreamMultiCallable[_cloud_storage_pb2.CheckClusterRequest, _cloud_storage_pb2.CheckClusterResponse]
-    """Compare the metadata with the chunks on the nodes, in both directions. Nothing is changed."""
+    """Compare the metadata with the chunks on the nodes, in both directions. Missing and rediscovered copies are
+    recorded, so that repair can use them.
+    """
     AnnounceExport: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AnnounceExportRequest, _cloud_storage_pb2.AnnounceExportResponse]
     """--- Exports ---
 
@@ -2798,7 +2800,7 @@ class AdminServiceAsyncStub(AdminServiceStub):
     ChangeNode: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeNodeRequest, _cloud_storage_pb2.ChangeNodeResponse]  # type: ignore[assignment]
     """--- Nodes and maintenance ---
 
-    Limit a node's capacity, or trust it again after it has failed proofs.
+    Limit a node's capacity, trust it again after it has failed proofs, or readmit a removed node.
     """
     DrainNode: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DrainNodeRequest, _cloud_storage_pb2.DrainNodeResponse]  # type: ignore[assignment]
     """Drain a node, so that it gets no new chunks and its copies move to other nodes. This can be undone."""
@@ -2823,7 +2825,9 @@ class AdminServiceAsyncStub(AdminServiceStub):
     StartSearchDownloads: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.StartSearchDownloadsRequest, _cloud_storage_pb2.StartSearchDownloadsResponse]  # type: ignore[assignment]
     """Let content search download existing files from remote nodes and object stores, to read them in the background."""
     CheckCluster: _aio.UnaryStreamMultiCallable[_cloud_storage_pb2.CheckClusterRequest, _cloud_storage_pb2.CheckClusterResponse]  # type: ignore[assignment]
-    """Compare the metadata with the chunks on the nodes, in both directions. Nothing is changed."""
+    """Compare the metadata with the chunks on the nodes, in both directions. Missing and rediscovered copies are
+    recorded, so that repair can use them.
+    """
     AnnounceExport: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AnnounceExportRequest, _cloud_storage_pb2.AnnounceExportResponse]  # type: ignore[assignment]
     """--- Exports ---
 
@@ -3352,7 +3356,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
     ) -> _typing.Union[_cloud_storage_pb2.ChangeNodeResponse, _abc.Awaitable[_cloud_storage_pb2.ChangeNodeResponse]]:
         """--- Nodes and maintenance ---
 
-        Limit a node's capacity, or trust it again after it has failed proofs.
+        Limit a node's capacity, trust it again after it has failed proofs, or readmit a removed node.
         """
 
     @_abc_1.abstractmethod
@@ -3437,7 +3441,9 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.CheckClusterRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_abc.Iterator[_cloud_storage_pb2.CheckClusterResponse], _abc.AsyncIterator[_cloud_storage_pb2.CheckClusterResponse]]:
-        """Compare the metadata with the chunks on the nodes, in both directions. Nothing is changed."""
+        """Compare the metadata with the chunks on the nodes, in both directions. Missing and rediscovered copies are
+        recorded, so that repair can use them.
+        """
 
     @_abc_1.abstractmethod
     def AnnounceExport(

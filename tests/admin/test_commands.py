@@ -244,7 +244,16 @@ def test_removing_lost_node_lists_lost_files_and_asks_for_confirmation_twice(tmp
         output = admin(cluster, "node", "remove", lost, "--lost", "--yes")
         assert f"Removed {lost}" in output
         assert "only copy.txt" in output
+        assert f"admin node readmit {lost}" in output
         assert cluster.rows("SELECT node_id FROM node") == [(other,)]
+
+        assert "admin node readmit" in admin(cluster, "check", exit_code=Exit.LOST)
+        admin(cluster, "node", "readmit", other, "--yes", exit_code=Exit.NOT_FOUND)
+        admin(cluster, "node", "readmit", lost, "--yes")
+        cluster.start_node(lost)
+        assert f"{lost} is empty" in admin(cluster, "node", "drain", lost, "--wait", "--yes")
+        admin(cluster, "node", "remove", lost, "--yes")
+        assert alice.download(alice.ls().files[0].file_id) == b"only copy"
 
 
 def test_repair_now_starts_immediately(site: LocalCluster, alice: GrpcUser) -> None:
@@ -290,8 +299,10 @@ def test_check_reports_missing_and_lost_copies_with_exit_codes(site: LocalCluste
     held[0].unlink()
     output = admin(site, "check", exit_code=Exit.MISSING)
     assert chunk in output
+    site.wait(lambda: site.rows(f"SELECT state FROM copy WHERE chunk_id = '{chunk}'") == [("good",)] * 2)
+    held = [site.chunk_files(node)[chunk] for node in site.holders(chunk)]
     for path in held:
-        path.unlink(missing_ok=True)
+        path.unlink()
     report = admin_json(site, "check", exit_code=Exit.LOST)
     assert report["summary"]["lost"] == 1
     assert any("checked.bin" in finding["subject"] + finding["message"] for finding in report["findings"])

@@ -120,7 +120,10 @@ def test_check_reports_missing_copies_and_lost_files(cluster: LocalCluster, alic
     assert [(finding.level, finding.subject) for finding in findings] == [("missing", f"chunk {chunk_id}")]
     assert "missing from node1" in findings[0].message
     assert (summary.missing, summary.lost) == (1, 0)
-    paths[1].rename(paths[1].with_suffix(".away"))
+    states = f"SELECT state FROM copy WHERE chunk_id = '{chunk_id}'"
+    cluster.wait(lambda: cluster.rows(states) == [("good",)] * 2, what="the repair")
+    for path in paths:
+        path.replace(path.with_suffix(".away"))
     findings, summary = run_check(cluster)
     assert [(finding.level, finding.subject) for finding in findings] == [
         ("lost", "alice@example.org: /a folder/lonely")
@@ -128,8 +131,6 @@ def test_check_reports_missing_copies_and_lost_files(cluster: LocalCluster, alic
     assert (summary.missing, summary.lost) == (0, 1)
     for path in paths:
         path.with_suffix(".away").rename(path)
-    # The check has recorded the loss, so the copies only count again once repair has verified them.
-    cluster.wait(lambda: cluster.run_round("replication") or not run_check(cluster)[0], what="the repair")
     assert_check_is_clean(cluster)
 
 

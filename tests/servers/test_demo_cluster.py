@@ -247,7 +247,7 @@ def test_ctrl_c_stops_all_children_and_files_survive_restart(demo: DemoClusterRu
 def test_removed_node_is_reported_once_and_not_restarted(demo: DemoClusterRun) -> None:
     message = "node2 was removed by an admin and won't be restarted.\nTo add it"
     with closing(sqlite3.connect(demo.data / "metadata.sqlite3", timeout=10)) as metadata:
-        metadata.execute("INSERT INTO removed_node SELECT instance_id, node_id, 1 FROM node WHERE node_id = 'node2'")
+        metadata.execute("INSERT INTO removed_node SELECT instance_id, node_id, 1, 0 FROM node WHERE node_id = 'node2'")
         metadata.execute("DELETE FROM copy WHERE node_id = 'node2'")
         metadata.execute("DELETE FROM node WHERE node_id = 'node2'")
         metadata.commit()

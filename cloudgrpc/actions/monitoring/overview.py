@@ -10,11 +10,15 @@ from cloudgrpc.core.monitoring import cluster_health, trends
 from cloudgrpc.core.monitoring.admin_warnings import ServerMoveInProgress, ServerReplaced
 from cloudgrpc.core.monitoring.cluster_health import AcceptedRisk, ClusterHealthInputs, NodeHealthInputs
 from cloudgrpc.core.monitoring.trends import ProgressSample
+from cloudgrpc.core.replication.drain import DrainForecast, forecast_drain
 from cloudgrpc.core.replication.placement import count_expected_copies
 from cloudgrpc.meta import connection
 from cloudgrpc.meta.accounts import overcommit, site
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.monitoring import overview, task_errors
+from cloudgrpc.meta.nodes import node_admin
+from cloudgrpc.meta.nodes.node_processes import DUPLICATE_WARNING_US
+from cloudgrpc.meta.replication import spread
 from cloudgrpc.system import clock
 from cloudgrpc.system.machine_clocks import read_clock_id
 
@@ -58,6 +62,7 @@ class NodeView:
     speeds: tuple[float, float]
     way: str
     earned: float
+    drain: DrainForecast
 
     @property
     def status(self) -> str:
@@ -224,9 +229,22 @@ class StatusCollector:
             database=f"PostgreSQL, {connection.describe_security(self._settings)}" if self._settings.host else "SQLite",
         )
 
-    async def nodes(self) -> list[NodeView]:
-        """Return all nodes, sorted by ID. Raises: DatabaseUnavailable."""
-        return [self._build_node_view(record) for record in await self._db.read(overview.list_node_records)]
+    async def nodes(self, preview_drain: str = "") -> list[NodeView]:
+        """Return all nodes, sorted by ID. Raises: DatabaseUnavailable.
+
+        Nodes that are being drained include a forecast, and so does the node named in `preview_drain`.
+        """
+        records = await self._db.read(overview.list_node_records)
+        node_ids = [item.state.node_id for item in records if item.copies_left or item.state.node_id == preview_drain]
+        forecasts = {}
+        if node_ids:
+            factor = self._nodes.settings.replication_factor
+            distribution = await self._db.read(spread.take_survey, factor, 0)
+            forecasts = {node_id: forecast_drain(distribution, node_id, factor) for node_id in node_ids}
+        return [self._build_node_view(item, forecasts.get(item.state.node_id, DrainForecast())) for item in records]
+
+    async def list_removed_nodes(self) -> list[str]:
+        return await self._db.read(node_admin.list_removed)
 
     def probe_nodes_soon(self) -> None:
         self._nodes.probe_soon()
@@ -242,7 +260,7 @@ class StatusCollector:
             return replace(inputs, disk=await self._local_disks.check_disk(inputs.node_id))
         return inputs
 
-    def _build_node_view(self, record: NodeRecord) -> NodeView:
+    def _build_node_view(self, record: NodeRecord, drain: DrainForecast) -> NodeView:
         """Build a node's view. If it's draining, also sample its progress to estimate the time remaining."""
         state = record.state
         left = record.copies_left
@@ -262,6 +280,7 @@ class StatusCollector:
             nodes.speeds(state),
             nodes.get_route(state),
             nodes.get_earned_share(state),
+            drain,
         )
 
 
@@ -283,4 +302,5 @@ def _to_node_facts(node: NodeView, *, has_proofs: bool) -> NodeHealthInputs:
         is_long_gone=node.record.silent_us > DAY_US,
         is_unproven=has_proofs and node.record.unproven_us > PROOF_OVERDUE_US,
         registered_at=state.registered_at,
+        is_duplicated=state.saw_duplicate_within(DUPLICATE_WARNING_US),
     )

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+import asyncio
 import logging
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.nodes.node_registration import check_capacity_limit
 from cloudgrpc.errors import NodeNotOffline
 from cloudgrpc.meta.monitoring import cluster_totals
 from cloudgrpc.meta.nodes import node_admin
-from cloudgrpc.meta.replication import scrubs
+from cloudgrpc.meta.replication import inventories, scrubs
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -20,6 +22,19 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.nodes.node_admin import DrainResult, NodeRemovalLoss
 
 log = logging.getLogger(__name__)
+
+# How long an immediate repair waits for the nodes to be compared with the database before it reports its counts.
+INVENTORY_WAIT_S = 10.0
+INVENTORY_POLL_S = 0.1
+
+
+@dataclass(frozen=True)
+class RepairStart:
+    """The numbers of under-replicated and lost chunks, and the nodes whose inventories could still change them."""
+
+    missing: int
+    lost: int
+    unchecked_ids: Sequence[str]
 
 
 class NodeAdmin:
@@ -42,6 +57,11 @@ class NodeAdmin:
         await self._db.run(node_admin.update_node, node_id, limit_bytes, admin.name, trusts=trusts, upgrade=upgrade)
         self._wake_maintenance()
 
+    async def readmit(self, admin: AdminIdentity, node_id: str) -> None:
+        """Let a removed node's data folder rejoin, to be drained. Raises: NodeNotRemoved, NodeNameReused."""
+        await self._db.run(node_admin.readmit, node_id, admin.name)
+        self._wake_maintenance()
+
     async def calculate_loss(self, node_id: str, *, is_lost: bool) -> NodeRemovalLoss:
         """Return what would be lost if the node were removed. Raises: NodeUnknown, NodeNotOffline.
 
@@ -60,6 +80,7 @@ class NodeAdmin:
 
         Raises: NodeUnknown, NodeNotEmpty, NodeNotOffline.
         """
+        risk = (await self.calculate_loss(node_id, is_lost=is_lost)).risk
         forgotten = 0
         after = ""
         # First delete the rows for copies that other nodes also have, in batches, outside the final transaction.
@@ -70,22 +91,34 @@ class NodeAdmin:
                 break
         loss = await self._db.run(node_admin.remove, node_id, admin.name, is_lost=is_lost, forgotten=forgotten)
         log.warning("%s was removed by %s, along with %d copies", node_id, admin.name, loss.copies)
+        # Other nodes may have files that were surplus until now.
+        await self._db.run(inventories.request_all)
         self._wake_maintenance()
-        return loss
+        return replace(loss, risk=risk)
 
-    async def repair(self, admin: AdminIdentity, *, is_immediate: bool) -> tuple[int, int]:
-        """Request a repair, and return the number of under-replicated chunks and the number of lost chunks.
+    async def repair(self, admin: AdminIdentity, *, is_immediate: bool) -> RepairStart:
+        """Request a repair.
 
-        If `is_immediate` is set, the repair doesn't wait for offline nodes to come back.
+        If `is_immediate` is set, the nodes are compared with the database, and repair doesn't wait for offline nodes.
         """
         await self._db.run(node_admin.request_repair, admin.name, is_immediate=is_immediate)
         self._wake_maintenance()
+        unchecked_ids = await self._wait_for_inventories() if is_immediate else []
         totals = await self._db.read(cluster_totals.count, self._nodes.settings.replication_factor)
-        return totals.missing, totals.lost
+        return RepairStart(totals.missing, totals.lost, unchecked_ids)
 
     async def scrub(self, admin: AdminIdentity, node_id: str) -> Sequence[str]:
         """Start a scrub on a node, or on all nodes if `node_id` is "". Return their IDs. Raises: NodeUnknown."""
         return await self._db.run(scrubs.request_pass, node_id, admin.name)
+
+    async def _wait_for_inventories(self) -> list[str]:
+        """Wait briefly for the requested inventories, and return the online nodes that haven't finished."""
+        self._nodes.inventory_requested.set()
+        for _ in range(round(INVENTORY_WAIT_S / INVENTORY_POLL_S)):
+            await asyncio.sleep(INVENTORY_POLL_S)
+            if not await self._db.read(inventories.list_unchecked_nodes):
+                break
+        return await self._db.read(inventories.list_unchecked_nodes)
 
     def _wake_maintenance(self) -> None:
         self._nodes.invalidate_view()

@@ -36,7 +36,7 @@ from cloudgrpc.errors import (
     PoolFull,
 )
 from cloudgrpc.meta.backups import restore_mode
-from cloudgrpc.meta.nodes import nodes
+from cloudgrpc.meta.nodes import node_processes, nodes
 from cloudgrpc.meta.replication import copies
 from cloudgrpc.system import clock
 from cloudgrpc.system.fair_semaphore import ACCOUNT
@@ -113,6 +113,7 @@ class NodeRegistry:
         self.settings = settings
         self.cluster_id = cluster_id
         self.repair_requested = asyncio.Event()
+        self.inventory_requested = asyncio.Event()
         # Whether each node that has sent this process a heartbeat stores on a disk, rather than in an object store.
         self.stores_on_disk: dict[str, bool] = {}
         self._db = database
@@ -218,6 +219,12 @@ class NodeRegistry:
         if is_back:
             log.info("%s is back online", node_id)
             self._on_node_recovered(node_id)
+
+    async def record_process(self, node: NodeState, process_id: str) -> None:
+        """Record which process sent a heartbeat, unless it's the one on record."""
+        is_recorded = node.saw_duplicate_within(node_processes.DUPLICATE_RECORD_INTERVAL_US)
+        if process_id not in {"", node.process_id} and not is_recorded:
+            await self._db.run(node_processes.record_process, node.node_id, process_id)
 
     async def view(self) -> dict[str, NodeState]:
         """Return all registered nodes by ID, cached for up to `VIEW_S` seconds."""

@@ -1,6 +1,7 @@
 """Check the metadata for inconsistencies, and compare it with the files on the nodes.
 
-It changes nothing, except that it records the losses it finds, so that clients send those files again.
+It records the missing copies that it finds, so that repair replaces them and clients send lost files again. Before it
+calls a chunk lost, it has the nodes verify any file of that chunk that they list.
 
 The nodes and the metadata both list chunk IDs in sorted order. The check reads all the lists in parallel, one ID range
 at a time, so its memory use doesn't grow with the number of chunks. Each difference is rechecked after a pause, because
@@ -15,22 +16,26 @@ import logging
 from collections import Counter
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, ParamSpec
 
+from cloudgrpc.actions.replication import found_copies
 from cloudgrpc.core.backups.node_backups import exclude_pieces
 from cloudgrpc.core.replication.consistency import GOOD, FindingLevel, find_under_replicated, find_unknown_files
-from cloudgrpc.errors import ChunkMissing, CloudError
-from cloudgrpc.meta.replication import consistency, copies
+from cloudgrpc.errors import CloudError
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.replication import consistency, inventories, orphans
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator
+    from collections.abc import AsyncIterator, Callable
 
     from cloudgrpc.actions.nodes.nodes import NodeClient, NodeRegistry
-    from cloudgrpc.core.replication.consistency import ChunkDiscrepancy, ChunkIdRange, RecordedChunk
+    from cloudgrpc.core.replication.consistency import ChunkDiscrepancy, ChunkIdRange
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.nodes.nodes import NodeState
 
 log = logging.getLogger(__name__)
+
+P = ParamSpec("P")
 
 # The number of chunk IDs requested from a node at a time.
 PAGE = 2_000
@@ -186,21 +191,61 @@ class ConsistencyCheck:
         rows = await self._db.read(consistency.read_ids, sorted(ids))
         # Otherwise, a chunk that was moved to a new node would appear to be missing.
         await self._add_new_nodes(lists)
+        listed_at = await self._db.read(now)
         relisted = await lists.list_again(after, id_range.last)
         either = {node_id: (before.get(node_id, set()) | listed) & ids for node_id, listed in relisted.items()}
         both = {node_id: before.get(node_id, set()) & listed & ids for node_id, listed in relisted.items()}
+        await self._record_missing(rows, either, listed_at)
+        await self._verify_listed(lists, rows, either, elsewhere)
         for mismatch in [*find_under_replicated(rows, either, wanted, elsewhere), *find_unknown_files(rows, both)]:
-            if mismatch.level is FindingLevel.LOST:
-                await self._record_loss(mismatch.chunk_id, rows.chunks[mismatch.chunk_id])
+            if mismatch.level is FindingLevel.MISSING:
+                self._nodes.repair_requested.set()
             async for finding in self._report_mismatch(mismatch, counts):
                 yield finding
 
-    async def _record_loss(self, chunk_id: str, recorded: RecordedChunk) -> None:
-        # The check must finish even if the database can't be written to.
+    async def _record_missing(self, rows: ChunkIdRange, files: dict[str, set[str]], listed_at: int) -> None:
+        for node_id, listed in files.items():
+            recorded = {
+                key for key, chunk in rows.chunks.items() if chunk.is_needed and chunk.copies.get(node_id) == GOOD
+            }
+            if absent := recorded - listed:
+                await self._record(orphans.record_missing, node_id, absent, listed_at)
+
+    async def _verify_listed(
+        self, lists: _NodeLists, rows: ChunkIdRange, files: dict[str, set[str]], elsewhere: set[str]
+    ) -> None:
+        """Verify the listed files of chunks that have no readable copy, and add the intact ones to `rows`.
+
+        A node that can't verify its files is removed from `files`, so they count as unreachable instead of lost.
+        """
+        unreadable = {
+            chunk_id
+            for chunk_id, chunk in rows.chunks.items()
+            if not any(
+                state == GOOD and (chunk_id in files.get(node_id, ()) or node_id in elsewhere)
+                for node_id, state in chunk.copies.items()
+            )
+        }
+        for node_id, listed in list(files.items()):
+            if not (ids := sorted(listed & unreadable)):
+                continue
+            candidates = await self._db.read(inventories.find_needed, ids)
+            found: list[str] = []
+            try:
+                async for intact in found_copies.iter_intact(lists.get_store(node_id), candidates):
+                    found += intact
+                    await self._record(inventories.record_found, node_id, intact)
+            except CloudError as error:
+                lists.exclude(node_id, error)
+                del files[node_id]
+                found = ids
+            for chunk_id in found:
+                rows.chunks[chunk_id].copies[node_id] = GOOD
+
+    async def _record(self, change: Callable[P, object], *args: P.args, **kwargs: P.kwargs) -> None:
+        """Record a finding. The check must finish even if the database can't be written to."""
         with suppress(CloudError):
-            for node_id, state in recorded.copies.items():
-                if state == GOOD:
-                    await self._db.run(copies.mark_bad, chunk_id, node_id, ChunkMissing.code)
+            await self._db.run(change, *args, **kwargs)
 
     async def _report_mismatch(
         self, mismatch: ChunkDiscrepancy, counts: Counter[str]
@@ -267,6 +312,14 @@ class _NodeLists:
         lists = await asyncio.gather(*(self._list_until(node_id, after, last) for node_id in node_ids))
         return {node_id: ids for node_id, ids in zip(node_ids, lists, strict=True) if ids is not None}
 
+    def get_store(self, node_id: str) -> NodeClient:
+        return self._stores[node_id]
+
+    def exclude(self, node_id: str, error: CloudError) -> None:
+        log.info("check: %s: %s", node_id, error)
+        self._failures.append((node_id, str(error)))
+        del self._stores[node_id], self.seen[node_id]
+
     def take_failures(self) -> list[tuple[str, str]]:
         failures = self._failures
         self._failures = []
@@ -294,9 +347,7 @@ class _NodeLists:
         try:
             return exclude_pieces(await self._stores[node_id].page(after, PAGE))
         except CloudError as error:
-            log.info("check: %s: %s", node_id, error)
-            self._failures.append((node_id, str(error)))
-            del self._stores[node_id], self.seen[node_id]
+            self.exclude(node_id, error)
             return None
 
 

@@ -10,6 +10,7 @@ import math
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.actions.replication import found_copies
 from cloudgrpc.chunks.base import require_checksum
 from cloudgrpc.core.backups.node_backups import exclude_pieces
 from cloudgrpc.core.nodes import disk_spindown
@@ -17,9 +18,11 @@ from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, CloudError
 from cloudgrpc.meta.backups import restore_mode
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.nodes import nodes
-from cloudgrpc.meta.replication import orphans, scrubs
+from cloudgrpc.meta.replication import inventories, orphans, scrubs
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from cloudgrpc.actions.nodes.nodes import NodeRegistry
     from cloudgrpc.config import Upkeep
     from cloudgrpc.meta.db import Database
@@ -120,9 +123,8 @@ class GarbageCollector:
 
     async def _can_postpone(self, node: NodeState) -> bool:
         """Return whether a due inventory can wait: it's routine, hasn't started and would wake the node's disk."""
-        is_routine = node.inventory_at is not None and node.is_collecting
         if (
-            not is_routine
+            not (_is_routine(node) and node.is_collecting)
             or node.node_id in self._inventories
             or self._settings.inventory_s < disk_spindown.MIN_INTERVAL_S
         ):
@@ -150,10 +152,10 @@ class GarbageCollector:
     def _compute_files_per_run(self, node: NodeState, inventory: NodeInventory) -> float:
         """Return how many files to compare per run to spread an inventory over the period in which it's due.
 
-        There's no limit for an overdue inventory.
+        There's no limit for an inventory that's overdue or was requested.
         """
         left_s = ((node.inventory_at or 0) - node.read_at) / 1_000_000 + 2 * self._settings.inventory_s
-        if node.inventory_at is None or left_s <= self._settings.round_s:
+        if not _is_routine(node) or left_s <= self._settings.round_s:
             return math.inf
         return max(MIN_PAGES * PAGE, (node.chunk_count - inventory.files) * self._settings.round_s / left_s)
 
@@ -177,16 +179,28 @@ class GarbageCollector:
             log.warning("%d chunks are missing from %s", missing, node.node_id)
             inventory.missing += missing
             self._nodes.repair_requested.set()
+        if diff.changes_rows or not _is_routine(node):
+            await self._recover_unreadable(node, listed)
         inventory.after = last
         inventory.files += len(listed)
         inventory.unknown += diff.unknown
+
+    async def _recover_unreadable(self, node: NodeState, listed: Sequence[str]) -> None:
+        """Verify the listed files whose chunks have no good copy online, and record the intact ones as copies."""
+        unreadable = await self._db.read(inventories.find_unreadable, listed)
+        async for intact in found_copies.iter_intact(self._nodes.store(node), unreadable):
+            await self._db.run(inventories.record_found, node.node_id, intact)
+            self._nodes.repair_requested.set()
 
     async def _finish_inventory(self, inventory: NodeInventory) -> None:
         """Record a finished inventory. Stop all garbage collection on the node if too many files are unknown."""
         node = inventory.node
         files = inventory.files
         unknown = inventory.unknown
-        is_collecting = unknown <= files * MAX_UNKNOWN_RATIO
+        # A readmitted folder is expected to have unknown files: those that were deleted while it was away.
+        is_collecting = unknown <= files * MAX_UNKNOWN_RATIO or (
+            node.draining_at is not None and await self._db.read(nodes.is_readmitted, node.instance_id)
+        )
         if not is_collecting:
             log.error(
                 "%d of %d files on %s are unrecognised; nothing will be deleted from this node",
@@ -198,6 +212,9 @@ class GarbageCollector:
         # the copies from the node's previous folder as missing.
         if self._nodes.settings.proof_s and node.inventory_at and inventory.missing > files * MAX_MISSING_RATIO:
             await self._db.run(scrubs.record_loss, node.node_id)
+        if inventory.missing:
+            await self._db.run(inventories.request_where_copies_may_be, node.node_id)
+            self._nodes.inventory_requested.set()
         await self._db.run(
             nodes.record_inventory,
             node.node_id,
@@ -248,3 +265,8 @@ class GarbageCollector:
         await self._db.run(orphans.confirm_deleted, node.node_id, deleted)
         log.info("deleted %d unused chunks from %s", len(deleted), node.node_id)
         return len(deleted)
+
+
+def _is_routine(node: NodeState) -> bool:
+    """Return whether a node's next inventory is only due because of its schedule."""
+    return node.inventory_at is not None and node.inventory_asked_at is None

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import backup_file, common, restored_access
+from cloudgrpc.admin.views import node_text
 from cloudgrpc.core.units import format_size
 from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import DriveReplaced, Exit, Unexpected, UsageWrong
@@ -66,7 +67,8 @@ def build_parser(subcommand: str) -> CommandParser:
 def _check_parser() -> CommandParser:
     prog = f"cloudgrpc admin {CHECK}"
     description = """
-    Compare the metadata with the chunks on the nodes. Lost files are marked as damaged, and nothing else changes.
+    Compare the metadata with the chunks on the nodes. Missing copies are queued for repair, and lost files are marked
+    as damaged.
 
     Exit codes: 0 no problems, 3 copies are missing and repair will restore them, 4 data is lost, 1 the metadata is
     inconsistent or a node didn't respond.
@@ -210,6 +212,8 @@ def _show_summary(summary: pb.CheckSummary) -> None:
     for count, label in results:
         if count:
             print(f"{label}: {count:,}")
+    if summary.lost:
+        common.print_status(node_text.format_readmit_hint())
     if not any(count for count, _ in results[:-1]):
         print("No problems found.")
 
@@ -302,23 +306,35 @@ def _reconcile(client: AdminClient, args: argparse.Namespace) -> None:
     reply = _get_progress(client, args)
     if args.open and not args.force and reply.is_checking:
         reply = _wait_for_checks(client)
-    sides = _compare_sides(client) if reply.newer_state_at and not args.json else []
-    warning = [] if args.json and args.yes else restored_access.build_warning_lines(client)
-    if args.open and not reply.is_open:
-        lines = [*_reconcile_lines(reply), *sides, *warning, reply.message]
-        if reply.newer_state_at:
-            lines.append(_format_data_loss_warning(reply))
-        if not common.confirm_unless_yes(args, lines, "Allow writes again?"):
+    is_opening = args.open and not reply.is_open
+    warnings = []
+    if is_opening or not args.json:
+        sides = _compare_sides(client) if reply.newer_state_at else []
+        warnings = [*sides, *restored_access.build_warning_lines(client)]
+    if is_opening:
+        warnings += _list_opening_warnings(reply, args)
+        lines = [*_reconcile_lines(reply), reply.message]
+        if not common.confirm_unless_yes(args, lines, "Allow writes again?", warnings=warnings):
             return
         reply = client.reconcile_cluster(should_open=True, force=args.force)
     if args.json:
         render.print_json(_reconcile_to_json(reply))
         return
     if args.yes or not args.open:
-        for line in [*_reconcile_lines(reply), *sides, *warning]:
+        for line in [*_reconcile_lines(reply), *([] if is_opening else warnings)]:
             common.print_status(line)
     common.print_status(reply.message)
     _print_next_step(reply)
+
+
+def _list_opening_warnings(reply: pb.ReconcileClusterResponse, args: argparse.Namespace) -> list[str]:
+    """List the risks of allowing writes. With --yes, add those that are otherwise in the progress summary."""
+    warnings = [_format_data_loss_warning(reply)] if reply.newer_state_at else []
+    if args.yes and args.force and reply.nodes_waiting:
+        warnings.append(f"These nodes haven't been checked, so files may be missing: {', '.join(reply.nodes_waiting)}")
+    if args.yes and reply.chunks_lost:
+        warnings.append(f"{render.count(reply.files_lost, 'file')} can't be read. {node_text.format_readmit_hint()}")
+    return warnings
 
 
 def _check_reconcile_flags(args: argparse.Namespace) -> None:
@@ -394,11 +410,12 @@ def _print_next_step(reply: pb.ReconcileClusterResponse) -> None:
 def _use_nodes(client: AdminClient, args: argparse.Namespace) -> None:
     terminal.check_can_ask(args)
     lines = [
-        *([] if args.yes else _compare_sides(client)),
         "The database will be replaced with the state on the nodes, and everyone will be signed out.",
         "Payments and revocations will be kept, and you can bring back this database's files afterwards.",
     ]
-    if not common.confirm_unless_yes(args, lines, "Restore the state saved on the nodes?"):
+    if not common.confirm_unless_yes(
+        args, lines, "Restore the state saved on the nodes?", warnings=_compare_sides(client)
+    ):
         return
     reply = client.restore_newer_state(args.lost)
     if reply.keys_revoked:
@@ -432,7 +449,7 @@ def _reconcile_lines(reply: pb.ReconcileClusterResponse) -> list[str]:
         ("Backup date", render.local_time(reply.backup_made_at)),
         ("Other state", reply.newer_state_at and f"on the nodes, as of {render.local_time(reply.newer_state_at)}"),
         ("Nodes pending", ", ".join(reply.nodes_waiting) or "none; all nodes have been checked"),
-        ("Lost", lost if reply.chunks_lost else no_loss),
+        ("Not found" if reply.nodes_waiting and reply.chunks_lost else "Lost", lost if reply.chunks_lost else no_loss),
         ("Payments", _format_payment_summary(reply)),
     ]
     lines = [f"{label:<{LABEL_WIDTH}}{value}" for label, value in fields if value]
@@ -442,6 +459,8 @@ def _reconcile_lines(reply: pb.ReconcileClusterResponse) -> list[str]:
     unlisted_count = reply.files_lost - len(reply.files)
     if reply.files and unlisted_count > 0:
         lines.append(f"  ... and {unlisted_count:,} more")
+    if reply.chunks_lost:
+        lines.append(f"  {node_text.format_readmit_hint()}")
 
     lines += [f"  Campay reports {payment}, but its account or plan is unknown." for payment in reply.payments_unknown]
     return lines

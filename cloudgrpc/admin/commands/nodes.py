@@ -37,12 +37,13 @@ def _build_node_parser() -> CommandParser:
     prog = f"cloudgrpc admin {NODE}"
     parser = CommandParser(
         prog,
-        "Drain, remove, limit, trust or upgrade a storage node.",
+        "Drain, remove, readmit, limit, trust or upgrade a storage node.",
         f"""
         {prog} drain node3 --wait
         {prog} undrain node3
         {prog} remove node3
         {prog} remove node3 --lost
+        {prog} readmit node3
         {prog} limit node3 500GB
         """,
     )
@@ -64,6 +65,8 @@ def _build_node_parser() -> CommandParser:
     remove.add_argument(
         "--lost", action="store_true", help="treat the node and its chunks as lost; shows the affected files first"
     )
+    description = "Let a removed node rejoin with its old data folder, so that its files can be moved to other nodes."
+    _add_action(actions, "readmit", description, f"{prog} readmit node3").set_defaults(handler=_readmit)
     limit = _add_action(actions, "limit", "Limit how much storage a node can provide.", f"{prog} limit node3 500GB")
     limit.set_defaults(handler=_set_limits)
     limit.add_argument(
@@ -91,7 +94,9 @@ def _repair_parser() -> CommandParser:
     description = "Restore missing chunk copies now. The cluster also does this automatically."
     parser = CommandParser(prog, description, f"{prog}\n{prog} --now --yes")
     parser.set_defaults(handler=_repair)
-    parser.add_argument("--now", action="store_true", help="don't wait for nodes that just went offline")
+    parser.add_argument(
+        "--now", action="store_true", help="compare the nodes with the database, and don't wait for offline nodes"
+    )
     add_yes(parser)
     return parser
 
@@ -114,17 +119,14 @@ def _scrub_parser() -> CommandParser:
 def _drain(client: AdminClient, args: argparse.Namespace) -> None:
     """Start draining a node, or report on a drain in progress. With --wait, wait until it's empty."""
     terminal.check_can_ask(args)
-    nodes = {node.node_id: node for node in client.nodes()}
+    nodes = {node.node_id: node for node in client.preview_drain(args.node_id)}
     node = nodes.get(args.node_id) or client.node(args.node_id)
     lines = drain_preview(node, list(nodes.values()))
     if not node.draining_since:
-        if not common.confirm_unless_yes(args, lines, "Drain this node?"):
+        if not common.confirm_unless_yes(args, lines, "Drain this node?", warnings=list_drain_warnings(node)):
             return
         reply = client.drain(node.node_id)
         common.print_status(f"Draining {node.node_id}: {node_text.describe_drain(reply.node)}.")
-        if reply.copies_wanted < reply.copies_before:
-            copies = f"{reply.copies_wanted} instead of {reply.copies_before}"
-            print(f"There aren't enough nodes left, so the number of copies of each chunk will be {copies}.")
     else:
         common.print_status(
             f"{node.node_id} has been draining since {render.local_time(node.draining_since)}: "
@@ -147,6 +149,21 @@ def drain_preview(node: pb.NodeInfo, nodes: Sequence[pb.NodeInfo]) -> list[str]:
         format_node(node),
         f"Its copies will move to the other nodes ({accepting} currently accepting chunks). Files will stay readable.",
     ]
+
+
+def list_drain_warnings(node: pb.NodeInfo) -> list[str]:
+    """Describe what's wrong with a drain. `node` must come from `AdminClient.preview_drain`."""
+    warnings = []
+    if node.drain_copies_wanted < node.drain_copies_before:
+        copies = node_text.describe_remaining_copies(node)
+        warnings.append(f"There won't be enough nodes left, so each file will have {copies}.")
+    if node.drain_bytes_short:
+        size = format_size(node.drain_bytes_short)
+        warnings.append(
+            f"There's no room for its copies: the other online nodes need at least {size} more. The drain won't "
+            "finish until you add a node or free up space."
+        )
+    return warnings
 
 
 def _drain_progress(client: AdminClient, node_id: str) -> str:
@@ -194,11 +211,9 @@ def _set_limits(client: AdminClient, args: argparse.Namespace) -> None:
 
 
 def _trust(client: AdminClient, args: argparse.Namespace) -> None:
-    lines = [
-        format_node(client.node(args.node_id)),
-        "Its copies will count again, so extra copies on other nodes may be deleted.",
-    ]
-    if common.confirm_unless_yes(args, lines, "Trust this node?"):
+    lines = [format_node(client.node(args.node_id))]
+    warnings = ["Its copies will count again, so extra copies on other nodes may be deleted."]
+    if common.confirm_unless_yes(args, lines, "Trust this node?", warnings=warnings):
         common.print_status(format_node(client.change_node(args.node_id, trust=True)))
 
 
@@ -210,55 +225,107 @@ def _remove(client: AdminClient, args: argparse.Namespace) -> None:
     """
     terminal.check_can_ask(args)
     node = client.node(args.node_id)
-    preview = client.remove(node.node_id, lost=args.lost, dry_run=True)
-    if preview.copies and not args.lost:
-        raise NodeNotEmpty(node_id=node.node_id, copies=f"{preview.copies:,}")
-    if not common.confirm_unless_yes(
-        args, [format_node(node), *describe_loss(preview)], "Permanently remove this node from the cluster?"
-    ):
-        return
-    question = f"The files above will be permanently lost. Type {node.node_id} to continue: "
-    if preview.chunks_lost and not (args.yes or terminal.confirm_by_name(question, node.node_id)):
+    if not _confirm_removal(client, node, args):
         return
     result = client.remove(node.node_id, lost=args.lost)
-    common.print_status(
-        f"Removed {node.node_id} and revoked its certificates. Its data folder can't be used to rejoin the cluster."
-    )
+    common.print_status(f"Removed {node.node_id} and revoked its certificates.")
     if not result.copies:
         print("You can now stop the node. Keep its folder for three days, in case a restore needs chunks from it.")
         return
-    for line in describe_loss(result):
+    for line in describe_loss(result, node.node_id):
         common.print_status(line)
     common.print_status(
         f"Its copies will be restored on other nodes. To check progress, run: {format_command('admin --status')}"
     )
 
 
-def describe_loss(reply: pb.RemoveNodeResponse) -> list[str]:
-    """Describe the files that would be lost by removing the node."""
+def _confirm_removal(client: AdminClient, node: pb.NodeInfo, args: argparse.Namespace) -> bool:
+    """Show what a removal would lose and ask for confirmation. Ask again if that grows while the admin decides."""
+    confirmed = None
+    while True:
+        preview = client.remove(node.node_id, lost=args.lost, dry_run=True)
+        if preview.copies and not args.lost:
+            raise NodeNotEmpty(node_id=node.node_id, copies=f"{preview.copies:,}")
+        if confirmed is not None:
+            if preview.chunks_lost <= confirmed.chunks_lost and preview.files_at_risk <= confirmed.files_at_risk:
+                return True
+            print("The cluster has changed, and more files are now affected.")
+        loss = describe_loss(preview, node.node_id)
+        lines, warnings = ([], loss) if _is_risky(preview) else (loss, [])
+        question = "Remove this node from the cluster?"
+        if not common.confirm_unless_yes(args, [format_node(node), *lines], question, warnings=warnings):
+            return False
+        if args.yes:
+            return True
+        question = f"The files above will be lost. Type {node.node_id} to continue: "
+        if preview.chunks_lost and not terminal.confirm_by_name(question, node.node_id):
+            return False
+        confirmed = preview
+
+
+def _is_risky(reply: pb.RemoveNodeResponse) -> bool:
+    return bool(reply.chunks_lost or reply.files_at_risk or reply.nodes_unchecked)
+
+
+def describe_loss(reply: pb.RemoveNodeResponse, node_id: str) -> list[str]:
+    """Describe the files that removing the node would lose, and those that would depend on offline nodes."""
     if not reply.copies:
         return ["The node has no chunks."]
-    if not reply.chunks_lost:
-        return [f"All of its {reply.copies:,} copies also exist on other nodes. No files will be lost."]
-    summary = f"{reply.chunks_lost:,} of its {reply.copies:,} chunks have no intact copy on any other node"
-    unlisted = reply.files_lost - len(reply.files)
+    if not _is_risky(reply):
+        return [f"All of its {reply.copies:,} copies also exist on online nodes. No files will be lost."]
+    lines = []
+    if reply.chunks_lost:
+        summary = f"{reply.chunks_lost:,} of its {reply.copies:,} chunks have no intact copy on any other node"
+        unlisted = reply.files_lost - len(reply.files)
+        lines += [
+            f"{summary}. This will leave {render.count(reply.files_lost, 'file')} incomplete:",
+            *(f"  {file}" for file in reply.files),
+            *([f"  ... and {unlisted:,} more"] if unlisted > 0 else []),
+        ]
+    if reply.files_at_risk:
+        files = render.count(reply.files_at_risk, "file")
+        lines.append(f"{files} will depend on offline nodes, and will be lost if those nodes don't come back:")
+        lines += [
+            f"  {other_id}: {render.count(count, 'file')}"
+            for other_id, count in sorted(reply.files_by_offline_node.items())
+        ]
+    return [*lines, *_describe_unchecked(reply.nodes_unchecked), node_text.format_readmit_hint(node_id)]
+
+
+def _describe_unchecked(node_ids: Sequence[str]) -> list[str]:
     return [
-        f"{summary}. This will leave {render.count(reply.files_lost, 'file')} permanently incomplete:",
-        *(f"  {file}" for file in reply.files),
-        *([f"  ... and {unlisted:,} more"] if unlisted > 0 else []),
+        f"{node_id} is still being compared with the database, so more copies may be missing." for node_id in node_ids
     ]
+
+
+def _readmit(client: AdminClient, args: argparse.Namespace) -> None:
+    lines = [f"{args.node_id} will be able to rejoin with its old data folder, and will then be drained."]
+    if not common.confirm_unless_yes(args, lines, "Readmit this node?"):
+        return
+    client.readmit(args.node_id)
+    common.print_status(f"Readmitted {args.node_id}. Start it with its old data folder, and it will be drained.")
+    common.print_status(
+        "Its old certificates are still revoked. If you use certificates, it needs a new join code: "
+        f"{format_command('certs invite', args.node_id)}"
+    )
+    common.print_status(
+        f"For a disk in the server itself, delete certs/{args.node_id}.crt from the data folder instead. It will get a "
+        "new certificate when you run setup again or restart serve."
+    )
 
 
 def _repair(client: AdminClient, args: argparse.Namespace) -> None:
     """Start repairing missing copies. With --now, also replace copies on nodes that just went offline."""
-    no_wait_note = " It won't wait for nodes that just went offline." if args.now else ""
+    no_wait_note = " It will compare the nodes with the database, and won't wait for offline nodes." if args.now else ""
     if not common.confirm_unless_yes(args, [f"The repair will start immediately.{no_wait_note}"], "Start repair?"):
         return
     reply = client.repair(args.now)
     missing = render.count(reply.chunks_missing, "chunk")
     print(f"Repair started: {missing} with too few copies, {reply.chunks_lost:,} with none.")
+    common.print_warnings(_describe_unchecked(reply.nodes_unchecked))
     if reply.chunks_lost:
         common.print_status(f"To see which files are lost, run: {format_command('admin check')}")
+        common.print_status(node_text.format_readmit_hint())
     else:
         common.print_status(f"To check progress, run: {format_command('admin --status')}")
 

@@ -70,11 +70,12 @@ def build_node_menu(node_id: str, client: AdminClient) -> Step:
 
 def _drain(client: AdminClient, node: pb.NodeInfo) -> Step:
     is_draining = bool(node.draining_since)
-    lines = (
-        [nodes.format_node(node), "Stop draining this node?"]
-        if is_draining
-        else [*nodes.drain_preview(node, client.nodes()), "Drain this node?"]
-    )
+    if is_draining:
+        lines = [nodes.format_node(node), "Stop draining this node?"]
+    else:
+        all_nodes = client.preview_drain(node.node_id)
+        node = next((info for info in all_nodes if info.node_id == node.node_id), node)
+        lines = [*nodes.drain_preview(node, all_nodes), *nodes.list_drain_warnings(node), "Drain this node?"]
     return _confirm(lines, lambda: client.drain(node.node_id, undrain=is_draining).message)
 
 
@@ -93,10 +94,10 @@ def _remove(client: AdminClient, node: pb.NodeInfo) -> Step:
     preview = remove(dry_run=True)
     if preview.copies and node.status != OFFLINE:
         raise NodeNotEmpty(node_id=node.node_id, copies=f"{preview.copies:,}")
-    lines = [nodes.format_node(node), *nodes.describe_loss(preview)]
+    lines = [nodes.format_node(node), *nodes.describe_loss(preview, node.node_id)]
     if not preview.chunks_lost:
-        return _confirm([*lines, "Permanently remove this node from the cluster?"], lambda: remove().message)
-    question = f"The files above will be permanently lost. Type {node.node_id} to continue:"
+        return _confirm([*lines, "Remove this node from the cluster?"], lambda: remove().message)
+    question = f"The files above will be lost. Type {node.node_id} to continue:"
     return InputStep([*lines, question], lambda typed: remove().message if typed == node.node_id else UNCHANGED)
 
 

@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING
 from cloudgrpc.admin.views import charts
 from cloudgrpc.core.nodes import upgrades
 from cloudgrpc.core.nodes.node_registration import INBOUND, TUNNEL
-from cloudgrpc.core.units import format_percent
+from cloudgrpc.core.units import format_percent, format_size
+from cloudgrpc.deployment import format_command
 from cloudgrpc.terminal.render import local_time, printable
 
 if TYPE_CHECKING:
@@ -125,15 +126,31 @@ def describe_drain(node: pb.NodeInfo) -> str:
     if not node.copies_left:
         return "empty and ready to remove"
     copies = "1 copy" if node.copies_left == 1 else f"{node.copies_left:,} copies"
+    notes = []
+    if node.drain_bytes_short:
+        notes.append(f"no room: the other online nodes need at least {format_size(node.drain_bytes_short)} more")
+    if node.drain_copies_wanted < node.drain_copies_before:
+        notes.append(f"each file will have {describe_remaining_copies(node)}")
     if not node.copies_stuck:
-        return f"{copies} to move, {charts.format_time_left(node.drain_seconds_left)}"
+        time_left = [] if node.drain_bytes_short else [charts.format_time_left(node.drain_seconds_left)]
+        return f"{copies} to move, {'; '.join([*time_left, *notes])}"
     stuck = (
         f"{node.copies_stuck:,} of which can't be moved"
         if node.copies_left > node.copies_stuck
         else "which can't be moved"
     )
     advice = "run admin check to list the damaged copies, then stop the node and remove it with --lost"
-    return f"{copies} remaining, {stuck} (damaged, with no good copy available); {advice}"
+    return "; ".join([f"{copies} remaining, {stuck} (damaged, with no good copy available)", *notes, advice])
+
+
+def describe_remaining_copies(node: pb.NodeInfo) -> str:
+    copies = "1 copy" if node.drain_copies_wanted == 1 else f"{node.drain_copies_wanted} copies"
+    return f"only {copies} instead of {node.drain_copies_before}"
+
+
+def format_readmit_hint(node_id: str = "ID") -> str:
+    command = format_command("admin node readmit", node_id)
+    return f"If you still have a removed node's disk, you can recover its files with: {command}"
 
 
 def describe_scrub(node: pb.NodeInfo, now: datetime) -> str:

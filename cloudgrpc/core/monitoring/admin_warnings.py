@@ -94,7 +94,10 @@ class DataLostWarning(AdminWarning):
     singular_words = "Data has been lost: {count} chunk has no good copies left."
     counted_by = "count"
     gravity = "critical"
-    hint = "To list the affected files, run: {cloudgrpc:admin check}"
+    hint = (
+        "To list the affected files, run: {cloudgrpc:admin check}   If you still have a removed node's disk, run: "
+        "{cloudgrpc:admin node readmit ID}"
+    )
     count: int
 
 
@@ -198,6 +201,13 @@ class NodeUsesOldHostname(AdminWarning):
     code = "former_name"
     words = "{node_id} may still be using an old hostname to reach the server."
     hint = "Before that hostname expires, upgrade the node or update its [node] gateways setting."
+
+
+class NodeDuplicated(AdminWarning):
+    code = "duplicate_node"
+    words = "{node_id} is running twice, from two copies of its data folder, so each may be missing chunks."
+    gravity = "critical"
+    hint = "Stop one of them and restart the other. Keep both folders until no copies are missing."
 
 
 class NodeOfflineWarning(AdminWarning):

@@ -79,6 +79,8 @@ class NodeHealthInputs:
     registered_at: int = 0
     # Only set if the node has a problem and its disk is in the gateway's machine.
     disk: LocalDisk | None = None
+    # Two processes are using the ID of this node's data folder.
+    is_duplicated: bool = False
 
     @property
     def fill(self) -> float:
@@ -294,7 +296,7 @@ def _diagnose_local_disk(node: NodeHealthInputs) -> admin_warnings.RootCauseWarn
 
 
 def _iter_node_warnings(node: NodeHealthInputs, inputs: ClusterHealthInputs) -> Iterator[AdminWarning]:
-    """Yield a node's most severe warning, plus another if garbage collection has stopped on the node.
+    """Yield a node's most severe warning, plus others if it's running twice or garbage collection has stopped on it.
 
     Garbage collection stops when a node has too many files that aren't in the database.
     """
@@ -304,6 +306,8 @@ def _iter_node_warnings(node: NodeHealthInputs, inputs: ClusterHealthInputs) -> 
         diagnosis.set_symptom(symptom)
     if warning := diagnosis or symptom:
         yield warning
+    if node.is_duplicated:
+        yield admin_warnings.NodeDuplicated(node_id=node.node_id)
     if not node.is_collecting:
         yield admin_warnings.TooManyStrayFiles(node_id=node.node_id)
 

@@ -49,6 +49,8 @@ class NodeRegistration:
     machine: str = ""
     # Detected by the gateway, not reported by the node.
     way: str = INBOUND
+    # See `identify_process`.
+    process_id: str = ""
 
 
 def validate_registration(
@@ -66,6 +68,7 @@ def validate_registration(
     zone: str = "",
     metrics_address: str = "",
     machine: str = "",
+    process_id: int = 0,
 ) -> NodeRegistration:
     """Validate a registering node's details and return them. Raises: InvalidField.
 
@@ -105,7 +108,13 @@ def validate_registration(
         zone=zone,
         metrics_address=metrics_address,
         machine=sanitise_line(machine),
+        process_id=identify_process(process_id, machine),
     )
+
+
+def identify_process(process_id: int, machine: str) -> str:
+    """Return an ID for a node's process. Nodes up to 0.9.0 don't send one, so their machine's boot ID is used."""
+    return f"{process_id:x}" if process_id else sanitise_line(machine)
 
 
 def check_capacity_limit(limit_bytes: int) -> None:

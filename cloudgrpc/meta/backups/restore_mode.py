@@ -315,6 +315,7 @@ def _build_reconciliation(row: Cluster, restored_at: int, *, sells: bool) -> Rec
     account were rebuilt from Campay's list. `sells` means the gateway has a Campay account.
     """
     waiting = Node.inventory_at.is_null() | (Node.inventory_at < restored_at)
+    waiting |= Node.is_online & Node.inventory_asked_at.is_null(False)
     nodes = rows(Node.select(Node.node_id).where(waiting).order_by(Node.node_id))
     ownerless = Payment.select().where(Payment.account_id == "", Payment.state == PaymentState.PROCESSING)
     unknown = [

@@ -220,6 +220,10 @@ def _build_wait_limits(max_durations: MaxDurations) -> list[TimestampLimit]:
         TimestampLimit(Node.distrusted_at),
         # Inventories would stop.
         TimestampLimit(Node.inventory_at),
+        # Inventories would repeat continuously.
+        TimestampLimit(Node.inventory_asked_at),
+        # The warning about a duplicate node would stay.
+        TimestampLimit(Node.duplicate_seen_at),
         # A range wouldn't be recounted.
         TimestampLimit(AuditRange.counted_at),
         # Proofs would stop.

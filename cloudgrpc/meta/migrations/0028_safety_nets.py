@@ -3,7 +3,17 @@
 from peewee import Database
 from playhouse.migrate import SchemaMigrator
 
+# Compare a node with the database when it starts, detect two processes with one folder, and readmit removed folders.
+NODE_STATEMENTS = [
+    "ALTER TABLE node ADD COLUMN inventory_asked_at BIGINT",
+    "ALTER TABLE node ADD COLUMN process_id TEXT NOT NULL DEFAULT ''",
+    "ALTER TABLE node ADD COLUMN former_process_id TEXT NOT NULL DEFAULT ''",
+    "ALTER TABLE node ADD COLUMN duplicate_seen_at BIGINT",
+    "ALTER TABLE removed_node ADD COLUMN is_readmitted BOOLEAN NOT NULL DEFAULT FALSE",
+]
+
 STATEMENTS = [
+    *NODE_STATEMENTS,
     "ALTER TABLE entry ADD COLUMN kept_at BIGINT",
     "ALTER TABLE entry ADD COLUMN kept_bytes BIGINT",
     "ALTER TABLE entry ADD COLUMN kept_entries BIGINT NOT NULL DEFAULT 0",

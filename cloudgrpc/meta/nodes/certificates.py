@@ -248,7 +248,7 @@ def rate_limit_key(node_id: str) -> str:
 
 
 def is_removed(serial: str) -> bool:
-    """Return whether a certificate was revoked because its node was removed.
+    """Return whether a certificate was revoked because its node was removed, and the node hasn't been readmitted.
 
     In that case, its `revoked_at` equals the node's `removed_at`.
     """
@@ -256,7 +256,7 @@ def is_removed(serial: str) -> bool:
         RemovedNode,
         on=(RemovedNode.node_id == Certificate.node_id) & (RemovedNode.removed_at == Certificate.revoked_at),
     )
-    return query.where(Certificate.serial == serial).exists()
+    return query.where(Certificate.serial == serial, ~RemovedNode.is_readmitted).exists()
 
 
 def _mark_offline(node_id: str, moment: int) -> None:

@@ -45,11 +45,12 @@ class Certificate(Table):
 
 
 class RemovedNode(Table):
-    """The data folder of a node that an admin removed. A node with this folder can never rejoin."""
+    """The data folder of a node that an admin removed. It can only rejoin if an admin readmits it."""
 
     instance_id = TextField(primary_key=True)
     node_id = TextField()
     removed_at = BigIntegerField()
+    is_readmitted = BooleanField(default=False)
 
 
 class Node(Table):
@@ -128,3 +129,11 @@ class Node(Table):
     # When the node last returned from a long absence, or 0 if it never has. See `core.nodes.absences`.
     absence_ended_at = BigIntegerField(default=0)
     proofs_lost = BigIntegerField(default=0)
+
+    # When an inventory was requested ahead of schedule. Null once one that started after that time has finished.
+    inventory_asked_at = BigIntegerField(null=True)
+    # The last two processes that used this data folder. See `node_processes`.
+    process_id = TextField(default="")
+    former_process_id = TextField(default="")
+    # When two processes were last seen using this data folder at the same time.
+    duplicate_seen_at = BigIntegerField(null=True)

@@ -1,8 +1,9 @@
-"""Let admins drain, limit, trust and remove nodes, and request a repair. Each change also records an event."""
+"""Let admins drain, limit, trust, remove and readmit nodes, and request a repair. Each change records an event."""
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from collections import Counter
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
 from peewee import SQL, fn
@@ -10,7 +11,7 @@ from peewee import SQL, fn
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.replication.placement import count_target_copies
 from cloudgrpc.core.replication.scrub import NodeProofHistory
-from cloudgrpc.errors import LastNode, NodeNotEmpty, NodeNotOffline, NodeUnknown
+from cloudgrpc.errors import LastNode, NodeNameReused, NodeNotEmpty, NodeNotOffline, NodeNotRemoved, NodeUnknown
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import is_postgres, locked, now, rows
 from cloudgrpc.meta.events import events
@@ -21,14 +22,14 @@ from cloudgrpc.meta.files.models import IS_CONTENT, Entry, Extent, Version
 from cloudgrpc.meta.models import Cluster
 from cloudgrpc.meta.nodes import certificates, nodes, upgrades
 from cloudgrpc.meta.nodes.models import Node, RemovedNode
-from cloudgrpc.meta.replication import audit, scrubs, tallies
+from cloudgrpc.meta.replication import audit, inventories, scrubs, tallies
 from cloudgrpc.meta.replication.models import Chunk, Copy, Stray
 from cloudgrpc.meta.replication.spread import NOT_GOOD
 from cloudgrpc.meta.replication.tallies import count_staying_nodes
 from cloudgrpc.meta.transfers.models import Receipt
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
 # The maximum number of lost files to list by name.
 MAX_LISTED_FILES = 20
@@ -49,6 +50,17 @@ class DrainResult:
 
 
 @dataclass(frozen=True)
+class NodeRemovalRisk:
+    """The files that would depend on offline nodes if a node were removed."""
+
+    files: int = 0
+    # How many of those files each offline node has a needed copy of.
+    files_by_node: Mapping[str, int] = field(default_factory=dict)
+    # Online nodes whose copies were counted, although they may have lost some since their last inventory.
+    unchecked_ids: Sequence[str] = ()
+
+
+@dataclass(frozen=True)
 class NodeRemovalLoss:
     """What removing a node would lose: all of its copies, and the chunks and files with no good copy elsewhere."""
 
@@ -57,6 +69,7 @@ class NodeRemovalLoss:
     files: int
     # The owners and paths of some of the lost files.
     names: Sequence[str]
+    risk: NodeRemovalRisk = field(default_factory=NodeRemovalRisk)
 
 
 def drain(node_id: str, factor: int, operator: str) -> DrainResult:
@@ -119,7 +132,7 @@ def update_node(
 
 def count_copies(node_id: str) -> int:
     """Count a node's copies, including chunks of uploads in progress and copies marked for deletion."""
-    return sum(
+    return _count_unlisted(node_id) + sum(
         int(table.select(fn.COUNT(SQL("*"))).where(node == node_id).scalar())
         for table, node in ((Copy, Copy.node), (Receipt, Receipt.node_id))
     )
@@ -157,7 +170,7 @@ def calculate_loss(node_id: str) -> NodeRemovalLoss:
     """Return what would be lost if the node were removed. Raises: NodeUnknown."""
     if Node.get_or_none(Node.node_id == tree.replace_nul(node_id)) is None:
         raise NodeUnknown(node_id=node_id)
-    return _calculate_loss(node_id)
+    return replace(_calculate_loss(node_id), risk=_calculate_risk(node_id))
 
 
 def delete_redundant_copies(node_id: str, after: str) -> tuple[int, str]:
@@ -184,9 +197,9 @@ def delete_redundant_copies(node_id: str, after: str) -> tuple[int, str]:
 def remove(node_id: str, operator: str, *, is_lost: bool, forgotten: int = 0) -> NodeRemovalLoss:
     """Remove an empty node or, if `is_lost` is set, an offline node and all of its copies.
 
-    The node's data folder can never rejoin, and its certificates and join codes are revoked. A concurrent upload keeps
-    its copies on other nodes, and fails if there aren't enough of them. `forgotten` is the number of copies that
-    `delete_redundant_copies` has already deleted.
+    The node's data folder can't rejoin until it's readmitted, and its certificates and join codes are revoked. A
+    concurrent upload keeps its copies on other nodes, and fails if there aren't enough of them. `forgotten` is the
+    number of copies that `delete_redundant_copies` has already deleted.
 
     Raises: NodeUnknown, NodeNotEmpty, NodeNotOffline.
     """
@@ -208,6 +221,8 @@ def remove(node_id: str, operator: str, *, is_lost: bool, forgotten: int = 0) ->
     Node.delete().where(Node.node_id == node_id).execute()
     now_us = now()
     RemovedNode.insert(instance_id=node.instance_id, node_id=node_id, removed_at=now_us).on_conflict_ignore().execute()
+    is_readmitted = (RemovedNode.node_id == node_id) & RemovedNode.is_readmitted
+    RemovedNode.update(is_readmitted=False, removed_at=now_us).where(is_readmitted).execute()
     serials, _ = certificates.revoke_credentials(node_id, now_us)
     removed = kinds.NodeRemovedEvent(
         node_id=node_id, copies=loss.copies, chunks_lost=loss.chunks, files_lost=loss.files, serials=serials
@@ -216,9 +231,37 @@ def remove(node_id: str, operator: str, *, is_lost: bool, forgotten: int = 0) ->
     return loss
 
 
+def readmit(node_id: str, operator: str) -> None:
+    """Let the folders that were removed under this name rejoin, to be drained. Their certificates stay revoked.
+
+    Raises: NodeNotRemoved, NodeNameReused.
+    """
+    node_id = tree.replace_nul(node_id)
+    node = locked(Node.select().where(Node.node_id == node_id)).first()
+    folders = list(RemovedNode.select().where(RemovedNode.node_id == node_id))
+    if not folders:
+        raise NodeNotRemoved(node_id=node_id)
+    if node is not None and node.instance_id not in {folder.instance_id for folder in folders}:
+        raise NodeNameReused(node_id=node_id)
+    if all(folder.is_readmitted for folder in folders):
+        return
+    RemovedNode.update(is_readmitted=True).where(RemovedNode.node_id == node_id).execute()
+    # A restore can bring back the row of a removed node.
+    if nodes.has_other_staying_node(node_id):
+        Node.update(draining_at=now()).where(Node.node_id == node_id, Node.draining_at.is_null()).execute()
+    events.record(kinds.NodeReadmitted(node_id=node_id), operator=operator)
+
+
+def list_removed() -> list[str]:
+    """Return the names of the removed nodes that haven't been readmitted."""
+    query = RemovedNode.select(RemovedNode.node_id).where(~RemovedNode.is_readmitted).distinct()
+    return sorted(node_id for (node_id,) in rows(query))
+
+
 def request_repair(operator: str, *, is_immediate: bool) -> None:
-    """Record an admin's repair request. If `is_immediate` is set, repair doesn't wait for offline nodes."""
+    """Record an admin's repair request. If `is_immediate` is set, compare all nodes and don't wait for any."""
     if is_immediate:
+        inventories.request_all()
         Cluster.update(repair_asked_at=now()).execute()
     events.record(kinds.RepairRequested(now=is_immediate), operator=operator)
 
@@ -234,7 +277,35 @@ def _lock_node(node_id: str) -> Any:
 def _has_copies(node_id: str) -> bool:
     copies = Copy.select().where(Copy.node == node_id)
     receipts = Receipt.select().where(Receipt.node_id == node_id)
-    return copies.exists() or receipts.exists()
+    return copies.exists() or receipts.exists() or _count_unlisted(node_id) > 0
+
+
+def _count_unlisted(node_id: str) -> int:
+    """Count the chunks in a readmitted folder until its first inventory ends, so that it doesn't look empty."""
+    query = Node.select(Node.chunk_count).join(RemovedNode, on=RemovedNode.instance_id == Node.instance_id)
+    is_unlisted = RemovedNode.is_readmitted & Node.inventory_at.is_null()
+    return int(query.where(Node.node_id == node_id, is_unlisted).scalar() or 0)
+
+
+def _calculate_risk(node_id: str) -> NodeRemovalRisk:
+    if not _has_copies(node_id):
+        return NodeRemovalRisk()
+    unchecked_ids = [other_id for other_id in inventories.list_unchecked_nodes() if other_id != node_id]
+    offline = Node.select(Node.node_id).where(Node.node_id != node_id, ~Node.is_online, Node.distrusted_at.is_null())
+    if not offline.exists():
+        return NodeRemovalRisk(unchecked_ids=unchecked_ids)
+    holder = Copy.alias()
+    pairs = rows(
+        Copy.select(holder.node, Version.entry)
+        .join(holder, on=(holder.chunk == Copy.chunk) & (holder.state == "good"))
+        .join(Extent, on=(Extent.chunk == Copy.chunk) & IS_CONTENT)
+        .join(Version, on=(Version.version_id == Extent.version))
+        .where(Copy.node == node_id, holder.node.concat("").in_(offline), ~_is_good_elsewhere(node_id, Node.is_online))
+        .distinct()
+    )
+    files = set(_exclude_purged(list({entry_id for _, entry_id in pairs})))
+    files_by_node = Counter(holder_id for holder_id, entry_id in pairs if entry_id in files)
+    return NodeRemovalRisk(len(files), dict(files_by_node), unchecked_ids)
 
 
 def _calculate_loss(node_id: str) -> NodeRemovalLoss:
@@ -260,9 +331,9 @@ def _select_last_copies(node_id: str) -> Any:
     return Copy.select().join(Chunk).where((Copy.node == node_id) & is_needed & ~_is_good_elsewhere(node_id))
 
 
-def _is_good_elsewhere(node_id: str) -> Any:
+def _is_good_elsewhere(node_id: str, *node_conditions: Any) -> Any:
     other = Copy.alias()
-    trusted = Node.select(Node.node_id).where(Node.node_id != node_id, Node.distrusted_at.is_null())
+    trusted = Node.select(Node.node_id).where(Node.node_id != node_id, Node.distrusted_at.is_null(), *node_conditions)
     # The concatenation stops SQLite from running a separate search for each node.
     is_trusted = other.node.concat("").in_(trusted)
     return fn.EXISTS(other.select().where(other.chunk == Copy.chunk, other.state == "good", is_trusted))

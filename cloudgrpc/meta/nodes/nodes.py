@@ -16,6 +16,7 @@ from cloudgrpc.meta.clock import confirmed_time, liveness
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import Cluster, Columns, Lease
+from cloudgrpc.meta.nodes import node_processes
 from cloudgrpc.meta.nodes.models import Invite, Node, RemovedNode
 from cloudgrpc.meta.prepared import update_row
 from cloudgrpc.meta.replication import audit
@@ -81,6 +82,10 @@ class NodeState:
     upgrade_reason: str
     absence_ended_at: int
     proofs_lost: int
+    inventory_asked_at: int | None
+    process_id: str
+    former_process_id: str
+    duplicate_seen_at: int | None
     # The node's zone, falling back to the zone of another node on the same machine, then to the machine itself. Empty
     # if none of these is known.
     failure_zone: str
@@ -94,6 +99,9 @@ class NodeState:
         """
         is_same_address = (self.host, self.port) == (registration.host, registration.port)
         return is_same_address and self.instance_id == registration.instance_id and self.zone == registration.zone
+
+    def saw_duplicate_within(self, span_us: int) -> bool:
+        return self.duplicate_seen_at is not None and self.duplicate_seen_at > self.read_at - span_us
 
     @property
     def free_bytes(self) -> int:
@@ -132,7 +140,7 @@ class NodeState:
 def register(registration: NodeRegistration, silence_us: int = 0) -> int:
     """Register a new or returning node, and return the total capacity of all nodes, including this one.
 
-    `instance_id` identifies the node's data folder.
+    `instance_id` identifies the node's data folder. A readmitted folder starts draining when it arrives.
 
     An unreachable node (one that sends heartbeats but that no gateway can read from) stays offline until it responds to
     a probe. It counts as running if its last heartbeat was less than `silence_us` ago.
@@ -174,7 +182,11 @@ def register(registration: NodeRegistration, silence_us: int = 0) -> int:
         Node.way: registration.way,
         Node.last_heartbeat_at: now_us,
         **({} if is_unreachable else _ONLINE),
+        **node_processes.build_registration_columns(existing, registration),
     }
+    is_new_folder = existing is None or existing.instance_id != registration.instance_id
+    if is_new_folder and is_readmitted(registration.instance_id) and has_other_staying_node(registration.node_id):
+        columns[Node.draining_at] = now_us
     is_back = existing is not None and not (existing.is_online or is_unreachable)
     if existing is not None and is_back:
         columns |= _probe_grace_columns(existing, silence_us)
@@ -336,7 +348,7 @@ def get_pool_capacity() -> Any:
 
 
 def list_due_for_inventory(age_us: int) -> list[str]:
-    """Return the online nodes whose last inventory is older than `age_us`."""
+    """Return the online nodes whose last inventory is older than `age_us`, or that have a request for one."""
     return _list_inventoried_before(now() - age_us)
 
 
@@ -360,6 +372,8 @@ def record_inventory(
     # An inventory that began before a rollback was detected doesn't count as a check, so the node must stay due.
     if began_at and Cluster.select().where(Cluster.restored_at > began_at).exists():
         return
+    is_answered = Node.inventory_asked_at <= (began_at or now())
+    Node.update(inventory_asked_at=None).where(Node.node_id == node_id, is_answered).execute()
     is_first = Node.select().where(Node.node_id == node_id, Node.inventory_at.is_null()).exists()
     if is_first:
         _end_distrust_if_empty(node_id)
@@ -367,6 +381,15 @@ def record_inventory(
     if previous[0] != is_collecting:
         kind = kinds.GarbageCollectionResumed if is_collecting else kinds.GarbageCollectionStopped
         events.record(kind(node_id=node_id, unknown=unknown, files=files))
+
+
+def has_other_staying_node(node_id: str) -> bool:
+    return Node.select().where(Node.node_id != node_id, Node.draining_at.is_null()).exists()
+
+
+@prepared.exists
+def is_readmitted(instance_id: str) -> Any:
+    return RemovedNode.select().where(RemovedNode.instance_id == instance_id, RemovedNode.is_readmitted)
 
 
 def acquire_leases(names: Sequence[str], holder: str, lease_us: int, *, must_write: bool = False) -> set[str]:
@@ -552,7 +575,7 @@ def _lock_node(node_id: str) -> Any:
 
 @prepared.exists
 def _is_removed(instance_id: str) -> Any:
-    return RemovedNode.select().where(RemovedNode.instance_id == instance_id)
+    return RemovedNode.select().where(RemovedNode.instance_id == instance_id, ~RemovedNode.is_readmitted)
 
 
 @prepared.rows(tuple[str, int])
@@ -574,7 +597,8 @@ def _list_node_rows(moment: int) -> Any:
 
 @prepared.rows(str)
 def _list_inventoried_before(before: int) -> Any:
-    return Node.select(Node.node_id).where(Node.is_online, Node.inventory_at.is_null() | (Node.inventory_at < before))
+    is_due = Node.inventory_at.is_null() | (Node.inventory_at < before) | Node.inventory_asked_at.is_null(False)
+    return Node.select(Node.node_id).where(Node.is_online, is_due)
 
 
 @prepared.row(tuple[int, str])

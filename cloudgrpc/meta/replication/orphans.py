@@ -252,7 +252,7 @@ def record_differences(
         Stray.insert_many(
             [{"node": node_id, "chunk_id": chunk_id, "first_seen_at": timestamp} for chunk_id in batch]
         ).on_conflict_ignore().execute()
-    return InventoryFindings(diff.unknown, _record_missing(node_id, set(diff.missing), listed_at))
+    return InventoryFindings(diff.unknown, record_missing(node_id, set(diff.missing), listed_at))
 
 
 def find_due_strays(node_id: str, grace_us: int, factor: int, limit: int) -> list[DueStray]:
@@ -336,7 +336,7 @@ def _build_good_copy_condition(node_id: str, listed_at: int) -> Any:
     return (Copy.node == node_id) & (Copy.state == "good") & ~is_newer
 
 
-def _record_missing(node_id: str, ids: set[str], listed_at: int) -> int:
+def record_missing(node_id: str, ids: set[str], listed_at: int) -> int:
     """Mark copies as bad because they were absent from the node's file list. Return the number marked.
 
     Skip any that are no longer good, or were recorded after the list was requested at `listed_at`.

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
+import secrets
 from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -147,6 +148,7 @@ class ClusterMembership:
         self._peer = ""
         self._way = ""
         self._has_joined = False
+        self._process_id = secrets.randbits(64)
         self._offered_bytes = store.capacity_bytes
         # The type of the last error logged, used to suppress repeats.
         self._logged: type[CloudError] | None = None
@@ -370,6 +372,7 @@ class ClusterMembership:
             problem=pb.Coded(**usage.problem.serialize()) if usage.problem else None,
             zone=self._profile.zone,
             metrics_address=rpc.address(self._host, http_port) if http_port else "",
+            process_id=self._process_id,
             opens_tunnels=self._dialer is not None,
             program=self._build_program_report(),
         )
@@ -391,6 +394,7 @@ class ClusterMembership:
             read_only_reason=usage.read_only_reason,
             problem=pb.Coded(**usage.problem.serialize()) if usage.problem else None,
             stores_on_disk=self._profile.stores_on_disk,
+            process_id=self._process_id,
         )
 
     def _build_program_report(self) -> pb.NodeProgram:

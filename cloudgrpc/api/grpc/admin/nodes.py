@@ -32,6 +32,9 @@ class AdminNodes:
         )
 
     async def ChangeNode(self, request: pb.ChangeNodeRequest, admin: AdminIdentity) -> pb.ChangeNodeResponse:
+        if request.readmit:
+            await self.node_admin.readmit(admin, request.node_id)
+            return pb.ChangeNodeResponse(success=True, message=f"{request.node_id} was readmitted.")
         limit_bytes = request.limit_bytes if request.HasField("limit_bytes") else None
         upgrade = request.upgrade if request.HasField("upgrade") else None
         await self.node_admin.change(admin, request.node_id, limit_bytes, trusts=request.trust, upgrade=upgrade)
@@ -55,15 +58,19 @@ class AdminNodes:
             chunks_lost=loss.chunks,
             files_lost=loss.files,
             files=loss.names,
+            files_at_risk=loss.risk.files,
+            files_by_offline_node=loss.risk.files_by_node,
+            nodes_unchecked=loss.risk.unchecked_ids,
         )
 
     async def StartRepair(self, request: pb.StartRepairRequest, admin: AdminIdentity) -> pb.StartRepairResponse:
-        missing, lost = await self.node_admin.repair(admin, is_immediate=request.now)
+        start = await self.node_admin.repair(admin, is_immediate=request.now)
         return pb.StartRepairResponse(
             success=True,
-            message=f"Chunks with too few copies: {missing}. Chunks with no intact copy: {lost}.",
-            chunks_missing=missing,
-            chunks_lost=lost,
+            message=f"Chunks with too few copies: {start.missing}. Chunks with no intact copy: {start.lost}.",
+            chunks_missing=start.missing,
+            chunks_lost=start.lost,
+            nodes_unchecked=start.unchecked_ids,
         )
 
     async def StartScrub(self, request: pb.StartScrubRequest, admin: AdminIdentity) -> pb.StartScrubResponse:
@@ -89,6 +96,15 @@ def _format_loss_message(node_id: str, loss: NodeRemovalLoss, *, is_dry: bool) -
     outcome = f"{node_id} would be removed" if is_dry else f"{node_id} was removed"
     if not loss.copies:
         return f"{outcome}. It contains no data."
-    if not loss.chunks:
-        return f"{outcome}, along with {loss.copies} chunk copies. Each chunk has an intact copy on another node."
-    return f"{outcome}, along with the last copies of {loss.chunks} chunks. This means losing {loss.files} files."
+    risk = loss.risk
+    offline_note = ""
+    if risk.files:
+        offline_note = f" {risk.files} files depend on offline nodes: {', '.join(sorted(risk.files_by_node))}."
+    if loss.chunks:
+        return (
+            f"{outcome}, along with the last copies of {loss.chunks} chunks. This means losing {loss.files} files, "
+            f"unless its disk is readmitted.{offline_note}"
+        )
+    unchecked_note = "".join(f" {other_id} is still being checked." for other_id in risk.unchecked_ids)
+    details = offline_note + unchecked_note or " Each chunk has an intact copy on another node."
+    return f"{outcome}, along with {loss.copies} chunk copies.{details}"

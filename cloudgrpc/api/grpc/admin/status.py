@@ -27,8 +27,12 @@ class AdminStatus:
     async def ListAllNodes(self, request: pb.ListNodesRequest, _admin: AdminIdentity) -> pb.ListNodesResponse:
         if request.probe:
             self.collector.probe_nodes_soon()
-        nodes = map(views.serialize_node_info, await self.collector.nodes())
+        nodes = map(views.serialize_node_info, await self.collector.nodes(request.preview_drain))
         offer = await self.upgrades.offer()
         return pb.ListNodesResponse(
-            success=True, nodes=nodes, offered_version=offer.version, upgrade_line=offer.install_command()
+            success=True,
+            nodes=nodes,
+            offered_version=offer.version,
+            upgrade_line=offer.install_command(),
+            removed_node_ids=await self.collector.list_removed_nodes(),
         )

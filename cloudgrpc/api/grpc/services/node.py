@@ -9,7 +9,13 @@ from urllib.parse import unquote
 from cloudgrpc.actions.nodes.rejected_requests import RejectedRequest
 from cloudgrpc.api.grpc.identities import CALLER, get_claimed_node_id
 from cloudgrpc.core.nodes import problems
-from cloudgrpc.core.nodes.node_registration import MAX_BYTES, has_valid_ids, sanitise_line, validate_registration
+from cloudgrpc.core.nodes.node_registration import (
+    MAX_BYTES,
+    has_valid_ids,
+    identify_process,
+    sanitise_line,
+    validate_registration,
+)
 from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.core.nodes.upgrades import UpgradeReport
 from cloudgrpc.errors import IdentityWrong, NodeUnknown
@@ -88,6 +94,7 @@ class NodeService(NodeServiceServicer):
             zone=request.zone,
             metrics_address=request.metrics_address,
             machine=request.clock_id,
+            process_id=request.process_id,
         )
         await self._cluster_choice.consider_node(request.cluster_id, registration.instance_id)
         pool, way = await self._nodes.register(registration, request.cluster_id, opens_tunnels=request.opens_tunnels)
@@ -132,6 +139,8 @@ class NodeService(NodeServiceServicer):
             return pb.HeartbeatResponse(success=True)
         instruction = await self._upgrades.handle_report(request.node_id, _parse_upgrade_report(request.program))
         node = (await self._nodes.view()).get(request.node_id)
+        if node:
+            await self._nodes.record_process(node, identify_process(request.process_id, request.clock_id))
         kit = (
             await self._kit_delivery.get_update(request.node_id, request.kit.kit_id, request.kit.code_made_at)
             if request.HasField("kit")

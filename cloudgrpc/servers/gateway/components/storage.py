@@ -198,7 +198,10 @@ class ReplicationComponents:
             {
                 # An inventory compares a node's files with the copies listed in the database.
                 "inventories": MaintenanceTask(
-                    collector.take_inventories, is_pausable=False, has_work=lambda: collector.is_behind
+                    collector.take_inventories,
+                    is_pausable=False,
+                    has_work=lambda: collector.is_behind,
+                    wanted=nodes.inventory_requested,
                 ),
                 "garbage collection": MaintenanceTask(collector.collect),
             }

@@ -2374,6 +2374,7 @@ export interface UserInfo {
 
 export interface ListNodesRequest {
   probe?: boolean;
+  previewDrain?: string;
 }
 
 export interface ListNodesResponse {
@@ -2381,6 +2382,7 @@ export interface ListNodesResponse {
   nodes?: NodeInfo[];
   offeredVersion?: string;
   upgradeLine?: string;
+  removedNodeIds?: string[];
 }
 
 export interface NodeInfo {
@@ -2426,6 +2428,9 @@ export interface NodeInfo {
   upgrade?: string;
   upgradeReason?: string;
   lastAnswer?: string;
+  drainCopiesWanted?: number;
+  drainCopiesBefore?: number;
+  drainBytesShort?: string;
 }
 
 export interface UserDetailsRequest {
@@ -3191,6 +3196,7 @@ export interface ChangeNodeRequest {
   limitBytes?: string;
   trust?: boolean;
   upgrade?: boolean;
+  readmit?: boolean;
 }
 
 export interface ChangeNodeResponse {
@@ -3225,6 +3231,9 @@ export interface RemoveNodeResponse {
   chunksLost?: string;
   filesLost?: string;
   files?: string[];
+  filesAtRisk?: string;
+  filesByOfflineNode?: Record<string, string>;
+  nodesUnchecked?: string[];
 }
 
 export interface StartRepairRequest {
@@ -3236,6 +3245,7 @@ export interface StartRepairResponse {
   message?: string;
   chunksMissing?: string;
   chunksLost?: string;
+  nodesUnchecked?: string[];
 }
 
 export interface StartScrubRequest {
@@ -4110,6 +4120,7 @@ export interface Concerns {
   "moving": { node_id: string };
   "replaced": { node_id: string };
   "former_name": { node_id: string };
+  "duplicate_node": { node_id: string };
   "offline": { node_id: string; lost_id: string };
   "unreachable": { node_id: string };
   "cut_off": { node_id: string };
@@ -4579,6 +4590,7 @@ export interface Events {
   "node.draining": { node_id: string; copies_wanted: number };
   "node.undrained": { node_id: string };
   "node.drained": { node_id: string };
+  "node.readmitted": { node_id: string };
   "node.removed": { node_id: string; copies: number; chunks_lost: number; files_lost: number; serials: (string)[] };
   "certificate.issued": { node_id: string; serial: string; authority: string };
   "certificate.issued/renewed": { node_id: string; serial: string; authority: string };

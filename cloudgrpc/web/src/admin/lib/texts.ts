@@ -35,3 +35,7 @@ export function formatUsage(used: string | number | undefined, all: string | num
 export function formatTimestamp(at: string | undefined): string {
   return at ? shortDateTime(new Date(at)) : t("never");
 }
+
+export function readmitHint(): string {
+  return t("If you still have a removed node's disk, you can recover its files with Readmit node on the Nodes page.");
+}

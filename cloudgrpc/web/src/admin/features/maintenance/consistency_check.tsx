@@ -5,8 +5,8 @@ import { connectionError } from "../../../lib/api.ts";
 import { t } from "../../../lib/language.ts";
 import { useLoaded } from "../../../lib/loading.ts";
 import type { CheckSummary } from "../../../lib/rpc_types.ts";
-import { stream } from "../../lib/api.ts";
-import { formatCount } from "../../lib/texts.ts";
+import { num, stream } from "../../lib/api.ts";
+import { formatCount, readmitHint } from "../../lib/texts.ts";
 import { Badge, KeyValueList, TruncatedList } from "../../ui/parts.tsx";
 import { ErrorMessage, showInfoDialog } from "../../ui/confirmations.tsx";
 
@@ -39,6 +39,7 @@ function ConsistencyCheck(): JSX.Element {
           [t("Unused files on nodes"), summary.unknown],
         ]}
       />
+      {num(summary.lost) > 0 && <p>{readmitHint()}</p>}
       <TruncatedList names={findings.slice(0, MAX_LISTED)} all={findings.length} />
     </>
   );

@@ -9,7 +9,7 @@ import { toast } from "../../../ui/dialogs.tsx";
 import { call, num, post } from "../../lib/api.ts";
 import { cluster } from "../../lib/live_updates.ts";
 import { saveFile } from "../../lib/save_file.ts";
-import { formatCount, formatTimestamp } from "../../lib/texts.ts";
+import { formatCount, formatTimestamp, readmitHint } from "../../lib/texts.ts";
 import { Check, Field } from "../../ui/fields.tsx";
 import { Item, KeyValueList, Section, TruncatedList } from "../../ui/parts.tsx";
 import { ActionButton, confirmAction } from "../../ui/confirmations.tsx";
@@ -239,10 +239,14 @@ export async function reconcile(): Promise<unknown> {
             [t("Nodes to check"), found.nodesWaiting?.join(", ") ?? "0"],
             [t("Payments to check"), cluster.value.hasNoSales ? undefined : formatCount(found.paymentsWaiting)],
             [t("Campay payments missing from the database"), found.paymentsUnknown?.join(", ")],
-            [t("Lost files"), found.newerStateAt && !num(found.filesLost) ? undefined : formatCount(found.filesLost)],
+            [
+              found.nodesWaiting ? t("Files not found yet") : t("Lost files"),
+              found.newerStateAt && !num(found.filesLost) ? undefined : formatCount(found.filesLost),
+            ],
           ]}
         />
         <TruncatedList names={found.files} all={num(found.filesLost)} />
+        {num(found.filesLost) > 0 && <p>{readmitHint()}</p>}
         <Check name="force" label={t("Continue even if some checks are incomplete")} />
       </>
     ),

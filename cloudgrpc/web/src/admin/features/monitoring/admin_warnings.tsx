@@ -11,7 +11,7 @@ import { cluster, nodes } from "../../lib/live_updates.ts";
 import { Bar } from "../../ui/charts.tsx";
 import { Item } from "../../ui/parts.tsx";
 import { ActionButton } from "../../ui/confirmations.tsx";
-import { addNode, repair, timeLeftSuffix } from "../nodes/index.ts";
+import { addNode, ReadmitButton, repair, timeLeftSuffix } from "../nodes/index.ts";
 import { checkCluster, ClockItem, reclaimSpace, reconcile, restoreNewerState } from "../maintenance/index.ts";
 import { RecoveryCodeItem } from "./recovery_code.tsx";
 
@@ -21,7 +21,12 @@ const addNodeButton = () => <ActionButton name={t("Add node")} run={addNode} />;
  * command line.
  */
 const FIX_BUTTONS: { [Code in keyof Catalogue]?: () => JSX.Element } = {
-  lost: () => <ActionButton needs="view" name={t("Check")} run={checkCluster} />,
+  lost: () => (
+    <>
+      <ActionButton needs="view" name={t("Check")} run={checkCluster} />
+      <ReadmitButton />
+    </>
+  ),
   no_writes: addNodeButton,
   restored: () => <ActionButton name={t("Allow writes")} run={reconcile} />,
   database_behind: () => (

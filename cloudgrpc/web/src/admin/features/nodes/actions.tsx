@@ -1,4 +1,4 @@
-/** Node actions (drain, limit, trust, remove, revoke, repair and scrub), with the same prompts as the command line. */
+/** Node actions (drain, limit, remove, readmit, repair and so on), with the same prompts as the command line. */
 import { ApiError } from "../../../lib/api.ts";
 import { size } from "../../../lib/format.ts";
 import { plural, t } from "../../../lib/language.ts";
@@ -6,25 +6,37 @@ import { navigate } from "../../../lib/router.ts";
 import type { NodeInfo } from "../../../lib/rpc_types.ts";
 import { toast } from "../../../ui/dialogs.tsx";
 import { call, num } from "../../lib/api.ts";
-import { cluster, nodes } from "../../lib/live_updates.ts";
+import { cluster } from "../../lib/live_updates.ts";
+import { formatCount, readmitHint } from "../../lib/texts.ts";
 import { Check, Field } from "../../ui/fields.tsx";
 import { TruncatedList } from "../../ui/parts.tsx";
 import { confirmAction } from "../../ui/confirmations.tsx";
 
-export function drain({ nodeId: node }: NodeInfo, before = ""): Promise<unknown> {
-  const others = nodes.value.filter((each) => each.nodeId !== node && !each.drainingSince);
-  const { copiesWanted = 0, copiesPromised } = cluster.value.chunks ?? {};
+/** Describe what's wrong with a drain. The node must be draining, or come from a request with `previewDrain`. */
+export function listDrainWarnings(
+  { drainCopiesWanted = 0, drainCopiesBefore = 0, drainBytesShort }: NodeInfo,
+): string[] {
+  const fewer = t("There won't be enough nodes left, so each file will have only {n} of its {all} copies.", {
+    n: drainCopiesWanted,
+    all: drainCopiesBefore,
+  });
+  const noRoom = t(
+    "The other online nodes need at least {size} more space. The drain won't finish until you add a node or free up space.",
+    { size: size(num(drainBytesShort)) },
+  );
+  return [...(drainCopiesWanted < drainCopiesBefore ? [fewer] : []), ...(num(drainBytesShort) ? [noRoom] : [])];
+}
+
+export async function drain({ nodeId: node }: NodeInfo, before = ""): Promise<unknown> {
+  const { nodes = [] } = await call("ListAllNodes", { previewDrain: node });
+  const others = nodes.filter((each) => each.nodeId !== node && !each.drainingSince);
   return confirmAction({
     title: t("Drain {node}?", { node }),
     lines: [
       before,
       t("This node's copies will be moved to other nodes. Files will stay available."),
       t("Other nodes currently accepting data: {n}", { n: others.filter((each) => !each.reason).length }),
-      others.length > 0 && others.length < copiesWanted &&
-      t("There won't be enough nodes left, so each file will have only {n} of its {all} copies.", {
-        n: others.length,
-        all: copiesPromised,
-      }),
+      ...listDrainWarnings(nodes.find((each) => each.nodeId === node) ?? {}),
     ],
     button: t("Drain {node}", { node }),
     submit: () => call("DrainNode", { nodeId: node }),
@@ -87,6 +99,8 @@ export async function removeNode(info: NodeInfo): Promise<unknown> {
     const words = t("{node} still stores copies. Drain it before you remove it.", { node });
     return info.drainingSince ? toast(words) : drain(info, words);
   }
+  const atRisk = num(loss.filesAtRisk);
+  const offline = Object.entries(loss.filesByOfflineNode ?? {}).sort();
   return confirmAction({
     title: t("Remove {node}?", { node }),
     lines: [
@@ -98,10 +112,18 @@ export async function removeNode(info: NodeInfo): Promise<unknown> {
           ),
           { n: num(loss.filesLost), node },
         )
-        : t("No files will be lost."),
-      !loss.chunksLost && cluster.value.chunks?.unreachable &&
+        : !atRisk && !loss.nodesUnchecked && t("No files will be lost."),
+      atRisk > 0 && t(
+        plural(
+          "{n} file will depend on offline nodes, and will be lost if they don't come back: {nodes}",
+          "{n} files will depend on offline nodes, and will be lost if they don't come back: {nodes}",
+        ),
+        { n: atRisk, nodes: offline.map(([id, files]) => `${id} (${formatCount(files)})`).join(", ") },
+      ),
+      describeUnchecked(loss.nodesUnchecked),
+      !loss.chunksLost && !atRisk && cluster.value.chunks?.unreachable &&
       t("Some files can only be recovered if another offline node comes back online."),
-      t("The node won't be able to rejoin the cluster with the data that's currently on its disk."),
+      readmitHint(),
     ],
     fields: <TruncatedList names={loss.files} all={num(loss.filesLost)} />,
     typed: loss.chunksLost && node,
@@ -109,7 +131,8 @@ export async function removeNode(info: NodeInfo): Promise<unknown> {
     isLoss: true,
     submit: async () => {
       // Another node may have failed while the dialog was open.
-      if (num((await preview()).chunksLost) > num(loss.chunksLost)) {
+      const latest = await preview();
+      if (num(latest.chunksLost) > num(loss.chunksLost) || num(latest.filesAtRisk) > atRisk) {
         throw new ApiError(
           "loss_grew",
           t("The cluster's status has changed, and removing this node would lose more data than shown. Cancel and try again."),
@@ -118,6 +141,28 @@ export async function removeNode(info: NodeInfo): Promise<unknown> {
       await call("RemoveNode", request);
       navigate("/admin/nodes", { replace: true });
       return t("{node} was removed.", { node });
+    },
+  });
+}
+
+function describeUnchecked(nodes: string[] = []): string {
+  return nodes.length
+    ? t("More copies may be missing, because these nodes are still being checked: {nodes}", { nodes: nodes.join(", ") })
+    : "";
+}
+
+export function readmitNode(removed: string[]): Promise<unknown> {
+  return confirmAction({
+    title: t("Readmit a removed node?"),
+    lines: [
+      t("The node will be able to rejoin with its old data folder, and its files will be moved to other nodes."),
+      t("Removed nodes: {nodes}", { nodes: removed.join(", ") }),
+    ],
+    fields: <Field label={t("Name")} name="node" required defaultValue={removed.length === 1 ? removed[0] : ""} />,
+    button: t("Readmit node"),
+    submit: async ({ node }) => {
+      await call("ChangeNode", { nodeId: node, readmit: true });
+      return t("{node} was readmitted. Select Add node and enter the same name to get a new join code.", { node });
     },
   });
 }
@@ -136,14 +181,16 @@ export function repair(): Promise<unknown> {
   return confirmAction({
     title: t("Start repair?"),
     lines: [t("A repair rebuilds missing copies immediately. The cluster also rebuilds them automatically.")],
-    fields: <Check name="now" label={t("Don't wait for nodes that just went offline")} />,
+    fields: <Check name="now" label={t("Check every node, and don't wait for offline nodes")} />,
     button: t("Repair"),
     submit: async ({ now }) => {
       const found = await call("StartRepair", { now: !!now });
-      return t("Repair started. Chunks with too few copies: {n}. Chunks with no copies: {lost}.", {
+      const started = t("Repair started. Chunks with too few copies: {n}. Chunks with no copies: {lost}.", {
         n: num(found.chunksMissing),
         lost: num(found.chunksLost),
       });
+      return [started, describeUnchecked(found.nodesUnchecked), num(found.chunksLost) ? readmitHint() : ""]
+        .filter(Boolean).join(" ");
     },
   });
 }

@@ -11,7 +11,17 @@ import { formatCount, formatPercent, formatTimestamp, formatUsage } from "../../
 import { Bar } from "../../ui/charts.tsx";
 import { Badge, Item, KeyValueList, Section, Table } from "../../ui/parts.tsx";
 import { ActionButton } from "../../ui/confirmations.tsx";
-import { drain, limitCapacity, removeNode, revokeNode, scrub, trustAgain, undrain } from "./actions.tsx";
+import {
+  drain,
+  limitCapacity,
+  listDrainWarnings,
+  readmitNode,
+  removeNode,
+  revokeNode,
+  scrub,
+  trustAgain,
+  undrain,
+} from "./actions.tsx";
 import { addNode } from "./add_node.tsx";
 import { nodeVersion, Upgrades } from "./upgrades.tsx";
 
@@ -38,8 +48,9 @@ function statusReason(node: NodeInfo): string {
   if (node.status !== "draining") {
     return translateCoded("problem", node.problem) ?? node.reason ?? "";
   }
-  return t(plural("{n} copy to move", "{n} copies to move"), { n: num(node.copiesLeft) }) +
-    timeLeftSuffix(node.drainSecondsLeft);
+  const progress = t(plural("{n} copy to move", "{n} copies to move"), { n: num(node.copiesLeft) }) +
+    (num(node.drainBytesShort) ? "" : timeLeftSuffix(node.drainSecondsLeft));
+  return [progress, ...listDrainWarnings(node)].join(" · ");
 }
 
 export function timeLeftSuffix(seconds = 0): string {
@@ -88,10 +99,24 @@ export function NodeTable({ hasActions }: { hasActions?: boolean }): JSX.Element
   );
 }
 
+/** Shown only if a node has been removed. */
+export function ReadmitButton(): JSX.Element | null {
+  const removed = useLive(() => call("ListAllNodes", {}), nodes.value.length).data?.removedNodeIds;
+  return removed ? <ActionButton name={t("Readmit node")} run={() => readmitNode(removed)} /> : null;
+}
+
 export function NodesPage(): JSX.Element {
   const trust = useLive(() => call("ListCertificates", {}), nodes.value.length);
   return (
-    <Section title={t("Nodes")} actions={<ActionButton class="main" name={t("Add node")} run={addNode} />}>
+    <Section
+      title={t("Nodes")}
+      actions={
+        <>
+          <ReadmitButton />
+          <ActionButton class="main" name={t("Add node")} run={addNode} />
+        </>
+      }
+    >
       <NodeTable hasActions />
       <Upgrades />
       <ul class="items">
