@@ -143,6 +143,17 @@ NAMES = {
         channel_credentials system_roots as_named check_port address status_of trailers_of short error_of told_error
     """,
 }
+# The names that 0.8.0 or 0.9.0 added, and that have since been renamed or moved.
+LATER_NAMES = {
+    "clients.local_files": "name_fault",
+    "clients.parts": "place_link part_name",
+    "clients.places": "members_of",
+    "clients.search": "place_of",
+    "clients.source": "spooled pieces_of",
+    "clients.sync": "left_out_words Done would_empty SyncResult plan_sync list_files_to_read",
+    "clients.sync_sides": "WITHIN RELATIVE_ROOT",
+    "rpc": "client_keepalive server_keepalive addresses",
+}
 
 
 def test_program_using_old_import_paths_signs_in_and_transfers_files(cluster: LocalCluster, tmp_path: Path) -> None:
@@ -166,7 +177,8 @@ def test_old_modules_still_export_every_name(module: str) -> None:
     with warnings.catch_warnings():
         warnings.simplefilter("ignore", DeprecationWarning)
         old = importlib.import_module(f"cloudgrpc.{module}")
-        assert [name for name in NAMES[module].split() if not hasattr(old, name)] == []
+        names = f"{NAMES[module]} {LATER_NAMES.get(module, '')}".split()
+        assert [name for name in names if not hasattr(old, name)] == []
 
 
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")

@@ -76,7 +76,19 @@ class MemoryBudget:
 
     @property
     def pools(self) -> dict[str, FairSemaphore]:
-        return dict(vars(self))
+        """Return the pools, keyed by their labels in the metrics, which must never change."""
+        return {
+            "arriving": self.arriving,
+            "small": self.small,
+            "to_nodes": self.to_nodes,
+            "to_slow_nodes": self.to_slow_nodes,
+            "from_nodes": self.from_nodes,
+            "from_slow_nodes": self.from_slow_nodes,
+            "spooled": self.spooled,
+            "visitor_spooled": self.visitor_spooled,
+            # The label up to 0.8.0.
+            "spooled_of_guests": self.visitor_spooled,
+        }
 
     @property
     def busy(self) -> float:
