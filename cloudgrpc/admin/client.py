@@ -492,10 +492,10 @@ class AdminClient:
         request = pb.ListAdminKeysRequest(admin_key=self._key)
         return list(self._gateway.call(self._admin.ListAdminKeys, request).keys)
 
-    def list_master_keys(self) -> list[pb.MasterKeyInfo]:
+    def list_master_keys(self) -> pb.ListMasterKeysResponse:
         """List the master keys, starting with the active key. Only their IDs are returned, not their values."""
         request = pb.ListMasterKeysRequest(admin_key=self._key)
-        return list(self._gateway.call(self._admin.ListMasterKeys, request, COUNT_TIMEOUT_S).keys)
+        return self._gateway.call(self._admin.ListMasterKeys, request, COUNT_TIMEOUT_S)
 
     def revoke_key(self, name: str) -> None:
         request = pb.RevokeAdminKeyRequest(admin_key=self._key, name=name)

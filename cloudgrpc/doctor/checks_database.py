@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.backups.key_check import KeyCheck
 from cloudgrpc.core.clock import find_jump
-from cloudgrpc.core.encryption.sealing import Keyring
+from cloudgrpc.core.encryption.sealing import Keyring, collect_master_key_ids
 from cloudgrpc.core.monitoring.admin_warnings import DatabaseCorrupt, DatabaseExposed
 from cloudgrpc.deployment import format_command
 from cloudgrpc.doctor.checks_machine import check_clock_skew
@@ -15,6 +15,7 @@ from cloudgrpc.doctor.findings import DoctorFinding, from_error, make_note, make
 from cloudgrpc.errors import (
     CloudError,
     DatabaseUnavailable,
+    MasterKeyMissing,
     PostgresUnreachable,
     SchemaNewer,
     SqliteNotMoved,
@@ -176,6 +177,8 @@ def _check_account_keys(config: Config, steps: list[str]) -> Iterator[DoctorFind
         # The secrets check reports this error.
         return
     stored = inspection.read_account_keys(config.database, config.data_folder / db.SQLITE_FILE)
+    for key_id in sorted(collect_master_key_ids(key.wrapped for key in stored) - master.keys.keys()):
+        yield from_error(CHECK, MasterKeyMissing(key_id=key_id))
     if count := KeyCheck(Keyring(master.keys, master.current), stored).damaged_count:
         yield report_damaged_keys(CHECK, count)
 

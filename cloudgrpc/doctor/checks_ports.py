@@ -126,6 +126,10 @@ def assess_copies(
             cause = admin_warnings.decode(warning.diagnosis.code, warning.diagnosis.facts)
             disk_path = Path(cause.folder) if isinstance(cause, admin_warnings.NodeDiskFailed) else None
             yield make_problem("copies", *describe_warning(warning), disk_path=disk_path)
+        elif warning.kind == admin_warnings.GatewayLacksKey.code:
+            yield make_problem("secrets", *describe_warning(warning))
+        elif warning.kind == admin_warnings.MasterKeysDiffer.code:
+            yield make_note("secrets", *describe_warning(warning))
         elif warning.kind in REDUNDANCY_WARNINGS:
             yield make_note("copies", *describe_warning(warning))
 

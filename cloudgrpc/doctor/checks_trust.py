@@ -13,11 +13,11 @@ from cloudgrpc.core.monitoring import placeholders
 from cloudgrpc.core.units import format_day
 from cloudgrpc.deployment import format_command
 from cloudgrpc.doctor.findings import DoctorFinding, from_error, make_note, make_ok, make_problem
-from cloudgrpc.errors import CloudError, RecoveryCodeOutdated
+from cloudgrpc.errors import CloudError, RecoveryCodeOutdated, RecoveryKitHeldBack
 from cloudgrpc.network import rpc
 from cloudgrpc.terminal.language import tr, translate, translate_advice
 from cloudgrpc.text.reasons import describe_os_error
-from cloudgrpc.trust import private_files
+from cloudgrpc.trust import held_kits, private_files
 from cloudgrpc.trust.ca_bundle import find_issuer, parse_bundle
 from cloudgrpc.trust.certificate_authority import DAY_S, KEY_FILE
 from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
@@ -56,6 +56,7 @@ def check_secrets(config: Config) -> Iterator[DoctorFinding]:
         secrets = list_statuses(config)
         saved = read_saved_fingerprints(config)
         newer_codes = NewerCodes(config).find()
+        missing_keys = held_kits.list_missing_keys(config)
     except CloudError as error:
         yield from_error(SECRETS, error)
         return
@@ -72,6 +73,8 @@ def check_secrets(config: Config) -> Iterator[DoctorFinding]:
     yield make_ok(SECRETS, tr("{names} (not accessible to other users)", names=listing))
     if newer_codes:
         yield from_error(SECRETS, RecoveryCodeOutdated(node_id=newer_codes[0].node_id))
+    for key_id in missing_keys:
+        yield from_error(SECRETS, RecoveryKitHeldBack(key_id=key_id))
     master = {
         fingerprint for secret in existing if secret.name == SECRET_NAMES[MASTER] for fingerprint in secret.fingerprints
     }

@@ -54,6 +54,15 @@ class SecretInUse(NotNow):
     reason: Cause
 
 
+class RemovalUnchecked(NotNow):
+    code = "removal_unchecked"
+    words = "Couldn't check with the gateway whether {key_id} is still needed, so it wasn't removed: {reason}."
+    hint = "Try again once this command works and the server is accepting changes: {cloudgrpc:admin --status}"
+    shown_in = Shown.IN_ENGLISH
+    key_id: str
+    reason: Cause
+
+
 class SecretsConfigured(NotNow):
     code = "secrets_configured"
     words = "The {name} secret is set in {section} {key}, so there's no file to update."
@@ -128,6 +137,17 @@ class RecoveryCodeOutdated(NotNow):
     node_id: str
 
 
+class RecoveryKitHeldBack(NotNow):
+    code = "recovery_kit_held_back"
+    words = "The recovery kits on the nodes aren't being updated, because a new kit would lack master key {key_id}."
+    hint = (
+        "Keep your recovery sheet. Use it to add the key from a node's folder: "
+        "{cloudgrpc:secrets add master --from PATH}"
+    )
+    shown_in = Shown.TERMINAL
+    key_id: str
+
+
 class RecoveryCodeExists(NotNow):
     code = "recovery_code_exists"
     words = "This server already has a recovery code. To replace it, run this on the server: {cloudgrpc:secrets code}"
@@ -184,8 +204,8 @@ class MasterKeyMissing(NotNow):
     code = "master_key_missing"
     words = "Master key {key_id} is missing. Stored files can't be read without it."
     hint = (
-        "Add it with {cloudgrpc:secrets add master --from FILE}, or restore a secrets backup with: "
-        "{cloudgrpc:secrets restore FILE}"
+        "Add it from a recovery kit file or a node's folder with `{cloudgrpc:secrets add master --from PATH}`. If all "
+        "the secrets are lost, run this instead: {cloudgrpc:secrets restore FILE}"
     )
     customer_words = "Files can't be opened because the server is missing an encryption key. Contact the admin."
     key_id: str

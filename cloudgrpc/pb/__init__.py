@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 2bcd25627600140cc7b3021633d3f6e89e94b1733059cdcff6e4826b47b4cfab
+# sha256 of the proto: 7aa81e5956e6f7a7d443cc30a032dd7c27146073fb507300e95ed9b9c09ac45d

@@ -12918,18 +12918,24 @@ class ListMasterKeysResponse(_message.Message):
 
     SUCCESS_FIELD_NUMBER: _builtins.int
     KEYS_FIELD_NUMBER: _builtins.int
+    IS_INCOMPLETE_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
+    is_incomplete: _builtins.bool
+    """a running gateway hasn't reported its keys yet, so used_by may omit it"""
     @_builtins.property
-    def keys(self) -> _containers.RepeatedCompositeFieldContainer[Global___MasterKeyInfo]: ...
+    def keys(self) -> _containers.RepeatedCompositeFieldContainer[Global___MasterKeyInfo]:
+        """current key first"""
+
     def __init__(
         self,
         *,
         success: _builtins.bool = ...,
         keys: _abc.Iterable[Global___MasterKeyInfo] | None = ...,
+        is_incomplete: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["keys", b"keys", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["is_incomplete", b"is_incomplete", "keys", b"keys", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -12943,6 +12949,7 @@ class MasterKeyInfo(_message.Message):
     ACCOUNTS_FIELD_NUMBER: _builtins.int
     IS_CURRENT_FIELD_NUMBER: _builtins.int
     IS_HERE_FIELD_NUMBER: _builtins.int
+    USED_BY_FIELD_NUMBER: _builtins.int
     key_id: _builtins.str
     accounts: _builtins.int
     """number of accounts whose keys it encrypts"""
@@ -12950,6 +12957,10 @@ class MasterKeyInfo(_message.Message):
     """new keys are encrypted with it"""
     is_here: _builtins.bool
     """available on this gateway"""
+    @_builtins.property
+    def used_by(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """running gateways that have it as their current key, or still encrypt with it"""
+
     def __init__(
         self,
         *,
@@ -12957,10 +12968,11 @@ class MasterKeyInfo(_message.Message):
         accounts: _builtins.int = ...,
         is_current: _builtins.bool = ...,
         is_here: _builtins.bool = ...,
+        used_by: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["accounts", b"accounts", "is_current", b"is_current", "is_here", b"is_here", "key_id", b"key_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["accounts", b"accounts", "is_current", b"is_current", "is_here", b"is_here", "key_id", b"key_id", "used_by", b"used_by"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

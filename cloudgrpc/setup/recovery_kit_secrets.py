@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from cloudgrpc.core.encryption import rotation
 from cloudgrpc.setup.settings_file import SettingsFile
 from cloudgrpc.text import text_files
+from cloudgrpc.trust import kit_master_keys
 from cloudgrpc.trust.secrets import NO_KEYS
 
 
@@ -34,8 +35,7 @@ def read_secrets(kit: dict[str, bytes]) -> RecoveryKitSecrets:
     # The admin may have put the secrets in the settings. Tolerate errors, since other settings may refer to missing
     # files.
     config = SettingsFile(read_text("config.toml"), read_text(".env")).load(tolerated=[])
-    encryption = config.encryption
-    lines = "\n".join([encryption.master_key, read_text("secrets/master.key"), *encryption.old_master_keys])
+    lines = "\n".join(kit_master_keys.list_lines(kit, config))
     digest_key = config.gateway.digest_key or text_files.decode_digest_key(kit.get("secrets/digest.key", b""))
     return RecoveryKitSecrets(
         rotation.parse_master_keys(lines, "master.key") if lines.strip() else NO_KEYS, digest_key.strip()

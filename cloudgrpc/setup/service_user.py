@@ -37,7 +37,9 @@ DATA_FOLDER_ROLES = ADMIN_ROLES | {"serve", "export", "gateway", "node", "demo-c
 HOME_VARIABLES = ("HOME", "XDG_STATE_HOME", "XDG_CONFIG_HOME", "XDG_CACHE_HOME")
 
 # Subcommands that use files specified by the admin, which may only be accessible to root (on a USB disk, for example).
-ROOT_SUBCOMMANDS = frozenset({("secrets", "backup"), ("secrets", "restore"), ("secrets", "code"), ("admin", "import")})
+ROOT_SUBCOMMANDS = frozenset(
+    {("secrets", "add"), ("secrets", "backup"), ("secrets", "restore"), ("secrets", "code"), ("admin", "import")}
+)
 
 INHERITED_VARIABLES = ("PATH", "LANG", "LC_ALL", "TERM", "COLORTERM", "NO_COLOR", "TZ")
 

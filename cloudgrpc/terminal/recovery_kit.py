@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import os
 import sys
+import tarfile
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -39,11 +40,28 @@ def open_kit(search_path: Path) -> dict[str, bytes]:
 
     Raises: LocalFile, SecretsBackupWrong, and any error from `open_newest`.
     """
-    try:
-        is_sealed = search_path.is_dir() or sealed_recovery_kit.read(search_path).startswith(sealed_recovery_kit.MAGIC)
-    except OSError as error:
-        raise LocalFile(path=search_path, reason=describe_os_error(error)) from error
-    return open_newest([search_path]) if is_sealed else secrets_backup.read(search_path)
+    return open_newest([search_path]) if _is_sealed(search_path) else secrets_backup.read(search_path)
+
+
+def is_kit(path: Path) -> bool:
+    """Return whether `path` is for `open_kit` to read, as opposed to a text file. Raises: LocalFile."""
+    # Don't read from a pipe, which can only be read once.
+    return os.path.isdir(path) or (os.path.isfile(path) and (_is_sealed(path) or tarfile.is_tarfile(path)))  # noqa: PTH112, PTH113 - never raise
+
+
+def open_all(search_path: Path) -> list[dict[str, bytes]]:
+    """Like `open_kit`, but return every kit that the code unseals, newest first."""
+    if not _is_sealed(search_path):
+        return [secrets_backup.read(search_path)]
+    kits = _list_newest_first([search_path])
+
+    def unseal_all(code: str) -> list[dict[str, bytes]]:
+        opened = [files for _, _, sealed in kits if (files := recovery_kit_sealing.unseal(sealed, code))]
+        if not opened:
+            raise RecoveryCodeWrong
+        return opened
+
+    return ask_code(unseal_all)
 
 
 def open_newest(places: Sequence[Path]) -> dict[str, bytes]:
@@ -51,9 +69,7 @@ def open_newest(places: Sequence[Path]) -> dict[str, bytes]:
 
     Raises: SealedKitMissing (before prompting), and any error from `ask_code`.
     """
-    kits = sorted(_read_intact_kits(places), reverse=True)
-    if not kits:
-        raise SealedKitMissing(places=", ".join(map(str, places)))
+    kits = _list_newest_first(places)
 
     def unseal_newest(code: str) -> dict[str, bytes]:
         for index, (_, _, sealed) in enumerate(kits):
@@ -82,6 +98,20 @@ def ask_code(callback: Callable[[str], T]) -> T:
             if not (typed and sys.stdin.isatty()):
                 raise
             _warn(translate(error))
+
+
+def _is_sealed(search_path: Path) -> bool:
+    try:
+        return search_path.is_dir() or sealed_recovery_kit.read(search_path).startswith(sealed_recovery_kit.MAGIC)
+    except OSError as error:
+        raise LocalFile(path=search_path, reason=describe_os_error(error)) from error
+
+
+def _list_newest_first(places: Sequence[Path]) -> list[tuple[sealed_recovery_kit.RecoveryKitLabel, Path, bytes]]:
+    kits = sorted(_read_intact_kits(places), reverse=True)
+    if not kits:
+        raise SealedKitMissing(places=", ".join(map(str, places)))
+    return kits
 
 
 def _read_intact_kits(places: Sequence[Path]) -> Iterator[tuple[sealed_recovery_kit.RecoveryKitLabel, Path, bytes]]:

@@ -48,6 +48,8 @@ async def _read_newest(cluster: LocalCluster) -> io.BytesIO:
     async def disks():
         return [FolderReader(cluster.node_folder(box)) for box in NODE_IDS]
 
-    reader = BackupReader(disks, make_key_loader(config.Config(data=config.Data(folder=str(cluster.data)))))
+    reader = BackupReader(
+        disks, make_key_loader(config.Config(data=config.Data(folder=str(cluster.data))), lambda current, _: current)
+    )
     newest = (await reader.find()).backups[0]
     return io.BytesIO(b"".join([piece async for piece in reader.read(newest)]))

@@ -202,7 +202,7 @@ def test_missing_master_key_stops_gateway_startup_with_instructions(cluster: Loc
     assert program.wait() == Exit.NOT_NOW
     output = program.err.read_text()[log_offset:]
     assert f"Master key {key_id} is missing" in output
-    assert "cloudgrpc secrets add master --from FILE" in output
+    assert "cloudgrpc secrets add master --from PATH" in output
     assert not key_file.exists(), "a new one would be in the way of the old"
     aside.rename(key_file)
     cluster.start_gateway()

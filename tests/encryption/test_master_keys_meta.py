@@ -9,12 +9,13 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.actions.encryption.rewrapping import KeyRewrapper
+from cloudgrpc.core.encryption.gateway_keys import KeyReport
 from cloudgrpc.core.encryption.rotation import MasterKeys
 from cloudgrpc.errors import MasterKeyElsewhere, MasterKeyMissing
 from cloudgrpc.meta import schema
-from cloudgrpc.meta.encryption import key_agreement, master_keys, sealing
+from cloudgrpc.meta.encryption import key_agreement, key_reports, master_keys, sealing
 from cloudgrpc.meta.encryption.master_keys import MasterKeyUsage
-from cloudgrpc.meta.nodes import nodes
+from cloudgrpc.meta.nodes import live_gateways, nodes
 from support.metadata.meta_database import HOUR, sealing_with
 
 if TYPE_CHECKING:
@@ -150,6 +151,36 @@ def test_unused_master_key_can_be_replaced_and_removed(database: Meta) -> None:
         asyncio.run(KeyRewrapper(database.database).round())
     assert claimed_key_id(database) == "22222222"
     create_account_with_key(database, NEW_ONLY)
+
+
+def report_keys(database: Meta, process_id: str, keys: MasterKeys) -> None:
+    database.run(live_gateways.renew, process_id, "host", HOUR)
+    database.run(key_reports.store, process_id, KeyReport(process_id, keys.current, frozenset(keys.keys)))
+
+
+def test_new_key_wraps_once_all_gateways_accept_it_and_rewraps_once_all_use_it(database: Meta) -> None:
+    if not database.is_postgres:
+        pytest.skip("SQLite has only one gateway")
+
+    def add_account_and_rewrap() -> dict[str, int]:
+        create_account_with_key(database, BOTH_NEW_CURRENT)
+        with sealing_with(BOTH_NEW_CURRENT):
+            asyncio.run(KeyRewrapper(database.database).round())
+        return {usage.key_id: usage.accounts for usage in read_key_uses(database, BOTH_NEW_CURRENT)}
+
+    database.run(schema.cluster_id)
+    claim_at_startup(database, OLD_ONLY)
+    report_keys(database, "first", BOTH_NEW_CURRENT)
+    database.run(live_gateways.renew, "second", "host", HOUR)  # running, but yet to report
+    assert add_account_and_rewrap() == {"11111111": 1, "22222222": 0}
+    report_keys(database, "second", OLD_ONLY)
+    assert add_account_and_rewrap() == {"11111111": 2, "22222222": 0}
+    assert database.read(key_reports.read).list_users("11111111") == ["first", "second"]
+    report_keys(database, "second", BOTH_OLD_CURRENT)
+    assert add_account_and_rewrap() == {"11111111": 2, "22222222": 1}
+    assert claimed_key_id(database) == "11111111"
+    database.run(live_gateways.withdraw, "second")
+    assert add_account_and_rewrap() == {"11111111": 0, "22222222": 4}
 
 
 def test_changed_digest_key_is_detected(database: Meta) -> None:

@@ -286,7 +286,7 @@ def make_gateway_metrics(folder: Path) -> GatewayMetrics:
         settings=config.Database(),
         configured_site=SiteSettings(),
     )
-    return GatewayMetrics(ProcessMetrics(), database, overviews, ReadinessCheck(nodes), {})
+    return GatewayMetrics(ProcessMetrics(), database, overviews, ReadinessCheck(nodes, list), {})
 
 
 # Compare every source that reports the same figures. This test must run last, because it stops a node.

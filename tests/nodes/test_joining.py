@@ -21,6 +21,7 @@ from cloudgrpc.core.nodes.join_code import JoinCode, decode, encode
 from cloudgrpc.errors import (
     Exit,
     FolderForeign,
+    GatewayUnreachable,
     JoinCodeElsewhere,
     JoinCodeForOther,
     LocalFile,
@@ -542,5 +543,14 @@ def test_replacing_ca_asks_first_and_names_nodes_it_would_lock_out(
         run_ca("use", new, answer="yes")
         assert "invited again: asleep." in run_ca("remove", old, answer="no")
         assert signs_by_ca() == {old: False, new: True}
-        run_ca("remove", old, answer="yes")
+
+        # Nothing is deleted or revoked without the gateway, but switching back stays possible.
+        cluster.stop_gateway()
+        _, error = run_certs(*gateway_args(cluster), "ca", "remove", old, "--yes", exit_code=Exit.NOT_NOW)
+        assert "Couldn't check" in error
+        run_certs(*gateway_args(cluster), "revoke", "asleep", "--yes", exit_code=GatewayUnreachable.exit_code)
+        for authority_id in (old, new):
+            assert "Couldn't check" in run_certs(*gateway_args(cluster), "ca", "use", authority_id, "--yes")[1]
+        cluster.start_gateway()
+        assert "invited again: asleep." in run_certs(*gateway_args(cluster), "ca", "remove", old, "--yes")[1]
         assert signs_by_ca() == {new: True}

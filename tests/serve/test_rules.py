@@ -286,7 +286,9 @@ def test_first_code_is_refused_if_a_node_has_a_kit_for_an_unknown_code(tmp_path:
     (tmp_path / "secrets/master.key").touch(mode=0o600)
 
     async def create_after_heartbeat() -> None:
-        kits = RecoveryKitDelivery(config, None, lambda: asyncio.sleep(0, result=False))
+        kits = RecoveryKitDelivery(
+            config, None, lambda: asyncio.sleep(0, result=False), lambda: asyncio.sleep(0, result=frozenset())
+        )
         await kits.get_update("node1", b"another gateway's kit", 1)
         await FirstRecoveryCode(config, None, kits).create()
 

@@ -22,7 +22,17 @@ if TYPE_CHECKING:
 Dump = dict[str, list[object]]  # table name -> rows
 
 # Tables and columns that are allowed to change: events for rejected requests, and the cluster's maintenance data.
-IGNORED_TABLES = {"event", "sqlite_sequence", "pace", "lease", "named_lock", "overload_warning", "media", "change_mark"}
+IGNORED_TABLES = {
+    "event",
+    "sqlite_sequence",
+    "pace",
+    "lease",
+    "gateway_key",
+    "named_lock",
+    "overload_warning",
+    "media",
+    "change_mark",
+}
 IGNORED_COLUMNS = {"inventory_at", "last_used_at"}
 # The error code for a missing item, for each method that doesn't use `not_found`.
 NOT_FOUND_CODES = {"AuthService/EndSession": "session_unknown", "HistoryService/RestoreFile": "not_in_trash"}

@@ -7,7 +7,7 @@ import shutil
 from cloudgrpc.errors import SecretInUse
 
 
-def test_master_key_that_still_wraps_an_account_key_is_not_removed(user, tmp_path):
+def test_master_key_that_gateway_still_uses_is_not_removed(user, tmp_path):
     cluster = user.cluster
     user.upload("photo", b"photo")
     ((key_id,),) = cluster.rows(f"SELECT substr(wrapped_key, 1, 8) FROM account WHERE email = '{user.email}'")
@@ -21,5 +21,5 @@ def test_master_key_that_still_wraps_an_account_key_is_not_removed(user, tmp_pat
     result = cluster.run("secrets", *flags, "remove", "master", key_id, "--yes")
 
     assert result.returncode == SecretInUse.exit_code, result.stderr
-    assert "still rewrapping" in result.stderr
+    assert "still in use on" in result.stderr
     assert key_file.read_bytes() == keys

@@ -154,7 +154,9 @@ def test_newer_code_on_remote_node_warns_without_pausing_other_kits(tmp_path):
     keys.restore(msgspec.json.encode(recovery_kit_sealing.derive_sealing_key(lost, made_at=1)))
     newer_key = recovery_kit_sealing.derive_sealing_key(current, made_at=2)
     kit_id = recovery_kit_sealing.compute_kit_id(secrets_backup.build_kit(config, key=newer_key).files, newer_key)
-    kits = RecoveryKitDelivery(config, None, lambda: asyncio.sleep(0, result=False))
+    kits = RecoveryKitDelivery(
+        config, None, lambda: asyncio.sleep(0, result=False), lambda: asyncio.sleep(0, result=frozenset())
+    )
 
     assert not asyncio.run(kits.get_update("remote", kit_id, newer_key.made_at))
     assert asyncio.run(kits.get_update("blank", b"", 0))

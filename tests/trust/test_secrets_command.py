@@ -15,6 +15,7 @@ from cloudgrpc import cli
 from cloudgrpc.errors import Exit
 from cloudgrpc.trust import secret_files
 from support.clients.admin_cli import admin_json
+from support.program import HOST, free_port
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -87,18 +88,24 @@ def test_add_reads_secret_from_file_or_stdin_never_from_argument(
     run_secrets(tmp_path / "data", "add", "cluster", "--from", tmp_path / "two", exit_code=Exit.USAGE)
 
 
-def test_removing_master_key_needs_yes_if_gateway_is_unreachable(tmp_path: Path) -> None:
+def test_master_key_is_kept_even_with_yes_if_gateway_is_unreachable(tmp_path: Path) -> None:
     data = tmp_path / "data"
     run_secrets(data, "add", "master")
-    run_secrets(data, "add", "master")
+    spare = run_secrets(data, "add", "master").split()[0]
     os.utime(data / "secrets" / "master.key", (0, 0))  # backdate the change, so every process must have read it
-    (master,) = (entry for entry in json.loads(run_secrets(data, "list", "--json")) if entry["name"] == "master")
-    remove_args = ("--gateway", "127.0.0.1:9", "remove", "master", master["fingerprints"][1])
-    output = run_secrets(data, *remove_args, exit_code=Exit.USAGE)
-    assert "Couldn't check with the gateway" in output
-    assert "--yes" in output
-    run_secrets(data, *remove_args, "--yes")
-    assert len((data / "secrets" / "master.key").read_text().split()) == 1
+    remove_args = ("--gateway", f"{HOST}:{free_port()}", "remove", "master", spare, "--yes")
+    assert "Couldn't check with the gateway" in run_secrets(data, *remove_args, exit_code=Exit.NOT_NOW)
+    assert len((data / "secrets" / "master.key").read_text().split()) == 2
+
+
+def test_removing_cluster_secret_with_yes_warns_that_it_cannot_check(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    run_secrets(tmp_path, "add", "cluster")
+    spare = run_secrets(tmp_path, "add", "cluster").split()[0]
+    os.utime(tmp_path / "secrets" / "cluster.key", (0, 0))
+    assert cli.run(["secrets", "--data-dir", str(tmp_path), "remove", "cluster", spare, "--yes"]) == Exit.OK
+    assert "can't check other machines" in capsys.readouterr().err
 
 
 def test_removing_master_key_waits_for_reload_before_asking_gateway(
@@ -114,5 +121,7 @@ def test_removing_master_key_waits_for_reload_before_asking_gateway(
     in_an_hour = time.time() + 3600
     # Make the change count as recent for the whole test.
     os.utime(data / "secrets" / "master.key", (in_an_hour, in_an_hour))
-    output = run_secrets(data, "--gateway", "127.0.0.1:9", "remove", "master", old, "--yes")
+    output = run_secrets(
+        data, "--gateway", f"{HOST}:{free_port()}", "remove", "master", old, "--yes", exit_code=Exit.NOT_NOW
+    )
     assert -1 < output.find("Waiting") < output.find("Couldn't check with the gateway")

@@ -39,10 +39,13 @@ class KeyRewrapper:
     async def round(self) -> None:
         """Rewrap every account key that still uses an older master key.
 
-        The rotation is only recorded as complete once all account keys have been rewrapped.
+        This waits until every live gateway uses the same key. The rotation is only recorded as complete once all
+        account keys have been rewrapped.
         """
         current = sealing.keyring().current
         if not current or (current == self._last_key and clock.monotonic() < self._pause_until):
+            return
+        if not await self._db.read(sealing.may_rewrap):
             return
         # These come first, because the admin may remove the old master key as soon as no account key needs it.
         await self._rewrap_index_keys()
@@ -54,6 +57,9 @@ class KeyRewrapper:
             rewrapped, failed = await self._db.run(master_keys.rewrap, account_ids)
             total_rewrapped = total_rewrapped + rewrapped
             total_failed = total_failed + failed
+        # A gateway may have started or changed its key in the meantime, leaving some accounts unchanged.
+        if not await self._db.read(sealing.may_rewrap):
+            return
         if not total_failed:
             await self._db.run(sealing.record_rotation, current)
             self._error = None

@@ -7,9 +7,11 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.single_flight import SingleFlight
 from cloudgrpc.core.monitoring.admin_warnings import WriteQuorumLost
-from cloudgrpc.errors import CloudError
+from cloudgrpc.errors import CloudError, MasterKeyMissing
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from cloudgrpc.actions.nodes.nodes import NodeRegistry
 
 # How long the readiness check waits for the database.
@@ -29,7 +31,8 @@ class ReadinessResult:
 
 
 class ReadinessCheck:
-    def __init__(self, nodes: NodeRegistry) -> None:
+    def __init__(self, nodes: NodeRegistry, list_missing_keys: Callable[[], list[str]]) -> None:
+        self._list_missing_keys = list_missing_keys
         self.is_stopping = False
         self._nodes = nodes
         self._shared_check = SingleFlight(self._run_check, PATIENCE_S)
@@ -47,12 +50,15 @@ class ReadinessCheck:
         await self._shared_check.close()
 
     async def _run_check(self) -> ReadinessResult:
-        """Check that the database responds and that enough nodes accept new chunks for a write quorum."""
+        """Check that the database responds, no master key is missing, and enough nodes accept new chunks."""
         try:
             writable_nodes = len(await self._nodes.find_writable_nodes())
             (_, quorum) = await self._nodes.copy_counts()
         except CloudError as error:
             return ReadinessResult(False, False, [str(error)])
+        if missing := self._list_missing_keys():
+            # The gateway can still respond, so that load balancers keep sending it admins' requests.
+            return ReadinessResult(True, False, [str(MasterKeyMissing(key_id=key_id)) for key_id in missing])
         if writable_nodes < quorum:
             return ReadinessResult(True, False, [str(WriteQuorumLost(takers=writable_nodes, quorum=quorum))])
         return ReadinessResult(True, True)

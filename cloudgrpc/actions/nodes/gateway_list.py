@@ -30,7 +30,7 @@ class GatewayList:
         self.hostname = socket.gethostname()
         self._db = database
         self._address = address
-        self._process_id = secrets.token_hex(8)
+        self.process_id = secrets.token_hex(8)
         self._has_withdrawn = False
         # Stops a renewal in progress from bringing back a withdrawn lease.
         self._lease_lock = asyncio.Lock()
@@ -59,7 +59,7 @@ class GatewayList:
             self._older_until = 0.0
         async with self._lease_lock:
             if not self._has_withdrawn:
-                self.serving_hosts = await self._db.run(live_gateways.renew, self._process_id, self.hostname, lease_us)
+                self.serving_hosts = await self._db.run(live_gateways.renew, self.process_id, self.hostname, lease_us)
 
     async def withdraw(self) -> bool:
         """Record that this gateway is stopping, and refresh `serving_hosts`. Return False if the database fails."""
@@ -68,6 +68,6 @@ class GatewayList:
         self._has_withdrawn = True
         with suppress(CloudError):
             async with self._lease_lock:
-                self.serving_hosts = await self._db.run(live_gateways.withdraw, self._process_id)
+                self.serving_hosts = await self._db.run(live_gateways.withdraw, self.process_id)
             return True
         return False

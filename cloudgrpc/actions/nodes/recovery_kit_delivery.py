@@ -14,10 +14,14 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.read_cache import ReadCache
 from cloudgrpc.actions.single_flight import SingleFlight
-from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, RecoveryCodeOutdatedWarning
+from cloudgrpc.core.monitoring.admin_warnings import (
+    AdminWarning,
+    RecoveryCodeOutdatedWarning,
+    RecoveryKitHeldBackWarning,
+)
 from cloudgrpc.errors import CloudError
 from cloudgrpc.system import clock
-from cloudgrpc.trust import recovery_kit_sealing, secrets_backup
+from cloudgrpc.trust import held_kits, recovery_kit_sealing, secrets_backup
 from cloudgrpc.trust.newer_codes import CodeReport, NewerCodes
 from cloudgrpc.trust.sealing_keys import SealingKeys
 from cloudgrpc.trust.secrets import secrets_folder
@@ -45,7 +49,16 @@ class CurrentRecoveryKit:
 
 
 class RecoveryKitDelivery:
-    def __init__(self, config: Config, config_file: Path | None, is_read_only: Callable[[], Awaitable[bool]]) -> None:
+    def __init__(
+        self,
+        config: Config,
+        config_file: Path | None,
+        is_read_only: Callable[[], Awaitable[bool]],
+        find_needed_keys: Callable[[], Awaitable[frozenset[str]]],
+    ) -> None:
+        self._find_needed_keys = find_needed_keys
+        # True at first, because the record of missing keys may be left over from an earlier run.
+        self._may_be_held = True
         self._config = config
         self._config_file = config_file
         self._is_read_only = is_read_only
@@ -64,7 +77,11 @@ class RecoveryKitDelivery:
         # `get_update` logs an unusable secrets folder, which mustn't hide the other warnings.
         with suppress(CloudError):
             reports = await asyncio.to_thread(self._newer_codes.list_recorded)
-            return [RecoveryCodeOutdatedWarning(node_id=report.node_id) for report in reports]
+            missing = await asyncio.to_thread(held_kits.list_missing_keys, self._config)
+            return [
+                *(RecoveryCodeOutdatedWarning(node_id=report.node_id) for report in reports),
+                *(RecoveryKitHeldBackWarning(key_id=key_id) for key_id in missing),
+            ]
         return []
 
     async def get_update(self, node_id: str, kit_id: bytes, code_made_at: int) -> bytes:
@@ -86,6 +103,8 @@ class RecoveryKitDelivery:
         if kit is None:
             return b""
         if kit.kit_id == kit_id:
+            if self._may_be_held:
+                await self._check_keys(kit)
             if kit.record != self._recorded:
                 await asyncio.to_thread(secrets_backup.record_delivery, self._config, kit.record)
                 self._recorded = kit.record
@@ -106,7 +125,15 @@ class RecoveryKitDelivery:
         # kit may contain the only copy of the current master key.
         if await self._is_read_only():
             return b""
-        return kit.sealed
+        # Hold the kit back from blank nodes too, because a recovery uses the newest kit that it finds.
+        return kit.sealed if await self._check_keys(kit) else b""
+
+    async def _check_keys(self, kit: CurrentRecoveryKit) -> bool:
+        """Return whether the kit has every master key that's needed, and record any that it lacks."""
+        missing = sorted(await self._find_needed_keys() - set(kit.record.fingerprints))
+        await asyncio.to_thread(held_kits.record_missing_keys, self._config, missing)
+        self._may_be_held = bool(missing)
+        return not missing
 
     async def _find_newer_codes(self, code_made_at: int) -> list[CodeReport]:
         """Read this machine's disks too, because a blank disk's node may send its heartbeat before the others."""

@@ -14,7 +14,7 @@ from cloudgrpc.admin.commands import common
 from cloudgrpc.admin.key import load_admin_key
 from cloudgrpc.admin.role import connect_to_gateway
 from cloudgrpc.deployment import format_command
-from cloudgrpc.errors import AuthorityInUse, AuthorityMissing, AuthorityUnknown, CloudError
+from cloudgrpc.errors import AuthorityInUse, AuthorityMissing, AuthorityUnknown, CloudError, RemovalUnchecked
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.terminal import render, terminal
@@ -87,7 +87,8 @@ def use(config: Config, args: argparse.Namespace, role_args: argparse.Namespace)
     """Make a previously added CA the signing CA, after asking for confirmation.
 
     The prompt lists nodes that may not trust it yet (`nodes_behind`), because they would be locked out. An unreachable
-    gateway only adds a warning. `role_args` contains the flags for connecting to the gateway.
+    gateway only adds a warning, because the admin can switch back. `role_args` contains the flags for connecting to
+    the gateway.
     """
     authority = _load_authority(config)
     chosen = _find_authority(authority, args.authority_id)
@@ -106,7 +107,7 @@ def use(config: Config, args: argparse.Namespace, role_args: argparse.Namespace)
         *([f"Couldn't check whether all nodes trust this CA: {error_message}"] if error_message else []),
         "Users with the old --ca file will no longer be able to connect to the gateway.",
     ]
-    if not common.confirm_unless_yes(args, lines, f"Use {chosen.authority_id} to sign certificates?"):
+    if not common.confirm_unless_yes(args, [], f"Use {chosen.authority_id} to sign certificates?", warnings=lines):
         return
     authority.use_ca(chosen.authority_id)
     common.print_status(f"CA {chosen.authority_id} is now signing certificates.")
@@ -126,9 +127,9 @@ def remove(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
     """Stop trusting a CA that no longer signs certificates and delete its key, after asking for confirmation.
 
     The prompt lists nodes whose latest certificate is still valid (`is_good`) and signed by this CA, because they would
-    be locked out. An unreachable gateway only adds a warning.
+    be locked out.
 
-    Raises: AuthorityInUse.
+    Raises: AuthorityInUse, RemovalUnchecked.
     """
     authority = _load_authority(config)
     chosen = _find_authority(authority, args.authority_id)
@@ -136,7 +137,9 @@ def remove(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
         raise AuthorityInUse(authority_id=chosen.authority_id)
     terminal.check_can_ask(args)
     listing, error_message = _list_certificates(config, role_args)
-    newest = {cert.node_id: cert for cert in listing.certificates} if listing else {}
+    if listing is None:
+        raise RemovalUnchecked(key_id=chosen.authority_id, reason=error_message.rstrip("."))
+    newest = {cert.node_id: cert for cert in listing.certificates}
     affected_nodes = [
         node for node, cert in newest.items() if cert.is_good and cert.authority_id == chosen.authority_id
     ]
@@ -151,14 +154,9 @@ def remove(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
             if affected_nodes
             else []
         ),
-        *(
-            [f"Couldn't check whether any nodes still use a certificate signed by this CA: {error_message}"]
-            if error_message
-            else []
-        ),
         f"The key for {chosen.authority_id} will be deleted.",
     ]
-    if not common.confirm_unless_yes(args, lines, f"Stop trusting {chosen.authority_id}?"):
+    if not common.confirm_unless_yes(args, [], f"Stop trusting {chosen.authority_id}?", warnings=lines):
         return
     authority.remove_ca(chosen.authority_id)
     common.print_status(

@@ -141,9 +141,12 @@ def revoke(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
                 for item in valid
             ),
             *(f"{node_id}: join code, valid until {render.local_time(item.expires_at)}" for item in codes),
-            "The gateway will reject this node, and its copies will be restored from other nodes.",
         ]
-        if not common.confirm_unless_yes(args, lines, "Revoke them?"):
+        warning = (
+            "The gateway will reject this node until you invite it again. Its copies will be restored from other "
+            "nodes, and files that have no other copy will be unreadable until it rejoins."
+        )
+        if not common.confirm_unless_yes(args, lines, "Revoke them?", warnings=[warning]):
             return
         reply = gateway.call(gateway.admin.RevokeNode, pb.RevokeNodeRequest(admin_key=key, node_id=node_id))
     common.print_status(reply.message)

@@ -10,7 +10,7 @@ from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import Exit, NameTaken, RecoveryCodeWrong, UsageWrong
 from cloudgrpc.terminal import recovery_kit, recovery_sheet, render, terminal
 from cloudgrpc.terminal.language import tr
-from cloudgrpc.trust import secrets_backup
+from cloudgrpc.trust import held_kits, secrets_backup
 from cloudgrpc.trust.newer_codes import NewerCodes
 from cloudgrpc.trust.sealing_keys import SealingKeys
 from cloudgrpc.trust.secrets import MASTER, secret_path, secrets_folder
@@ -74,8 +74,9 @@ def offer_replacement(config: Config, invocation: Invocation) -> None:
 
     Call this before creating a new secret, because a leaked code would expose that secret too.
     """
-    if SealingKeys(secrets_folder(config)).load_current_key() is None:
-        return
+    with invocation.as_service():
+        if SealingKeys(secrets_folder(config)).load_current_key() is None:
+            return
     _print_stderr(
         "Your recovery code will also unlock the new secret. If the code has been leaked, replace it first: "
         f"{format_command('secrets code')}"
@@ -89,6 +90,8 @@ def offer_replacement(config: Config, invocation: Invocation) -> None:
 
 
 def _create_code(config: Config) -> str:
+    # The nodes wouldn't get the new code, and the old sheet may be the only way to get the missing key back.
+    held_kits.check_none_missing(config)
     newer_than = max((report.code_made_at for report in NewerCodes(config).find()), default=0)
     return SealingKeys(secrets_folder(config)).create_code(newer_than=newer_than)
 
@@ -122,6 +125,8 @@ def _confirm(config: Config, invocation: Invocation, code: str) -> None:
     keys = SealingKeys(secrets_folder(config))
     with invocation.as_service():
         previous = keys.load_confirmed_key()
+        if previous and keys.is_awaiting_confirmation(code):
+            held_kits.check_none_missing(config)
         keys.confirm(code)
         is_replaced = previous not in {None, keys.load_confirmed_key()}
     print(tr("Recovery code confirmed."))

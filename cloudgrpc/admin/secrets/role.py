@@ -86,13 +86,16 @@ def _add_rotation(actions: SubcommandSet) -> None:
     add.add_argument(
         "--from",
         dest="source",
-        metavar="FILE",
-        help="file containing the secret, or - to enter it at a prompt or read it from standard input",
+        metavar="PATH",
+        help=(
+            "file containing the secret, or - to enter it at a prompt or read it from standard input; master keys "
+            "can also come from a recovery kit file or a node's folder"
+        ),
     )
     help_text = "Switch to an accepted secret. The previous secret will still be accepted."
     use = actions.add("use", lambda _: None, help_text, f"{PROG} use cluster 1f0c88d2")
     use.set_defaults(module="rotation", handler="use")
-    help_text = "Stop accepting an old secret that's no longer in use."
+    help_text = "Stop accepting an old secret. A master key is only removed once the gateway confirms that it's unused."
     remove = actions.add("remove", lambda _: None, help_text, f"{PROG} remove cluster 9b1de340")
     remove.set_defaults(module="rotation", handler="remove")
     for parser in (use, remove):

@@ -6,7 +6,6 @@ import getpass
 import math
 import sys
 import time
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.client import AdminClient
@@ -16,27 +15,21 @@ from cloudgrpc.admin.role import connect_to_gateway
 from cloudgrpc.admin.secrets.code import offer_replacement
 from cloudgrpc.core.encryption import rotation
 from cloudgrpc.deployment import format_command
-from cloudgrpc.errors import (
-    CloudError,
-    LocalFile,
-    NotOffered,
-    NotSignedIn,
-    RecoveryCodeOutdated,
-    SecretInUse,
-    Unavailable,
-    UsageWrong,
-)
-from cloudgrpc.terminal import render
+from cloudgrpc.errors import CloudError, LocalFile, RecoveryCodeOutdated, RemovalUnchecked, SecretInUse, UsageWrong
+from cloudgrpc.terminal import recovery_kit, render
 from cloudgrpc.text import text_files
 from cloudgrpc.text.reasons import describe_os_error
+from cloudgrpc.trust import held_kits, kit_master_keys
 from cloudgrpc.trust.newer_codes import NewerCodes
 from cloudgrpc.trust.secret_files import SecretFile
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Sequence
+    from pathlib import Path
 
     from cloudgrpc.config import Config
+    from cloudgrpc.system.invocation import Invocation
 
 PROG = "cloudgrpc secrets"
 MASTER = "master"
@@ -48,10 +41,26 @@ OTHER_MACHINES = {
 
 
 def add(config: Config, args: argparse.Namespace, role_args: argparse.Namespace) -> None:
-    file = SecretFile(config, args.name)
+    invocation: Invocation = role_args.invocation
+    with invocation.as_service():
+        file = SecretFile(config, args.name)
     if not args.source:
-        offer_replacement(config, role_args.invocation)
-    added, is_new = file.add(_read_secret(args.source) if args.source else "")
+        offer_replacement(config, invocation)
+    lines = [""]
+    if args.source:
+        # A kit or a node's disk may only be readable by root.
+        path = invocation.folder / args.source
+        with invocation.permissions_for(path):
+            lines = list(_read_secrets(args, path))
+    with invocation.as_service():
+        if args.name == MASTER and args.source:
+            _add_master_keys(file, lines)
+        else:
+            _add_secret(file, args, lines[0])
+
+
+def _add_secret(file: SecretFile, args: argparse.Namespace, line: str) -> None:
+    added, is_new = file.add(line)
     if not is_new:
         _print_lines([f"{added} is already accepted. Nothing was changed."])
         return
@@ -73,6 +82,20 @@ def add(config: Config, args: argparse.Namespace, role_args: argparse.Namespace)
     )
 
 
+def _add_master_keys(file: SecretFile, lines: Sequence[str]) -> None:
+    """Add existing keys, without suggesting a switch to one: it may be an old key that a backup needs."""
+    had_keys = bool(file.fingerprints())
+    results = [file.add(line) for line in dict.fromkeys(lines)]
+    in_use = file.fingerprints()[0]
+    if not any(is_new for _, is_new in results):
+        _print_lines([f"{key_id} is already accepted. Nothing was changed." for key_id, _ in results])
+        return
+    _print_lines([f"{key_id} is now accepted." for key_id, is_new in results if is_new])
+    _print_lines([f"{in_use} is still in use." if had_keys else f"{in_use} is now in use."])
+    # The admin's next command may be a restore that needs these keys.
+    _wait_until_applied(file)
+
+
 def use(config: Config, args: argparse.Namespace, _role_args: argparse.Namespace) -> None:
     """Switch to an accepted secret and print the next steps. The previous secret is still accepted."""
     file = SecretFile(config, args.name)
@@ -92,7 +115,10 @@ def use(config: Config, args: argparse.Namespace, _role_args: argparse.Namespace
                 "A recovery code covers the new key, but existing recovery kit files don't. Save a new kit:   "
                 f"{format_command('secrets backup FILE')}"
             ),
-            "The gateway is rewrapping all account keys in the background. Files won't change. When it finishes, run:",
+            (
+                "Once every gateway uses the new key, all account keys will be rewrapped in the background. Files "
+                "won't change. When that finishes, run:"
+            ),
             f"  {format_command('secrets remove', MASTER, previous[0])}",
             (
                 "After that, the recovery code won't unlock earlier backups. To keep access to them, save a recovery "
@@ -117,7 +143,7 @@ def remove(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
     """Stop accepting an old secret, once all processes have applied the last change.
 
     The secret in use (the first one) can't be removed. Nor can a master key that still wraps an account key or is
-    needed to recover from the nodes. Raises: SecretInUse.
+    needed by a gateway or to recover from the nodes. Raises: SecretInUse, RemovalUnchecked.
     """
     file = SecretFile(config, args.name)
     fingerprints = file.fingerprints()
@@ -127,12 +153,14 @@ def remove(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
         _check_kits_are_delivered(config)
         # Until the change is applied, a process could still wrap a new account's key with the previous master key.
         _wait_until_applied(file)
-        if not _release_master_key(config, args, role_args):
+        _release_master_key(config, args.fingerprint, role_args)
+    else:
+        warning = (
+            f"This command can't check other machines. Any that still use {args.fingerprint} will be rejected until "
+            "you switch them to the current secret."
+        )
+        if not common.confirm_unless_yes(args, [], "Remove the secret?", warnings=[warning]):
             return
-    elif not common.confirm_unless_yes(
-        args, [f"Machines that only have {args.fingerprint} will be rejected."], "Remove the secret?"
-    ):
-        return
     _wait_until_applied(file)
     file.remove(args.fingerprint)
     _print_lines([f"{args.fingerprint} is no longer accepted."])
@@ -143,37 +171,54 @@ def remove(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
 
 
 def _check_kits_are_delivered(config: Config) -> None:
-    """While the gateway writes no recovery kits, no sheet would unlock a new key. Raises: RecoveryCodeOutdated."""
+    """While the gateway writes no recovery kits, no sheet would unlock a new key.
+
+    Raises: RecoveryCodeOutdated, RecoveryKitHeldBack.
+    """
     for report in NewerCodes(config).find():
         if report.is_local:
             raise RecoveryCodeOutdated(node_id=report.node_id)
+    held_kits.check_none_missing(config)
 
 
-def _release_master_key(config: Config, args: argparse.Namespace, role_args: argparse.Namespace) -> bool:
-    """Make sure the server no longer needs a master key, and return whether to remove it.
-
-    If the gateway can't be checked, ask the user instead. Raises: SecretInUse.
-    """
+def _release_master_key(config: Config, key_id: str, role_args: argparse.Namespace) -> None:
+    """Make sure the server no longer needs a master key. Raises: SecretInUse, RemovalUnchecked."""
     try:
         with connect_to_gateway(config, role_args) as gateway:
             client = AdminClient(gateway, load_admin_key(config))
-            _check_unused_by_accounts(client, args.fingerprint)
-            _back_up_without_key(client, args.fingerprint)
-    except (Unavailable, NotSignedIn, NotOffered) as error:
-        print(
-            render.printable(f"Couldn't check with the gateway whether this key is still needed: {error}"),
-            file=sys.stderr,
-        )
-        print(f"Files and backups encrypted with {args.fingerprint} can't be read without it.", file=sys.stderr)
-        return common.confirm_unless_yes(args, [], "Remove the secret anyway?")
-    return True
+            _check_unused(client, key_id)
+            _check_accepts_writes(client, key_id)
+            _back_up_without_key(client, key_id)
+            # The backup may have taken a long time.
+            _check_unused(client, key_id)
+    except (SecretInUse, RemovalUnchecked):
+        raise
+    except CloudError as error:
+        raise RemovalUnchecked(key_id=key_id, reason=str(error).rstrip(".")) from error
 
 
-def _check_unused_by_accounts(client: AdminClient, key_id: str) -> None:
-    needed = sum(key.accounts for key in client.list_master_keys() if key.key_id == key_id)
-    if needed:
-        reason = f"the gateway is still rewrapping the keys of {render.count(needed, 'account')} protected by it"
-        raise SecretInUse(fingerprint=key_id, reason=reason)
+def _check_unused(client: AdminClient, key_id: str) -> None:
+    listing = client.list_master_keys()
+    if listing.is_incomplete:
+        raise RemovalUnchecked(key_id=key_id, reason="a gateway has just started and hasn't reported its keys yet")
+    for key in listing.keys:
+        if key.key_id != key_id:
+            continue
+        # A gateway from an older release doesn't fill in `used_by`.
+        if key.used_by or key.is_current:
+            names = ", ".join(key.used_by) or client.address
+            raise SecretInUse(fingerprint=key_id, reason=f"it's still in use on {names}; switch to the new key there")
+        if key.accounts:
+            accounts = render.count(key.accounts, "account")
+            reason = f"the gateway is still rewrapping the keys of {accounts} protected by it"
+            raise SecretInUse(fingerprint=key_id, reason=reason)
+
+
+def _check_accepts_writes(client: AdminClient, key_id: str) -> None:
+    """The database of a gateway that isn't accepting writes may be empty or outdated, so its answer proves nothing."""
+    status = client.status()
+    if status.mode != "open" or not status.can_write:
+        raise RemovalUnchecked(key_id=key_id, reason="the server is read-only or has too few nodes online")
 
 
 def _back_up_without_key(client: AdminClient, key_id: str) -> None:
@@ -195,8 +240,30 @@ def _back_up_without_key(client: AdminClient, key_id: str) -> None:
         raise SecretInUse(fingerprint=key_id, reason=reason) from error
 
 
-def _read_secret(source: str) -> str:
-    """Read one secret from a file, or from standard input for "-". Raises: UsageWrong, LocalFile.
+def _read_secrets(args: argparse.Namespace, path: Path) -> Sequence[str]:
+    """Return the secrets to add from --from. Only master keys can be added several at a time."""
+    if args.name == MASTER and args.source != STDIN and recovery_kit.is_kit(path):
+        lines: Sequence[str] = [
+            line
+            for kit in recovery_kit.open_all(path)
+            for line in kit_master_keys.list_lines(kit, kit_master_keys.load_settings(kit))
+        ]
+        if not lines:
+            raise UsageWrong(reason=f"the recovery kit in {path} doesn't contain a master key")
+    else:
+        lines = _read_lines(args.source, path)
+    if args.name == MASTER and lines:
+        # Check every line before adding any.
+        rotation.parse_master_keys("\n".join(lines), args.source)
+    elif len(lines) != 1:
+        raise UsageWrong(
+            reason=f"--from {args.source} must contain exactly one line with one secret (found {len(lines)} lines)"
+        )
+    return lines
+
+
+def _read_lines(source: str, path: Path) -> Sequence[str]:
+    """Read the lines of a file, or of standard input for "-". Raises: LocalFile.
 
     Secrets are never passed as arguments, because other users on this machine can see a process's arguments.
     """
@@ -205,15 +272,10 @@ def _read_secret(source: str) -> str:
         text = getpass.getpass("Secret (hidden): ") if is_interactive else sys.stdin.read()
     else:
         try:
-            text = text_files.decode_leniently(Path(source).read_bytes())
+            text = text_files.decode_leniently(path.read_bytes())
         except OSError as error:
             raise LocalFile(path=source, reason=describe_os_error(error)) from error
-    lines = rotation.parse_lines(text)
-    if len(lines) != 1:
-        raise UsageWrong(
-            reason=f"--from {source} must contain exactly one line with one secret (found {len(lines)} lines)"
-        )
-    return lines[0]
+    return rotation.parse_lines(text)
 
 
 def _wait_until_applied(file: SecretFile) -> None:

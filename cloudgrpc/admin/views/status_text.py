@@ -6,7 +6,12 @@ from enum import Enum
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.views import charts
-from cloudgrpc.core.monitoring.admin_warnings import NodeDiskFailed, ServerDiskFull, ServerDiskLow
+from cloudgrpc.core.monitoring.admin_warnings import (
+    MasterKeyMissingWarning,
+    NodeDiskFailed,
+    ServerDiskFull,
+    ServerDiskLow,
+)
 from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.core.units import format_percent, format_size
@@ -32,8 +37,12 @@ class ClusterState(Enum):
     HEALTHY = "healthy"
 
 
+def has_lost_data(status: pb.SystemStatusResponse) -> bool:
+    return bool(status.chunks.lost) or any(warning.kind == MasterKeyMissingWarning.code for warning in status.concerns)
+
+
 def get_state(status: pb.SystemStatusResponse) -> ClusterState:
-    if status.chunks.lost:
+    if has_lost_data(status):
         return ClusterState.LOST
     if status.mode == RESTORED:
         return ClusterState.RESTORED
@@ -53,7 +62,7 @@ def get_state(status: pb.SystemStatusResponse) -> ClusterState:
 
 
 def get_exit_code(status: pb.SystemStatusResponse) -> int:
-    if status.chunks.lost:
+    if has_lost_data(status):
         return Exit.LOST
     return Exit.MISSING if _lacks_copies(status.chunks) else Exit.OK
 

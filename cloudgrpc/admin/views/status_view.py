@@ -77,7 +77,9 @@ def _format_lines(status: pb.SystemStatusResponse, address: str, now: datetime) 
         yield "Cluster", f"a disk is missing or has failed (health {health})", YELLOW
     else:
         is_replaced = any(warning.coded.code == ServerReplaced.code for warning in status.concerns)
-        label = "replaced by another server, read-only" if is_replaced and not status.chunks.lost else state.value
+        label = (
+            "replaced by another server, read-only" if is_replaced and state is not ClusterState.LOST else state.value
+        )
         yield "Cluster", f"{label} (health {health})", STYLES.get(state, YELLOW)
     uptime = charts.format_time_ago(status.started_at, now).removesuffix(" ago")
     yield "Gateway", f"{address}, version {render.printable(status.version)}, up for {uptime}", ""

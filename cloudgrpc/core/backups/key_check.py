@@ -6,12 +6,12 @@ never change, so a copy from any earlier time is still valid.
 
 from __future__ import annotations
 
-import re
 from collections import defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 
 from cloudgrpc.core.backups.backup_format import TableRows
 from cloudgrpc.core.encryption.rotation import FINGERPRINT_DIGITS
+from cloudgrpc.core.encryption.sealing import MASTER_ID_PREFIX
 from cloudgrpc.errors import KeyDamaged, MasterKeyMissing
 
 if TYPE_CHECKING:
@@ -27,8 +27,6 @@ VERSION = "version"
 # it may be the wrong key: an account restored from before it had a key gets a new one, while backups on the nodes may
 # still contain the original.
 SAMPLE_SIZE = 8
-
-_MASTER_ID = re.compile(rf"[0-9a-f]{{{FINGERPRINT_DIGITS}}}:")
 
 
 class StoredKey(NamedTuple):
@@ -87,7 +85,7 @@ class KeyCheck:
                 self.replacements[key] = corrected
                 return
         needs_other_master_key = (
-            _MASTER_ID.match(key.wrapped) and key.wrapped[:FINGERPRINT_DIGITS] not in self._keyring.ids
+            MASTER_ID_PREFIX.match(key.wrapped) and key.wrapped[:FINGERPRINT_DIGITS] not in self._keyring.ids
         )
         if not needs_other_master_key:
             self._damaged[ACCOUNT, key.row_id] = key

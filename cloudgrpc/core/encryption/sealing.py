@@ -18,6 +18,7 @@ import base64
 import binascii
 import functools
 import hmac
+import re
 import struct
 from typing import TYPE_CHECKING
 
@@ -26,10 +27,13 @@ from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM, AESSIV
 from cryptography.hazmat.primitives.keywrap import InvalidUnwrap, aes_key_unwrap, aes_key_wrap
 
+from cloudgrpc.core.encryption.rotation import FINGERPRINT_DIGITS
 from cloudgrpc.errors import ChunkCorrupt, KeyDamaged, MasterKeyMissing
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterable, Mapping, Sequence
+
+MASTER_ID_PREFIX = re.compile(rf"[0-9a-f]{{{FINGERPRINT_DIGITS}}}:")
 
 KEY_BYTES = 32
 
@@ -212,9 +216,10 @@ class Keyring:
     def ids(self) -> frozenset[str]:
         return frozenset(self._keys)
 
-    def make_account_key(self, new_key: bytes) -> str:
-        """Wrap a new account key with the current master key. `new_key` is the new key: 32 random bytes."""
-        return f"{self.current}:{_encode(aes_key_wrap(self._keys[self.current], new_key))}"
+    def make_account_key(self, new_key: bytes, key_id: str = "") -> str:
+        """Wrap a new account key, 32 random bytes, with master key `key_id`, which defaults to the current one."""
+        key_id = key_id or self.current
+        return f"{key_id}:{_encode(aes_key_wrap(self._keys[key_id], new_key))}"
 
     def account_key(self, wrapped: str) -> AccountKey:
         """Unwrap an account key. Raises: MasterKeyMissing, KeyDamaged."""
@@ -251,6 +256,11 @@ def decrypt_text(secret: bytes, owner_id: str, sealed: str) -> str:
 def get_master_key_id(wrapped: str) -> str:
     """Return the ID of the master key that wraps this account key."""
     return wrapped.partition(":")[0]
+
+
+def collect_master_key_ids(wrapped_keys: Iterable[str]) -> frozenset[str]:
+    """Return the IDs of the master keys that wrap these account keys, ignoring keys too damaged to name one."""
+    return frozenset(get_master_key_id(wrapped) for wrapped in wrapped_keys if MASTER_ID_PREFIX.match(wrapped))
 
 
 def _derive_nonce_and_aad(chunk_id: str, position: int, codec: bytes) -> tuple[bytes, bytes]:

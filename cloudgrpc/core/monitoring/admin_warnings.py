@@ -15,7 +15,7 @@ from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.nodes.certificate_expiry import CertificateOwner, ExpiringCertificate
 from cloudgrpc.core.nodes.problems import NodeProblem
 from cloudgrpc.core.payments.money import format_totals
-from cloudgrpc.errors import BackupAwaited, DriveReplaced, RecoveryCodeOutdated
+from cloudgrpc.errors import BackupAwaited, DriveReplaced, MasterKeyMissing, RecoveryCodeOutdated, RecoveryKitHeldBack
 
 
 class AdminWarning(Entry):
@@ -620,6 +620,46 @@ class RecoveryCodeOutdatedWarning(AdminWarning):
     words = RecoveryCodeOutdated.words
     hint = RecoveryCodeOutdated.hint
     node_id: str
+
+
+class MasterKeyWarning(AdminWarning):
+    key_id: str
+
+    @property
+    def subject(self) -> str:
+        return self.key_id
+
+
+class RecoveryKitHeldBackWarning(MasterKeyWarning):
+    code = "recovery_kit_held_back"
+    words = RecoveryKitHeldBack.words
+    hint = RecoveryKitHeldBack.hint
+
+
+class MasterKeyMissingWarning(MasterKeyWarning):
+    code = "master_key_missing"
+    words = MasterKeyMissing.words
+    hint = MasterKeyMissing.hint
+    gravity = "critical"
+
+
+class GatewayLacksKey(MasterKeyWarning):
+    code = "gateway_lacks_key"
+    words = "The gateway at {gateway} can't read files, because it doesn't have master key {key_id}."
+    hint = "Add the key on that gateway: {cloudgrpc:secrets add master --from PATH}"
+    gravity = "critical"
+    gateway: str
+
+    @property
+    def subject(self) -> str:
+        return f"{self.gateway} {self.key_id}"
+
+
+class MasterKeysDiffer(AdminWarning):
+    code = "master_keys_differ"
+    words = "Key rotation is paused because the gateways use different master keys ({gateways})."
+    hint = "Add the new key on every gateway, then run this on each one: {cloudgrpc:secrets use master ID}"
+    gateways: str
 
 
 class ExportOverdue(MachineWarning):

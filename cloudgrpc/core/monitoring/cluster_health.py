@@ -198,7 +198,11 @@ def _merge_full_disk_warnings(warnings: list[AdminWarning], inputs: ClusterHealt
 def _rank(warning: AdminWarning) -> int:
     # A disk problem ranks before its consequences, because its warning says what to do.
     if isinstance(
-        warning, admin_warnings.ServerDiskFull | admin_warnings.DataLostWarning | admin_warnings.NodeDiskFailed
+        warning,
+        admin_warnings.MasterKeyMissingWarning
+        | admin_warnings.ServerDiskFull
+        | admin_warnings.DataLostWarning
+        | admin_warnings.NodeDiskFailed,
     ):
         return 0
     return 1 if warning.gravity == "critical" else 2

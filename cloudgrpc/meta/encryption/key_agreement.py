@@ -9,6 +9,7 @@ from __future__ import annotations
 from peewee import fn
 
 from cloudgrpc.core.encryption.rotation import FINGERPRINT_DIGITS
+from cloudgrpc.core.encryption.sealing import collect_master_key_ids
 from cloudgrpc.errors import MasterKeyElsewhere, MasterKeyMissing
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import is_postgres, now, rows
@@ -22,8 +23,9 @@ STARTUP_LEASE_US = 60_000_000
 
 def find_required_master_keys() -> frozenset[str]:
     """Return the IDs of all master keys that wrap an account key. Scans all accounts."""
-    query = Account.select(fn.SUBSTR(Account.wrapped_key, 1, FINGERPRINT_DIGITS)).where(Account.wrapped_key != "")
-    return frozenset(key_id for (key_id,) in rows(query.distinct()))
+    prefix = fn.SUBSTR(Account.wrapped_key, 1, FINGERPRINT_DIGITS + 1)
+    query = Account.select(prefix).where(Account.wrapped_key != "")
+    return collect_master_key_ids(start for (start,) in rows(query.distinct()))
 
 
 def check_master_keys(ids: frozenset[str]) -> None:

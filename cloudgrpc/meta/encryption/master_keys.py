@@ -71,8 +71,10 @@ def rewrap(account_ids: Sequence[str]) -> tuple[int, int]:
     """Rewrap these accounts' keys with the current master key. The account keys themselves don't change.
 
     Return the number of keys rewrapped, and the number that failed because they're damaged or their old master key is
-    missing.
+    missing. Nothing is rewrapped unless every live gateway uses the current master key.
     """
+    if not sealing.may_rewrap():
+        return 0, 0
     keyring = sealing.keyring()
     rewrapped = 0
     failed = 0

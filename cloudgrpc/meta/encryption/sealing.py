@@ -18,7 +18,7 @@ from cloudgrpc.core.encryption.sealing import KEY_BYTES, ContentCipher, Keyring
 from cloudgrpc.errors import KeyDamaged, MasterKeyMissing, Missing
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.encryption import key_agreement
+from cloudgrpc.meta.encryption import key_agreement, key_reports
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -152,10 +152,26 @@ def account_key(account_id: str, wrapped: str | None = None) -> AccountKey:
         ring = keyring()
         # Check the claim again, because the recorded master key may have changed.
         key_agreement.claim_master_key(ring.ids, ring.current, is_starting=False)
-        new_key = ring.make_account_key(secrets.token_bytes(KEY_BYTES))
+        new_key = create_wrapped_key(ring)
         was_stored = _set_first_key(account_id, wrapped_key=new_key)
         wrapped = new_key if was_stored else get_wrapped_key(account_id)
     return keyring().account_key(wrapped)
+
+
+def create_wrapped_key(ring: Keyring) -> str:
+    """Create a key for an account, wrapped with a master key that every live gateway accepts."""
+    key_id = key_reports.read().choose_wrapping_key(ring.current, ring.ids)
+    return ring.make_account_key(secrets.token_bytes(KEY_BYTES), key_id)
+
+
+def may_rewrap() -> bool:
+    """Return whether every live gateway uses this process's current master key."""
+    return key_reports.read().all_use(keyring().current)
+
+
+def find_needed_keys() -> frozenset[str]:
+    """Return the IDs of the master keys that a recovery would need. Scans all accounts."""
+    return (key_agreement.find_required_master_keys() | {keyring().current}) - {""}
 
 
 def get_wrapped_key(account_id: str) -> str:

@@ -12,8 +12,15 @@ NODE_STATEMENTS = [
     "ALTER TABLE removed_node ADD COLUMN is_readmitted BOOLEAN NOT NULL DEFAULT FALSE",
 ]
 
+# The master keys that each gateway process accepts.
+KEY_STATEMENTS = [
+    """CREATE TABLE gateway_key (process_id TEXT NOT NULL, key_id TEXT NOT NULL, is_current BOOLEAN NOT NULL,
+        gateway_name TEXT NOT NULL, PRIMARY KEY (process_id, key_id))""",
+]
+
 STATEMENTS = [
     *NODE_STATEMENTS,
+    *KEY_STATEMENTS,
     "ALTER TABLE entry ADD COLUMN kept_at BIGINT",
     "ALTER TABLE entry ADD COLUMN kept_bytes BIGINT",
     "ALTER TABLE entry ADD COLUMN kept_entries BIGINT NOT NULL DEFAULT 0",

@@ -26,6 +26,12 @@ def withdraw(process_id: str) -> set[str]:
     return _list_other_hosts(process_id)
 
 
+def list_process_ids() -> set[str]:
+    """Return the process IDs of all gateways that are serving."""
+    leases = Lease.select().where(Lease.name.startswith(LEASE_PREFIX), Lease.until_at >= now())
+    return {lease.name.removeprefix(LEASE_PREFIX) for lease in leases}
+
+
 def _list_other_hosts(process_id: str) -> set[str]:
     is_other = Lease.name.startswith(LEASE_PREFIX) & (Lease.name != LEASE_PREFIX + process_id)
     return {lease.holder for lease in Lease.select().where(is_other, Lease.until_at >= now())}

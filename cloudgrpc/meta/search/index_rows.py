@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 from peewee import SQL, fn
 
-from cloudgrpc.core.encryption.sealing import KEY_BYTES
 from cloudgrpc.core.jobs import OCR
 from cloudgrpc.core.search.index_cipher import NONCE_BYTES, IndexCipher
 from cloudgrpc.core.search.readable_files import READER_VERSION, Gap
@@ -162,7 +161,7 @@ def rewrap_keys(account_ids: Sequence[str]) -> None:
 
 def _get_or_create_cipher(owner_id: str) -> IndexCipher | None:
     if get_wrapped_key(owner_id) is None:
-        wrapped_key = sealing.index_keyring().make_account_key(secrets.token_bytes(KEY_BYTES))
+        wrapped_key = sealing.create_wrapped_key(sealing.index_keyring())
         SearchKey.insert(account=owner_id, wrapped_key=wrapped_key).execute()
     return get_cipher(owner_id)
 

@@ -20,19 +20,20 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
 
 
-def make_key_loader(config: Config) -> Callable[[], list[bytes]]:
+def make_key_loader(config: Config, choose_key: Callable[[str, frozenset[str]], str]) -> Callable[[], list[bytes]]:
     """Return a function that lists the backup keys.
 
-    The first key encrypts new backups, and all of them are tried for decryption. The current master key comes first,
-    then the other master keys, and finally the digest key. Without encryption at rest, the digest key may be the only
-    one.
+    The first key encrypts new backups, and all of them are tried for decryption. `choose_key` picks the first from
+    the current and accepted master keys. The other master keys follow, and finally the digest key. Without encryption
+    at rest, the digest key may be the only one.
     """
     watched = watch_master_keys(config)
     digest_key = ensure_shared_secret(config, DIGEST).encode()
 
     def load_keys() -> list[bytes]:
         master = watched.value
-        return [*(master.keys[key_id] for key_id in sorted(master.keys, key=master.current.__ne__)), digest_key]
+        first = choose_key(master.current, frozenset(master.keys))
+        return [*(master.keys[key_id] for key_id in sorted(master.keys, key=first.__ne__)), digest_key]
 
     return load_keys
 

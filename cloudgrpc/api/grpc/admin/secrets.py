@@ -21,8 +21,9 @@ class AdminSecrets:
     async def ListMasterKeys(
         self, _request: pb.ListMasterKeysRequest, _admin: AdminIdentity
     ) -> pb.ListMasterKeysResponse:
-        keys = [pb.MasterKeyInfo(**asdict(usage)) for usage in await self.master_keys.list_usage()]
-        return pb.ListMasterKeysResponse(success=True, keys=keys)
+        usages, gateways = await self.master_keys.list_usage()
+        keys = [pb.MasterKeyInfo(**asdict(usage), used_by=gateways.list_users(usage.key_id)) for usage in usages]
+        return pb.ListMasterKeysResponse(success=True, keys=keys, is_incomplete=None in gateways.reports.values())
 
     async def CreateRecoveryCode(
         self, _request: pb.CreateRecoveryCodeRequest, _admin: AdminIdentity

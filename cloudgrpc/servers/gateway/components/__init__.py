@@ -37,7 +37,7 @@ class GatewayComponents(SharedComponents):
             dependencies, self, self.cluster, self.database, transfers=self.transfers, photos=self.photos
         )
         self.payment_components = PaymentComponents(dependencies, self, self.database)
-        self.monitoring = MonitoringComponents(dependencies, self, self.cluster, self.users)
+        self.monitoring = MonitoringComponents(dependencies, self, self.cluster, self.users, self.database.master_keys)
 
     @property
     def semaphores(self) -> dict[str, FairSemaphore]:

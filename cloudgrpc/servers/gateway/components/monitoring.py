@@ -24,6 +24,7 @@ from cloudgrpc.servers.gateway.alerting import AlertProbes, build_alerts
 from cloudgrpc.servers.gateway.placeholder_secrets import PlaceholderSecretMonitor
 
 if TYPE_CHECKING:
+    from cloudgrpc.actions.encryption.master_keys import MasterKeys
     from cloudgrpc.servers.gateway.components.accounts import AccountComponents
     from cloudgrpc.servers.gateway.components.cluster import ClusterComponents
     from cloudgrpc.servers.gateway.components.shared import GatewayDependencies, SharedComponents
@@ -38,6 +39,7 @@ class MonitoringComponents:
         shared: SharedComponents,
         cluster: ClusterComponents,
         account_components: AccountComponents,
+        master_keys: MasterKeys,
     ) -> None:
         registry = shared.registry
         config = dependencies.config
@@ -49,7 +51,7 @@ class MonitoringComponents:
         sample_speeds = make_periodic_task(self.speeds.run_once, speeds.SAMPLE_INTERVAL_S, begins_with_pause=True)
         registry.add(process_tasks={"speeds": sample_speeds}, close=self.speeds.close)
         self.grpc_transfers = TransferTracker()
-        self.readiness = ReadinessCheck(cluster.nodes)
+        self.readiness = ReadinessCheck(cluster.nodes, master_keys.list_missing)
         registry.add(close=self.readiness.close)
         # Only a plaintext cluster (no certificates in `trust`) serves nodes on the client port.
         service_names = [

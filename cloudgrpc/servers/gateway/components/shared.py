@@ -102,7 +102,12 @@ class SharedComponents:
         self.digest_key = ensure_shared_secret(config, DIGEST)
         # A function that returns whether a master key generated here still has no backup.
         self.is_key_unsaved = watch_unsaved(config, lambda: sealing.keyring().ids)
-        self.recovery_kits = RecoveryKitDelivery(config, dependencies.config_file, self.restore_mode.is_paused)
+        self.recovery_kits = RecoveryKitDelivery(
+            config,
+            dependencies.config_file,
+            self.restore_mode.is_paused,
+            partial(database.read, sealing.find_needed_keys),
+        )
         registry.add(warnings=self.recovery_kits.get_warnings)
         # Empty if there is no web app.
         self.web_url = (

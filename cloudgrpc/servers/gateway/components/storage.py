@@ -35,6 +35,7 @@ from cloudgrpc.actions.replication.scrub import ChunkScrubber
 from cloudgrpc.actions.replication.surplus_copies import SurplusCopies
 from cloudgrpc.servers.data_folder import UPGRADE_TEST_MARKER
 from cloudgrpc.servers.gateway import self_backup, upgrade_backups
+from cloudgrpc.servers.gateway.components.shared import get_renewal_interval_s
 
 if TYPE_CHECKING:
     from cloudgrpc.servers.gateway.components.cluster import ClusterComponents
@@ -50,14 +51,17 @@ class DatabaseComponents:
         config = dependencies.config
         database = dependencies.database
         nodes = cluster.nodes
-        self.master_keys = MasterKeys(database)
+        gateways = cluster.gateways
+        self.master_keys = MasterKeys(database, gateways.process_id, f"{gateways.hostname}:{config.gateway.port}")
+        report_keys = make_periodic_task(self.master_keys.report, get_renewal_interval_s(config))
+        registry.add(process_tasks={"master keys": report_keys}, warnings=self.master_keys.get_warnings)
         rewrapper = KeyRewrapper(database)
         registry.add({"key rewrapping": MaintenanceTask(rewrapper.round, get_error=rewrapper.get_error)})
         encryptor = BackgroundEncryptor(database, nodes, config, shared.get_transfer_load)
         registry.add({"sealing": MaintenanceTask(encryptor.round, get_error=encryptor.get_error)})
         registry.add({"upgrade backups": MaintenanceTask(partial(upgrade_backups.delete_expired, database, config))})
         self.backups = Backups(database, config.data_folder, nodes, shared.restore_mode)
-        keys = self_backup.make_key_loader(config)
+        keys = self_backup.make_key_loader(config, self.master_keys.choose_wrapping_key)
         # Decides which cluster an empty gateway recovers if nodes from several installations connect.
         self.cluster_choice = ClusterChoice(database, nodes, keys)
         store = BackupStore(nodes, keys, cluster.is_local, config.data_folder)

@@ -3557,6 +3557,7 @@ export type ListMasterKeysRequest = object;
 export interface ListMasterKeysResponse {
   success?: boolean;
   keys?: MasterKeyInfo[];
+  isIncomplete?: boolean;
 }
 
 export interface MasterKeyInfo {
@@ -3564,6 +3565,7 @@ export interface MasterKeyInfo {
   accounts?: string;
   isCurrent?: boolean;
   isHere?: boolean;
+  usedBy?: string[];
 }
 
 export type CreateRecoveryCodeRequest = object;
@@ -4162,6 +4164,10 @@ export interface Concerns {
   "backup.old": { node_id: string; made_at: number };
   "key_unsaved": { node_id: string };
   "recovery_code_outdated": { node_id: string };
+  "recovery_kit_held_back": { node_id: string; key_id: string };
+  "master_key_missing": { node_id: string; key_id: string };
+  "gateway_lacks_key": { node_id: string; key_id: string; gateway: string };
+  "master_keys_differ": { node_id: string; gateways: string };
   "placeholder_admin_key": { node_id: string };
   "placeholder_cluster_secret": { node_id: string };
   "placeholder_digest_key": { node_id: string };

@@ -24,6 +24,9 @@ export function healthText(status: SystemStatusResponse): string {
     return t("Another server has taken over from this one, so this server will stay read-only.");
   }
   if (status.mode === "moving") return t("This server is read-only because it's being moved to another machine.");
+  if (concerns.some(({ coded }) => coded?.code === "master_key_missing")) {
+    return t("Files can't be read because a master key is missing.");
+  }
   if (num(chunks.lost)) return t("Some files can't be read because they have no intact copies left.");
   if (num(chunks.unreachable)) return t("Some files can't be read until an offline node comes back online.");
   if (status.mode === "restored") return t("The server was restored from a backup and is read-only.");

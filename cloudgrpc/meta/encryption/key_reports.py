@@ -1,0 +1,35 @@
+"""Store and read each live gateway's report of its master keys.
+
+Reports aren't backed up, so a restore can't make the gateways go back to an old key.
+"""
+
+from __future__ import annotations
+
+from cloudgrpc.core.encryption.gateway_keys import GatewayKeys, KeyReport
+from cloudgrpc.meta.db import is_postgres
+from cloudgrpc.meta.encryption.models import GatewayKey
+from cloudgrpc.meta.models import Cluster
+from cloudgrpc.meta.nodes import live_gateways
+
+
+def read() -> GatewayKeys:
+    # With SQLite, there are no other gateways to agree with.
+    if not is_postgres():
+        return GatewayKeys()
+    reports: dict[str, KeyReport | None] = dict.fromkeys(live_gateways.list_process_ids())
+    stored = list(GatewayKey.select().where(GatewayKey.process_id.in_(list(reports))))
+    for row in stored:
+        if row.is_current:
+            accepted = frozenset(other.key_id for other in stored if other.process_id == row.process_id) - {""}
+            reports[row.process_id] = KeyReport(row.gateway_name, row.key_id, accepted)
+    return GatewayKeys(reports, Cluster.select(Cluster.master_key_id).scalar() or "")
+
+
+def store(process_id: str, report: KeyReport) -> None:
+    """Replace this process's report, and delete those of gateways that have stopped."""
+    is_stopped = GatewayKey.process_id.not_in(list(live_gateways.list_process_ids()))
+    GatewayKey.delete().where((GatewayKey.process_id == process_id) | is_stopped).execute()
+    for key_id in sorted(report.accepted | {report.current}):
+        GatewayKey.insert(
+            process_id=process_id, key_id=key_id, is_current=key_id == report.current, gateway_name=report.gateway_name
+        ).execute()
