@@ -115,6 +115,14 @@ class AdminClient:
         request = pb.ConfirmClockRequest(admin_key=self._key, time=time)
         self._gateway.call(self._admin.ConfirmClock, request, COUNT_TIMEOUT_S)
 
+    def retention(self) -> list[pb.RetentionSetting]:
+        request = pb.GetRetentionRequest(admin_key=self._key)
+        return list(self._gateway.call(self._admin.GetRetention, request, COUNT_TIMEOUT_S).settings)
+
+    def confirm_retention(self, settings: Sequence[pb.RetentionSetting]) -> None:
+        request = pb.ConfirmRetentionRequest(admin_key=self._key, settings=settings)
+        self._gateway.call(self._admin.ConfirmRetention, request)
+
     def reclaim(self, *, dry_run: bool = False, until_us: int | None = None) -> pb.ReclaimSpaceResponse:
         request = pb.ReclaimSpaceRequest(admin_key=self._key, dry_run=dry_run, until_us=until_us)
         return self._gateway.call(self._admin.ReclaimSpace, request, RECLAIM_TIMEOUT_S)

@@ -55,6 +55,7 @@ _GROUPS = {
         ("reclaim", "reclaim", "free up disk space from deleted files now"),
         ("retry-previews", "previews", "retry failed previews"),
         ("search-index", "search_index", "show or start indexing for content search"),
+        ("retention", "retention", "show or confirm settings that delete data"),
         ("clock", "clock", "show the time, or confirm a clock jump"),
     ),
     "Backup and recovery": (

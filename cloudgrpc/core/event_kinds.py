@@ -660,6 +660,13 @@ class ClockConfirmed(ClusterEvent):
     console_words = ("The time was confirmed",)
     gravity = "good"
     witness: str
+class RetentionLowered(ClusterEvent):
+    code = "retention.lowered"
+    words = "{setting} was lowered from {old_value} to {new_value}"
+    gravity = "warning"
+    setting: str
+    old_value: str
+    new_value: str
 class KeysRewrapped(ClusterEvent):
     code = "master_key.rewrapped"
     words = "the keys for {accounts} accounts were re-encrypted with master key {key_id}"

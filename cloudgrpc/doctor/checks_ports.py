@@ -56,6 +56,7 @@ LISTENING = "0A"
 REDUNDANCY_WARNINGS = frozenset(
     {admin_warnings.CopiesInSameZone.code, admin_warnings.TooFewZones.code, admin_warnings.NodeDistrustedWarning.code}
 )
+RETENTION_WARNINGS = frozenset({admin_warnings.RetentionLowerWaiting.code, admin_warnings.RetentionDiffers.code})
 # A dead disk shows up as one of these warnings, or as a node that can't write.
 FAILURE_WARNINGS = frozenset(
     {
@@ -111,7 +112,7 @@ def _check_copies(config: Config) -> Iterator[DoctorFinding]:
 def assess_copies(
     warnings: Sequence[pb.Concern], nodes: Sequence[pb.NodeInfo], *, accepts_fewer: bool
 ) -> Iterator[DoctorFinding]:
-    """Convert the gateway's replication warnings into findings.
+    """Convert the gateway's replication and retention warnings into findings.
 
     `accepts_fewer`: the admin has chosen to run without a spare node. Repair then can't make up for a failed node, so a
     failure is an error unless the node is being drained.
@@ -132,6 +133,8 @@ def assess_copies(
             yield make_note("secrets", *describe_warning(warning))
         elif warning.kind in REDUNDANCY_WARNINGS:
             yield make_note("copies", *describe_warning(warning))
+        elif warning.kind in RETENTION_WARNINGS:
+            yield make_note("settings", *describe_warning(warning))
 
 
 def connect_to_gateway(config: Config) -> Gateway:

@@ -110,6 +110,13 @@ class Cluster(Table):
     digest_key_id = TextField(default="")
     # The smallest node's capacity under release 0.5.0. See `shared_quotas.is_measured_quota`.
     smallest_node_bytes = BigIntegerField(default=0)
+    # The retention settings in effect (see `core.retention`), or null until a gateway has stored its own.
+    keep_versions = BigIntegerField(null=True)
+    trash_us = BigIntegerField(null=True)
+    event_us = BigIntegerField(null=True)
+    closed_account_us = BigIntegerField(null=True)
+    grace_us = BigIntegerField(null=True)
+    replication_factor = BigIntegerField(null=True)
 
 
 class Lease(Table):

@@ -15248,6 +15248,136 @@ class ConfirmClockResponse(_message.Message):
 Global___ConfirmClockResponse: _TypeAlias = ConfirmClockResponse  # noqa: Y015
 
 @_typing.final
+class RetentionSetting(_message.Message):
+    """A setting that can delete data. Values are written as in config.toml."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    VALUE_FIELD_NUMBER: _builtins.int
+    CONFIGURED_VALUES_FIELD_NUMBER: _builtins.int
+    LOWER_VALUE_FIELD_NUMBER: _builtins.int
+    APPLIES_AT_FIELD_NUMBER: _builtins.int
+    LOSS_COUNT_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    """such as "trash_days" """
+    value: _builtins.str
+    """the value in effect"""
+    lower_value: _builtins.str
+    """the value that is waiting to apply, or "" """
+    applies_at: _builtins.str
+    """when lower_value will apply if the server keeps running, or "" """
+    loss_count: _builtins.int
+    """at most how many versions, trashed items, events, unused chunks or copies it would delete now"""
+    @_builtins.property
+    def configured_values(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """the running gateways' values; more than one if they disagree"""
+
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        value: _builtins.str = ...,
+        configured_values: _abc.Iterable[_builtins.str] | None = ...,
+        lower_value: _builtins.str = ...,
+        applies_at: _builtins.str = ...,
+        loss_count: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["applies_at", b"applies_at", "configured_values", b"configured_values", "loss_count", b"loss_count", "lower_value", b"lower_value", "name", b"name", "value", b"value"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___RetentionSetting: _TypeAlias = RetentionSetting  # noqa: Y015
+
+@_typing.final
+class GetRetentionRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ADMIN_KEY_FIELD_NUMBER: _builtins.int
+    admin_key: _builtins.str
+    def __init__(
+        self,
+        *,
+        admin_key: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___GetRetentionRequest: _TypeAlias = GetRetentionRequest  # noqa: Y015
+
+@_typing.final
+class GetRetentionResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    SETTINGS_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    @_builtins.property
+    def settings(self) -> _containers.RepeatedCompositeFieldContainer[Global___RetentionSetting]: ...
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        settings: _abc.Iterable[Global___RetentionSetting] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["settings", b"settings", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___GetRetentionResponse: _TypeAlias = GetRetentionResponse  # noqa: Y015
+
+@_typing.final
+class ConfirmRetentionRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ADMIN_KEY_FIELD_NUMBER: _builtins.int
+    SETTINGS_FIELD_NUMBER: _builtins.int
+    admin_key: _builtins.str
+    @_builtins.property
+    def settings(self) -> _containers.RepeatedCompositeFieldContainer[Global___RetentionSetting]:
+        """the settings to lower, as GetRetention returned them"""
+
+    def __init__(
+        self,
+        *,
+        admin_key: _builtins.str = ...,
+        settings: _abc.Iterable[Global___RetentionSetting] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "settings", b"settings"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ConfirmRetentionRequest: _TypeAlias = ConfirmRetentionRequest  # noqa: Y015
+
+@_typing.final
+class ConfirmRetentionResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ConfirmRetentionResponse: _TypeAlias = ConfirmRetentionResponse  # noqa: Y015
+
+@_typing.final
 class GetSearchIndexRequest(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 

@@ -7319,6 +7319,16 @@ class AdminServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ConfirmClockRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ConfirmClockResponse.FromString,
                 _registered_method=True)
+        self.GetRetention = channel.unary_unary(
+                '/cloudstorage.AdminService/GetRetention',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetRetentionRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetRetentionResponse.FromString,
+                _registered_method=True)
+        self.ConfirmRetention = channel.unary_unary(
+                '/cloudstorage.AdminService/ConfirmRetention',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ConfirmRetentionRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ConfirmRetentionResponse.FromString,
+                _registered_method=True)
         self.RetryPreviews = channel.unary_unary(
                 '/cloudstorage.AdminService/RetryPreviews',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RetryPreviewsRequest.SerializeToString,
@@ -7883,6 +7893,20 @@ class AdminServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def GetRetention(self, request, context):
+        """List the settings that can delete data, with any lower values that are waiting and what they would delete.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ConfirmRetention(self, request, context):
+        """Apply lower values now, instead of after 7 days. Fails if one of the settings has changed since GetRetention.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def RetryPreviews(self, request, context):
         """Retry failed previews in the background.
         """
@@ -8361,6 +8385,16 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     servicer.ConfirmClock,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ConfirmClockRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ConfirmClockResponse.SerializeToString,
+            ),
+            'GetRetention': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetRetention,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetRetentionRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetRetentionResponse.SerializeToString,
+            ),
+            'ConfirmRetention': grpc.unary_unary_rpc_method_handler(
+                    servicer.ConfirmRetention,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ConfirmRetentionRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ConfirmRetentionResponse.SerializeToString,
             ),
             'RetryPreviews': grpc.unary_unary_rpc_method_handler(
                     servicer.RetryPreviews,
@@ -10100,6 +10134,60 @@ class AdminService:
             '/cloudstorage.AdminService/ConfirmClock',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ConfirmClockRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ConfirmClockResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetRetention(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/GetRetention',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetRetentionRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetRetentionResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ConfirmRetention(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/ConfirmRetention',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ConfirmRetentionRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ConfirmRetentionResponse.FromString,
             options,
             channel_credentials,
             insecure,

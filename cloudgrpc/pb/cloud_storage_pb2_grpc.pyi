@@ -2583,6 +2583,10 @@ class AdminServiceStub:
     """
     ConfirmClock: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ConfirmClockRequest, _cloud_storage_pb2.ConfirmClockResponse]
     """Confirm the cluster's time after its clock has jumped. Expired items aren't deleted until you do."""
+    GetRetention: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetRetentionRequest, _cloud_storage_pb2.GetRetentionResponse]
+    """List the settings that can delete data, with any lower values that are waiting and what they would delete."""
+    ConfirmRetention: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ConfirmRetentionRequest, _cloud_storage_pb2.ConfirmRetentionResponse]
+    """Apply lower values now, instead of after 7 days. Fails if one of the settings has changed since GetRetention."""
     RetryPreviews: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RetryPreviewsRequest, _cloud_storage_pb2.RetryPreviewsResponse]
     """Retry failed previews in the background."""
     GetSearchIndex: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetSearchIndexRequest, _cloud_storage_pb2.GetSearchIndexResponse]
@@ -2818,6 +2822,10 @@ class AdminServiceAsyncStub(AdminServiceStub):
     """
     ConfirmClock: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ConfirmClockRequest, _cloud_storage_pb2.ConfirmClockResponse]  # type: ignore[assignment]
     """Confirm the cluster's time after its clock has jumped. Expired items aren't deleted until you do."""
+    GetRetention: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetRetentionRequest, _cloud_storage_pb2.GetRetentionResponse]  # type: ignore[assignment]
+    """List the settings that can delete data, with any lower values that are waiting and what they would delete."""
+    ConfirmRetention: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ConfirmRetentionRequest, _cloud_storage_pb2.ConfirmRetentionResponse]  # type: ignore[assignment]
+    """Apply lower values now, instead of after 7 days. Fails if one of the settings has changed since GetRetention."""
     RetryPreviews: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RetryPreviewsRequest, _cloud_storage_pb2.RetryPreviewsResponse]  # type: ignore[assignment]
     """Retry failed previews in the background."""
     GetSearchIndex: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetSearchIndexRequest, _cloud_storage_pb2.GetSearchIndexResponse]  # type: ignore[assignment]
@@ -3410,6 +3418,22 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ConfirmClockResponse, _abc.Awaitable[_cloud_storage_pb2.ConfirmClockResponse]]:
         """Confirm the cluster's time after its clock has jumped. Expired items aren't deleted until you do."""
+
+    @_abc_1.abstractmethod
+    def GetRetention(
+        self,
+        request: _cloud_storage_pb2.GetRetentionRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.GetRetentionResponse, _abc.Awaitable[_cloud_storage_pb2.GetRetentionResponse]]:
+        """List the settings that can delete data, with any lower values that are waiting and what they would delete."""
+
+    @_abc_1.abstractmethod
+    def ConfirmRetention(
+        self,
+        request: _cloud_storage_pb2.ConfirmRetentionRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.ConfirmRetentionResponse, _abc.Awaitable[_cloud_storage_pb2.ConfirmRetentionResponse]]:
+        """Apply lower values now, instead of after 7 days. Fails if one of the settings has changed since GetRetention."""
 
     @_abc_1.abstractmethod
     def RetryPreviews(

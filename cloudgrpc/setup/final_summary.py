@@ -59,6 +59,8 @@ def show(config: Config, outcome: SetupOutcome) -> None:
     has_one_copy = bool(listing and config.cluster.accepted_copies) and _count_working(statuses) == 1
     if has_one_copy:
         print(tr("There's only ONE copy of each file. If the disk it's on fails, the file will be lost."))
+    if listing and (outcome.is_recovery or not outcome.is_first_run):
+        _show_waiting_settings()
     recovery_sheet.warn_if_no_code(config)
     nightly_export.warn_if_disabled()
 
@@ -69,6 +71,19 @@ def show(config: Config, outcome: SetupOutcome) -> None:
     elif step := _choose_next_step(config, outcome, has_one_copy=has_one_copy):
         for line in step.splitlines():
             print(render.printable(line))
+
+
+def _show_waiting_settings() -> None:
+    """Say which lower values haven't applied yet because they can delete data."""
+    settings = json.loads(_query_gateway("admin", "retention", "--json") or "[]")
+    if names := ", ".join(setting["name"] for setting in settings if setting["lower_value"]):
+        print(
+            tr(
+                "These settings were lowered, which can delete data, so they'll wait for up to 7 days: {names}",
+                names=names,
+            )
+        )
+        print(tr("To review and apply them now, run:  {cloudgrpc:admin retention --confirm}"))
 
 
 def _query_gateway(*words: str) -> str:

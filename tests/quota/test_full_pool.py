@@ -12,7 +12,7 @@ from cloudgrpc.errors import Exit
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceStub
-from support.clients.admin_cli import admin, admin_exit_code, admin_json
+from support.clients.admin_cli import admin, admin_exit_code, admin_json, confirm_lower_settings
 from support.clients.file_transfers import content
 from support.clients.grpc_user import CALL_S, rejected
 from support.faults.backdating import execute
@@ -91,6 +91,7 @@ def test_surplus_copies_are_kept_until_node_on_other_machine_confirms_time(
     execute(cluster, "DELETE FROM lease")
     cluster.set_wrong_clock(AHEAD)
     cluster.start_gateway(cluster_replication_factor=1, cluster_write_quorum=1, upkeep_round_s=0.1)
+    confirm_lower_settings(cluster)
     wait_for_clock_checks(cluster, 10)
     assert cluster.holders(chunk_id) == ["node1", "node2"]
     secret = ((rpc.SECRET_KEY, (cluster.data / "secrets" / "cluster.key").read_text().strip()),)

@@ -13,7 +13,7 @@ import pytest
 
 from cloudgrpc.actions.replication.scrub import MAX_STALLS
 from support.acknowledged_files import AcknowledgedFiles, read_good_copies, seeded_rng
-from support.clients.admin_cli import admin, admin_json
+from support.clients.admin_cli import admin, admin_json, confirm_lower_settings
 from support.clients.grpc_user import rejected
 from support.faults.lying_nodes import distrusted_nodes, plant_empty_chunks
 from support.settings import IDLE
@@ -82,6 +82,7 @@ def test_paused_node_or_concurrent_file_deletion_does_not_fail_proofs(
     cluster.stop_gateway()  # on a busy machine, uploads would exceed the timeouts set below
     before = proof_count(cluster, "node1")
     cluster.start_gateway(cluster_node_timeout_s=2, drive_upload_lease_s=1, upkeep_grace_s=1.5)
+    confirm_lower_settings(cluster)
     cluster.wait(lambda: proof_count(cluster, "node1") >= min(before + 3, 288), 120, "some proofs")
     cluster.pause("node1")
     cluster.wait(lambda: failed_reads(cluster, "node1"), what="a proof without an answer")

@@ -77,11 +77,12 @@ _RULES = {
         ListReports GetSearchIndex
         ListUserKeys GetSite ListInvitations ListPayments GetPaymentTotals GetPaymentStats GetAllPayments ListVouchers
         GetShopReport ListAdminKeys ListMasterKeys ListCertificates CheckCluster ListNodeBackups ReconcileCluster
-        ReviewRestoredAccess ListClaims MatchStatement GetPaymentPlaces ListTransactions GetForwarder""",
+        ReviewRestoredAccess ListClaims MatchStatement GetPaymentPlaces ListTransactions GetForwarder
+        GetRetention""",
     ("OPERATE_ROLE", "READS"): "ExportChunks",
     ("OPERATE_ROLE", "MANAGES"): """ReconcilePayment SetPaymentReference RefundPayment ClosePayment CreateVouchers
         ConfirmPayment RefusePayment AnnounceExport ImportTransactions KeepPayment DisconnectForwarder ConfirmBalance
-        ExcludeTransaction RemoveSmsLayout
+        ExcludeTransaction RemoveSmsLayout ConfirmRetention
         RevokeVoucher SetQuota SetUserDisabled CreateUser RenameUser RemoveUser InviteUsers RevokeInvitation SetSite
         EndUserKey EndLinks DrainNode RemoveNode StartRepair StartScrub ReclaimSpace ConfirmClock BackupMetadata
         MoveDrive RestoreMetadata InviteNode RevokeNode RetryPreviews ChangeNode Announce HandleReport
@@ -799,6 +800,8 @@ RPCS: dict[str, RpcCase] = {
     "AdminService/GetSearchIndex": _admin_rpc(lambda p: pb.GetSearchIndexRequest()),
     "AdminService/StartSearchDownloads": _admin_rpc(lambda p: pb.StartSearchDownloadsRequest()),
     "AdminService/RetryPreviews": _admin_rpc(lambda p: pb.RetryPreviewsRequest()),
+    "AdminService/GetRetention": _admin_rpc(lambda p: pb.GetRetentionRequest()),
+    "AdminService/ConfirmRetention": _admin_rpc(lambda p: pb.ConfirmRetentionRequest()),
     "AdminService/ConfirmClock": _admin_rpc(lambda p: pb.ConfirmClockRequest(time=datetime.now(UTC).isoformat())),
     "AdminService/ReclaimSpace": _admin_rpc(lambda p: pb.ReclaimSpaceRequest(dry_run=True)),
     "AdminService/CheckCluster": _admin_rpc(lambda p: pb.CheckClusterRequest()),

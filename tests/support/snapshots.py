@@ -32,6 +32,7 @@ IGNORED_TABLES = {
     "overload_warning",
     "media",
     "change_mark",
+    "gateway_retention",
 }
 IGNORED_COLUMNS = {"inventory_at", "last_used_at"}
 # The error code for a missing item, for each method that doesn't use `not_found`.

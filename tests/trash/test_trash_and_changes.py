@@ -8,6 +8,7 @@ import pytest
 
 from cloudgrpc.actions.page_tokens import write_token
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients.admin_cli import confirm_lower_settings
 from support.clients.file_transfers import digest
 from support.clients.grpc_user import CALL_S, GrpcUser, rejected
 from support.settings import IDLE
@@ -201,6 +202,7 @@ def test_maintenance_deletes_expired_trash_and_surplus_versions_and_frees_chunks
     assert trashed.deleted_at < trashed.ends_at
     cluster.stop_gateway()
     cluster.start_gateway(drive_keep_versions=2, drive_trash_days=1 / 1440)
+    confirm_lower_settings(cluster)
     cluster.pass_time(61)
     cluster.run_round("old trash", "extra versions", "purged trash")
     assert user.storage().used_bytes == 2 + 3

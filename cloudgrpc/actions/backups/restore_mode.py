@@ -11,6 +11,8 @@ from cloudgrpc.meta.backups import restore_mode
 from cloudgrpc.meta.db import PRECONDITION
 
 if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable
+
     from cloudgrpc.config import Upkeep
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
     from cloudgrpc.meta.backups.restore_mode import Reconciliation
@@ -24,11 +26,19 @@ class RestoreMode:
     """Tracks whether the server is read-only, either after a restore or for a move.
 
     `sells` is whether this gateway has a Campay account. If so, payments must be reconciled with Campay's records
-    before changes are allowed again.
+    before changes are allowed again. `load_settings` loads the retention settings, which a restore may have changed.
     """
 
-    def __init__(self, database: Database, *, sells: bool, settings: Upkeep) -> None:
+    def __init__(
+        self,
+        database: Database,
+        *,
+        sells: bool,
+        settings: Upkeep,
+        load_settings: Callable[[], Awaitable[None]] | None = None,
+    ) -> None:
         self._settings = settings
+        self._load_settings = load_settings
         self._db = database
         self._sells = sells
         self._is_read_only = ReadCache(
@@ -70,6 +80,8 @@ class RestoreMode:
 
         Raises: NotRestored; NotReconciled if some checks haven't finished and `force` isn't set.
         """
+        if self._load_settings:
+            await self._load_settings()
         if not is_opening:
             return await self._db.read(restore_mode.get_reconciliation, sells=self._sells)
         result = await self._db.run(

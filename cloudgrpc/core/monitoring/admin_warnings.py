@@ -352,6 +352,38 @@ class ClockUnconfirmed(AdminWarning):
     finding: str
 
 
+class RetentionWarning(AdminWarning):
+    """A warning about a setting that can delete data. `value` is the one in effect."""
+
+    setting: str
+    value: str
+
+    @property
+    def subject(self) -> str:
+        return self.setting
+
+
+class RetentionLowerWaiting(RetentionWarning):
+    code = "retention_lowered"
+    words = (
+        "{setting} was lowered from {value} to {lower}. This can delete data, so it won't apply until "
+        "{applies_at:minute}."
+    )
+    hint = (
+        "If this is a mistake, restore the setting and restart the gateway. To apply it now, run: "
+        "{cloudgrpc:admin retention $setting --confirm}"
+    )
+    lower: str
+    applies_at: int
+
+
+class RetentionDiffers(RetentionWarning):
+    code = "retention_differs"
+    words = "The gateways have different values for {setting} ({values}). The value in effect is {value}."
+    hint = "Give all gateways the same value, then restart them."
+    values: str
+
+
 class GatewayClockOff(AdminWarning):
     code = "gateway_clock"
     words = (

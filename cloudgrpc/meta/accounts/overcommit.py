@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from peewee import SQL, Case, Select, fn
 
@@ -22,6 +22,9 @@ from cloudgrpc.meta.payments.models import Payment
 from cloudgrpc.meta.prepared import Sum
 from cloudgrpc.meta.replication.spread import load_members
 
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
 IDLE_US = 30 * DAY_US
 
 
@@ -30,7 +33,8 @@ class OvercommitPolicy:
     """The quota for new accounts, and the settings that limit the total quota."""
 
     new_account_bytes: int
-    copies: int
+    # The replication factor, or a function that returns the one in effect.
+    factor: int | Callable[[], int]
     overcommit: float
     # Whether the gateway has a Campay account. With Campay or a payment number, people can still sign up after free
     # storage has run out, but they don't get any.
@@ -42,6 +46,10 @@ class OvercommitPolicy:
     # Whether the settings come from release 0.5.0. If so, `new_account_bytes` may be the capacity that `setup`
     # measured, rather than a quota that the admin chose.
     is_unnamed: bool = False
+
+    @property
+    def copies(self) -> int:
+        return self.factor if isinstance(self.factor, int) else self.factor()
 
 
 def get_new_quota_bytes(policy: OvercommitPolicy) -> int:

@@ -41,6 +41,7 @@ from cloudgrpc.meta.nodes.models import Invite
 from cloudgrpc.meta.payments.models import Countdown
 from cloudgrpc.meta.photos.models import Thumbnail
 from cloudgrpc.meta.replication.models import AuditNote, AuditRange, RangeTally, Stray, TotalTally
+from cloudgrpc.meta.retention.models import GatewayRetention, RetentionReduction
 from cloudgrpc.meta.search.models import SearchIndex, SearchKey, SearchLocalNode, SearchRow
 from cloudgrpc.meta.sharing.models import FolderOffer
 from cloudgrpc.meta.tables import TABLES
@@ -59,7 +60,8 @@ BATCH = 2_000
 # nodes) are found again by each node's next inventory. Thumbnails would make up most of a backup, and browsers
 # regenerate them. Information about the clock and other backups would be out of date. Queued emails would be sent
 # twice. An access key may have been stolen and revoked since the backup. Deletion countdowns start again, because the
-# owner may have paid in the meantime. An offer of a folder may have been withdrawn.
+# owner may have paid in the meantime. An offer of a folder may have been withdrawn. The wait for a lower retention
+# setting starts again too, and gateways report their own values again.
 #
 # A restore aborts unfinished uploads and rewinds, so upload tails are useless. All totals are recalculated. Locks, the
 # overload warning and used challenges only matter for a few minutes. The search index is rebuilt from the files.
@@ -107,6 +109,8 @@ EXCLUDED_TABLES: frozenset[type[Table]] = frozenset(
         DisplacedEntry,
         DriveTotal,
         FolderOffer,
+        RetentionReduction,
+        GatewayRetention,
         SearchIndex,
         SearchKey,
         SearchLocalNode,

@@ -32,6 +32,8 @@ KEY_FIELDS: tuple[Any, ...] = (ChangeMark.key_1, ChangeMark.key_2, ChangeMark.ke
 QUIET_TABLES: frozenset[type[Table]] = frozenset({Event, Job, LinkDownload, DavLock, Downtime, LastDelivery})
 QUIET_FIELDS: tuple[Any, ...] = (
     *(Cluster.last_event_number, Cluster.last_entry_number, Cluster.copies_expected, Cluster.decoders),
+    *(Cluster.keep_versions, Cluster.trash_us, Cluster.event_us, Cluster.closed_account_us, Cluster.grace_us),
+    Cluster.replication_factor,
     *(Account.last_login_at, Account.link_bytes, Account.link_day, Account.link_day_bytes),
     *(AccessKey.last_used_at, AccessKey.peer, AccessKey.client),
     *(AdminKey.last_used_at, Passkey.last_used_at, OidcLink.last_used_at),

@@ -93,6 +93,7 @@ from cloudgrpc.meta.monitoring.models import OverloadWarning
 from cloudgrpc.meta.nodes.models import Invite, Node
 from cloudgrpc.meta.payments.models import Countdown, IncomingTransaction, LastClaim, Payment, Plan, StorageGrant
 from cloudgrpc.meta.replication.models import AuditRange, Chunk, Stray
+from cloudgrpc.meta.retention.models import RetentionReduction
 from cloudgrpc.meta.sharing import folder_offers
 from cloudgrpc.meta.sharing.models import FolderOffer, Share, ShareName
 from cloudgrpc.meta.sharing.share_names import RESERVED_US
@@ -280,6 +281,8 @@ def _build_lifetime_limits(max_durations: MaxDurations) -> list[TimestampLimit]:
         TimestampLimit(StorageGrant.granted_at, rows=StorageGrant.is_timed),
         # The email about a phone that has stopped backing up would be delayed.
         TimestampLimit(AccessKey.last_photo_at),
+        # A lower retention setting would wait for longer.
+        TimestampLimit(RetentionReduction.noticed_at),
         # The next warning would be delayed.
         TimestampLimit(Countdown.stepped_at),
         # The deletion would be delayed.

@@ -37,6 +37,21 @@ STATEMENTS = [
     "ALTER TABLE access_key ADD COLUMN deletion_emailed_at BIGINT",
 ]
 
+# The settings that can delete data: the values in effect, lower values that are waiting, and each gateway's values.
+RETENTION_STATEMENTS = [
+    "ALTER TABLE cluster ADD COLUMN keep_versions BIGINT",
+    "ALTER TABLE cluster ADD COLUMN trash_us BIGINT",
+    "ALTER TABLE cluster ADD COLUMN event_us BIGINT",
+    "ALTER TABLE cluster ADD COLUMN closed_account_us BIGINT",
+    "ALTER TABLE cluster ADD COLUMN grace_us BIGINT",
+    "ALTER TABLE cluster ADD COLUMN replication_factor BIGINT",
+    """CREATE TABLE retention_reduction (
+        setting TEXT NOT NULL PRIMARY KEY, value BIGINT NOT NULL, noticed_at BIGINT NOT NULL)""",
+    """CREATE TABLE gateway_retention (
+        process_id TEXT NOT NULL, setting TEXT NOT NULL, value BIGINT NOT NULL, PRIMARY KEY (process_id, setting))""",
+]
+STATEMENTS += RETENTION_STATEMENTS
+
 
 def up(_migrator: SchemaMigrator, db: Database) -> None:
     for statement in STATEMENTS:

@@ -185,6 +185,7 @@ def build_admin_service(components: GatewayComponents) -> list[GuardedRpc]:
         restore_mode=components.restore_mode,
         joining=components.cluster.node_certificates,
         clock=components.cluster.clock,
+        retention=components.retention,
         reclaiming=components.replication.space_reclaimer,
         previews=components.photos.scheduler,
         search_indexer=components.search.indexer,

@@ -150,11 +150,9 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
         components = GatewayComponents(
             GatewayDependencies(config, database, secret, cluster_id, external, certificates, config_file)
         )
-        _log_warnings(await components.monitoring.placeholder_secrets.get_warnings())
-        with full_disk.skip_if_disk_full():
-            await components.cluster.clock.check()
-            # If a decoder has changed, this requeues the previews and video copies that previously failed.
-            await components.photos.scheduler.retry_if_decoders_changed()
+        await _prepare_components(components, full_disk)
+        # From here on, use the retention settings in effect.
+        config = components.settings.config
         if not config.database.host:
             # With SQLite, no other gateway needs the heartbeat times, so keep them in memory to reduce disk wear.
             liveness.begin_deferring()
@@ -200,6 +198,19 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
             await _stop_serving(components, http, server, cluster_server)
             if campay is not None:
                 campay.close()
+
+
+async def _prepare_components(components: GatewayComponents, full_disk: FullDiskStart) -> None:
+    """Do what has to happen before the first request or maintenance run."""
+    _log_warnings(await components.monitoring.placeholder_secrets.get_warnings())
+    # The clock check corrects deadlines using the settings in effect.
+    await components.settings.load()
+    with full_disk.skip_if_disk_full():
+        await components.cluster.clock.check()
+        await components.retention.refresh()
+        # If a decoder has changed, this requeues the previews and video copies that previously failed.
+        await components.photos.scheduler.retry_if_decoders_changed()
+    _log_warnings(await components.retention.get_warnings())
 
 
 async def _stop_serving(

@@ -95,5 +95,5 @@ def test_limit_is_what_usable_nodes_can_store_times_overcommit(database, change,
     for node_id in ("a", "b", "c"):
         database.add_node(node_id, capacity=2 * GB)
     database.sql(f"UPDATE node SET {change} WHERE node_id = 'c'")
-    policy = OvercommitPolicy(0, copies=2, overcommit=3, accepted_copies=accepted_copies)
+    policy = OvercommitPolicy(0, factor=2, overcommit=3, accepted_copies=accepted_copies)
     assert database.run(overcommit.compute_limit_bytes, policy) == limit_gb * GB

@@ -57,6 +57,13 @@ def admin_json(cluster: LocalCluster, *words: object, exit_code: int = Exit.OK) 
     return json.loads(stdout)
 
 
+def confirm_lower_settings(cluster: LocalCluster) -> None:
+    """Apply the lower retention settings that the gateway was restarted with."""
+    # On PostgreSQL, a killed gateway's values count until its lease expires.
+    cluster.wait(lambda: "retention_differs" not in warning_codes(cluster), what="the gateways to agree")
+    admin_streams(cluster, "retention", "--confirm", "--yes")
+
+
 def warning_codes(cluster: LocalCluster) -> set[str]:
     """Return the warning codes from `admin --status`, regardless of its exit code."""
     with redirect_stdout(io.StringIO()) as output:

@@ -15,6 +15,7 @@ from cloudgrpc.api.grpc.admin.links import AdminLinks
 from cloudgrpc.api.grpc.admin.maintenance import AdminMaintenance
 from cloudgrpc.api.grpc.admin.nodes import AdminNodes
 from cloudgrpc.api.grpc.admin.payments import AdminPayments
+from cloudgrpc.api.grpc.admin.retention import AdminRetention
 from cloudgrpc.api.grpc.admin.secrets import AdminSecrets
 from cloudgrpc.api.grpc.admin.shop import AdminShop
 from cloudgrpc.api.grpc.admin.site import AdminSite
@@ -38,6 +39,7 @@ class AdminService(
     AdminSecrets,
     AdminCertificates,
     AdminMaintenance,
+    AdminRetention,
     AdminLinks,
     AdminAccessKeys,
 ):

@@ -13,7 +13,11 @@ from cloudgrpc.servers.gateway.components.files import FileComponents
 from cloudgrpc.servers.gateway.components.media import PhotoComponents, SearchComponents
 from cloudgrpc.servers.gateway.components.monitoring import MonitoringComponents
 from cloudgrpc.servers.gateway.components.shared import GatewayDependencies, SharedComponents
-from cloudgrpc.servers.gateway.components.storage import DatabaseComponents, ReplicationComponents
+from cloudgrpc.servers.gateway.components.storage import (
+    DatabaseComponents,
+    ReplicationComponents,
+    build_retention_guard,
+)
 from cloudgrpc.servers.gateway.components.transfers import LinkComponents, TransferComponents
 
 if TYPE_CHECKING:
@@ -25,7 +29,10 @@ class GatewayComponents(SharedComponents):
 
     def __init__(self, dependencies: GatewayDependencies) -> None:
         super().__init__(dependencies)
+        # From here on, the configuration has the retention settings in effect.
+        dependencies = self.dependencies
         self.cluster = ClusterComponents(dependencies, self.registry)
+        self.retention = build_retention_guard(self, self.cluster)
         self.users = AccountComponents(dependencies, self, self.cluster)
         self.drive = FileComponents(dependencies, self)
         self.database = DatabaseComponents(dependencies, self, self.cluster)

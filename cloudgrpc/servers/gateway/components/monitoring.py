@@ -45,7 +45,13 @@ class MonitoringComponents:
         config = dependencies.config
         database = dependencies.database
         self.feed = EventFeed(database, config.upkeep)
-        registry.add({"old events": MaintenanceTask(self.feed.clean_up, is_pausable=False)})
+
+        async def clean_up_events() -> None:
+            # This also runs straight after a restore, which may have raised `event_days`.
+            await shared.settings.load()
+            await self.feed.clean_up()
+
+        registry.add({"old events": MaintenanceTask(clean_up_events, is_pausable=False)})
         registry.add({"event trimming": MaintenanceTask(RecordTrimmer(database).round)})
         self.speeds = SpeedMonitor(shared.metrics, TrafficLog(config.data_folder, config.gateway.number))
         sample_speeds = make_periodic_task(self.speeds.run_once, speeds.SAMPLE_INTERVAL_S, begins_with_pause=True)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -16,6 +16,7 @@ from cloudgrpc.actions.leases import lease_us
 from cloudgrpc.actions.maintenance import MaintenanceTask, make_periodic_task
 from cloudgrpc.actions.monitoring.overload import AdmissionControl
 from cloudgrpc.actions.nodes.recovery_kit_delivery import RecoveryKitDelivery
+from cloudgrpc.actions.retention import EffectiveSettings
 from cloudgrpc.actions.transfers.budget import MemoryBudget
 from cloudgrpc.actions.visitors import meter
 from cloudgrpc.actions.visitors.access_check import DownloadAccessCheck
@@ -63,6 +64,8 @@ class SharedComponents:
     """The components that belong to no single feature area."""
 
     def __init__(self, dependencies: GatewayDependencies) -> None:
+        self.settings = EffectiveSettings(dependencies.database, dependencies.config)
+        dependencies = replace(dependencies, config=self.settings.config)
         config = dependencies.config
         database = dependencies.database
         has_campay = dependencies.external.campay is not None
@@ -84,11 +87,13 @@ class SharedComponents:
             partial(self.admission.renew_warning, lease_us(round_s)), get_renewal_interval_s(config)
         )
         registry.add(process_tasks={"overload": renew_overload}, warnings=self.admission.get_warnings)
-        self.restore_mode = RestoreMode(database, sells=has_campay, settings=config.upkeep)
+        self.restore_mode = RestoreMode(
+            database, sells=has_campay, settings=config.upkeep, load_settings=self.settings.load
+        )
         # Limits the total quota across all accounts.
         self.overcommit = OvercommitPolicy(
             config.drive.new_account_mb * MIB,
-            config.cluster.replication_factor,
+            lambda: config.cluster.replication_factor,
             config.drive.overcommit,
             sells=has_campay,
             accepted_copies=config.cluster.accepted_copies,

@@ -33,6 +33,7 @@ from cloudgrpc.actions.replication.reclaiming import SpaceReclaimer
 from cloudgrpc.actions.replication.repair import ChunkRepair
 from cloudgrpc.actions.replication.scrub import ChunkScrubber
 from cloudgrpc.actions.replication.surplus_copies import SurplusCopies
+from cloudgrpc.actions.retention import RetentionGuard
 from cloudgrpc.servers.data_folder import UPGRADE_TEST_MARKER
 from cloudgrpc.servers.gateway import self_backup, upgrade_backups
 from cloudgrpc.servers.gateway.components.shared import get_renewal_interval_s
@@ -43,6 +44,15 @@ if TYPE_CHECKING:
     from cloudgrpc.servers.gateway.components.shared import GatewayDependencies, SharedComponents
 
 
+def build_retention_guard(shared: SharedComponents, cluster: ClusterComponents) -> RetentionGuard:
+    config = shared.dependencies.config
+    process_id = cluster.gateways.process_id if config.database.host else ""
+    guard = RetentionGuard(shared.dependencies.database, shared.settings, process_id)
+    refresh = make_periodic_task(guard.refresh, get_renewal_interval_s(config), begins_with_pause=True)
+    shared.registry.add(process_tasks={"retention settings": refresh}, warnings=guard.get_warnings)
+    return guard
+
+
 class DatabaseComponents:
     """Database backups, recovery and encryption keys."""
 
@@ -51,6 +61,7 @@ class DatabaseComponents:
         config = dependencies.config
         database = dependencies.database
         nodes = cluster.nodes
+        self._settings = shared.settings
         gateways = cluster.gateways
         self.master_keys = MasterKeys(database, gateways.process_id, f"{gateways.hostname}:{config.gateway.port}")
         report_keys = make_periodic_task(self.master_keys.report, get_renewal_interval_s(config))
@@ -136,7 +147,10 @@ class DatabaseComponents:
         While paused, maintenance must not create or delete anything.
         """
         await self.timelines.wait_for_first_check()
-        return await self.server_move.is_paused()
+        is_paused = await self.server_move.is_paused()
+        # A restore or another gateway may have just raised a retention setting.
+        await self._settings.load()
+        return is_paused
 
 
 class ReplicationComponents:

@@ -3285,6 +3285,30 @@ export interface ConfirmClockResponse {
   success?: boolean;
 }
 
+export type GetRetentionRequest = object;
+
+export interface GetRetentionResponse {
+  success?: boolean;
+  settings?: RetentionSetting[];
+}
+
+export interface RetentionSetting {
+  name?: string;
+  value?: string;
+  configuredValues?: string[];
+  lowerValue?: string;
+  appliesAt?: string;
+  lossCount?: string;
+}
+
+export interface ConfirmRetentionRequest {
+  settings?: RetentionSetting[];
+}
+
+export interface ConfirmRetentionResponse {
+  success?: boolean;
+}
+
 export type RetryPreviewsRequest = object;
 
 export interface RetryPreviewsResponse {
@@ -3969,6 +3993,8 @@ export interface AdminCalls {
   StartScrub: [StartScrubRequest, StartScrubResponse];
   ReclaimSpace: [ReclaimSpaceRequest, ReclaimSpaceResponse];
   ConfirmClock: [ConfirmClockRequest, ConfirmClockResponse];
+  GetRetention: [GetRetentionRequest, GetRetentionResponse];
+  ConfirmRetention: [ConfirmRetentionRequest, ConfirmRetentionResponse];
   RetryPreviews: [RetryPreviewsRequest, RetryPreviewsResponse];
   GetSearchIndex: [GetSearchIndexRequest, GetSearchIndexResponse];
   StartSearchDownloads: [StartSearchDownloadsRequest, StartSearchDownloadsResponse];
@@ -4075,6 +4101,7 @@ export const ADMIN_READS: string[] = [
   "ListUserKeys",
   "ListAllLinks",
   "ListReports",
+  "GetRetention",
   "GetSearchIndex",
   "CheckCluster",
   "ExportChunks",
@@ -4137,6 +4164,8 @@ export interface Concerns {
   "together": { node_id: string; count: number };
   "missing": { node_id: string; count: number; copies: number; size_bytes: number };
   "clock": { node_id: string; finding: string };
+  "retention_lowered": { node_id: string; setting: string; value: string; lower: string; applies_at: number };
+  "retention_differs": { node_id: string; setting: string; value: string; values: string };
   "gateway_clock": { node_id: string; ahead_s: number; behind_s: number; offset: string };
   "database_fails": { node_id: string; error: string };
   "database_damaged": { node_id: string; reason: string };
@@ -4644,6 +4673,7 @@ export interface Events {
   "payments.compared": { missing: number };
   "clock.jumped": { finding: string; seconds: number };
   "clock.confirmed": { witness: string };
+  "retention.lowered": { setting: string; old_value: string; new_value: string };
   "master_key.rewrapped": { key_id: string; accounts: number };
   "keys.repaired": { count: number };
   "sealing.begun": object;

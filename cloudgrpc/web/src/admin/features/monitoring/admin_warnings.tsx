@@ -12,15 +12,26 @@ import { Bar } from "../../ui/charts.tsx";
 import { Item } from "../../ui/parts.tsx";
 import { ActionButton } from "../../ui/confirmations.tsx";
 import { addNode, ReadmitButton, repair, timeLeftSuffix } from "../nodes/index.ts";
-import { checkCluster, ClockItem, reclaimSpace, reconcile, restoreNewerState } from "../maintenance/index.ts";
+import {
+  checkCluster,
+  ClockItem,
+  confirmLowerSetting,
+  reclaimSpace,
+  reconcile,
+  restoreNewerState,
+} from "../maintenance/index.ts";
 import { RecoveryCodeItem } from "./recovery_code.tsx";
+
+/** Kinds that can appear several times without a node to tell them apart. */
+const REPEATED_KINDS = ["task_failing", "retention_lowered", "retention_differs"];
 
 const addNodeButton = () => <ActionButton name={t("Add node")} run={addNode} />;
 /**
  * Buttons that fix a warning, keyed by its code. They replace the gateway's advice, whose English text refers to the
  * command line.
  */
-const FIX_BUTTONS: { [Code in keyof Catalogue]?: () => JSX.Element } = {
+const FIX_BUTTONS: { [Code in keyof Catalogue]?: (facts: Record<string, string>) => JSX.Element } = {
+  retention_lowered: ({ setting }) => <ActionButton name={t("Review")} run={() => confirmLowerSetting(setting)} />,
   lost: () => (
     <>
       <ActionButton needs="view" name={t("Check")} run={checkCluster} />
@@ -64,7 +75,7 @@ export function Warnings(): JSX.Element {
     <ul class="items">
       {cluster.value.concerns?.map((warning) => (
         <Warning
-          key={`${warning.kind} ${warning.nodeId} ${warning.kind === "task_failing" ? warning.title : ""}`}
+          key={`${warning.kind} ${warning.nodeId} ${REPEATED_KINDS.includes(warning.kind!) ? warning.title : ""}`}
           {...warning}
         />
       ))}
@@ -94,7 +105,7 @@ function Warning({ coded: symptom, diagnosis, nodeId: node, gravity, title = "",
     >
       {node
         ? <Link class="button" href={`/admin/nodes/${node}`}>{t("View {node}", { node })}</Link>
-        : FIX_BUTTONS[code]?.()}
+        : FIX_BUTTONS[code]?.(JSON.parse(coded?.facts || "{}"))}
     </Item>
   );
 }

@@ -1,0 +1,1 @@
+"""Store the settings that can delete data, so that a single gateway can't lower them by accident."""
