@@ -35,8 +35,6 @@ def parse_arguments(words: Sequence[str]) -> argparse.Namespace:
     args: argparse.Namespace = build_parser(words[0]).parse_args(words[1:])
     if args.json and args.confirm:
         raise UsageWrong(reason="--json can't be used with --confirm")
-    if unknown := [name for name in args.names if name not in LOSSES]:
-        raise UsageWrong(reason=f"{unknown[0]} isn't one of these settings: {', '.join(LOSSES)}")
     return args
 
 
@@ -55,7 +53,9 @@ def build_parser(subcommand: str) -> CommandParser:
 
 
 def _run(client: AdminClient, args: argparse.Namespace) -> None:
-    """Raises: PreconditionFailed if a setting changes before the admin has confirmed it."""
+    """Raises: UsageWrong; PreconditionFailed if a setting changes before the admin has confirmed it."""
+    if unknown := [name for name in args.names if name not in LOSSES]:
+        raise UsageWrong(reason=f"{unknown[0]} isn't one of these settings: {', '.join(LOSSES)}")
     settings = [each for each in client.retention() if not args.names or each.name in args.names]
     if args.json:
         render.print_json_list(map(_to_json, settings))

@@ -15,7 +15,7 @@ from cloudgrpc.meta.clock import uptime
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.models import Cluster
+from cloudgrpc.meta.models import Cluster, Columns
 from cloudgrpc.meta.nodes import live_gateways
 from cloudgrpc.meta.retention.models import GatewayRetention, RetentionReduction
 
@@ -122,7 +122,8 @@ def confirm(gateway: GatewayValues, shown: Mapping[str, tuple[str, str]], operat
 
 
 def _store(setting: RetentionSetting, before: RetentionState | None, after: RetentionState, operator: str) -> None:
-    Cluster.update({COLUMNS[setting]: after.value}).execute()
+    columns: Columns = {COLUMNS[setting]: after.value}
+    Cluster.update(columns).execute()
     RetentionReduction.delete().where(RetentionReduction.setting == setting.key).execute()
     if after.reduction:
         RetentionReduction.create(setting=setting.key, value=after.reduction.value, noticed_at=now())
