@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 7ae1610671eb2d7424d0154f23cb9c80eba75e7cc0137968dabaa3394bfb9cbb
+# sha256 of the proto: 47c6ee553ac6d5a19cadd571207fb67a832c66368e5202d469319a287fb63ea2

@@ -15293,6 +15293,8 @@ Global___RetentionSetting: _TypeAlias = RetentionSetting  # noqa: Y015
 
 @_typing.final
 class GetRetentionRequest(_message.Message):
+    """Counting the losses can take a while on a large server."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
@@ -15312,6 +15314,8 @@ Global___GetRetentionRequest: _TypeAlias = GetRetentionRequest  # noqa: Y015
 
 @_typing.final
 class GetRetentionResponse(_message.Message):
+    """All of the settings, including those without a lower value."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -15360,6 +15364,8 @@ Global___ConfirmRetentionRequest: _TypeAlias = ConfirmRetentionRequest  # noqa: 
 
 @_typing.final
 class ConfirmRetentionResponse(_message.Message):
+    """The lower values are now in effect."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int

@@ -141,6 +141,22 @@ def test_permanently_failed_jobs_are_shown_in_both_languages(make_cluster, conso
         expect(tab.page.get_by_text("cloudgrpc admin retry-previews")).to_be_visible()
 
 
+def test_admin_reviews_and_applies_one_lowered_setting(make_cluster, console):
+    cluster = make_cluster(nodes=1, web_port=free_port(), **IDLE)
+    alice = cluster.enroll("alice@example.org")
+    for number in range(4):
+        alice.upload("report", bytes([number]))
+    cluster.stop_gateway()
+    cluster.start_gateway(drive_keep_versions=2, drive_trash_days=7)
+    page = console(cluster, "", "phone", "en").page
+    warning = page.locator("li", has_text="keep_versions was lowered from 10 to 2")
+    warning.get_by_role("button", name="Review").click()
+    expect(page.get_by_text("Up to 2 previous versions will be permanently deleted.")).to_be_visible()
+    page.get_by_role("button", name="Apply now").click()
+    expect(warning).to_have_count(0)
+    assert [each["name"] for each in admin_json(cluster, "retention") if each["lower_value"]] == ["trash_days"]
+
+
 def test_admin_publishes_terms_and_messages_everyone_without_locking_users_out(make_cluster, visit, console):
     def change(setting, label, text):
         row = admin_tab.page.get_by_role("listitem").filter(has_text=admin_tab.say(setting))
