@@ -27,7 +27,9 @@ SCAN_INTERVAL_S = 60.0
 
 
 class MasterKeys:
-    def __init__(self, database: Database, process_id: str, gateway_name: str) -> None:
+    def __init__(self, database: Database, process_id: str, gateway_name: str, *, is_shared: bool) -> None:
+        """`is_shared` is whether other gateways may use the database."""
+        self._needs_first_report = is_shared
         self._db = database
         self._process_id = process_id
         self._gateway_name = gateway_name
@@ -41,9 +43,10 @@ class MasterKeys:
         """Publish this gateway's keys if they've changed, and read those of the others."""
         stored = await self._refresh()
         own = self._build_report()
-        # Until this gateway has its lease, its report wouldn't count.
-        if stored.reports.get(self._process_id, own) != own:
+        # The first report doesn't wait for the lease, because a live gateway without one holds up the others.
+        if self._needs_first_report or stored.reports.get(self._process_id, own) != own:
             await self._db.run(key_reports.store, self._process_id, own)
+            self._needs_first_report = False
 
     def choose_wrapping_key(self, current: str, accepted: frozenset[str]) -> str:
         """Return the key to encrypt backups with, based on the last reports that were read."""

@@ -27,6 +27,7 @@ def read() -> GatewayKeys:
 
 def store(process_id: str, report: KeyReport) -> None:
     """Replace this process's report, and delete those of gateways that have stopped."""
+    # A gateway that's still waiting for its lease will notice that its report has gone, and store it again.
     is_stopped = GatewayKey.process_id.not_in(list(live_gateways.list_process_ids()))
     GatewayKey.delete().where((GatewayKey.process_id == process_id) | is_stopped).execute()
     for key_id in sorted(report.accepted | {report.current}):

@@ -63,7 +63,12 @@ class DatabaseComponents:
         nodes = cluster.nodes
         self._settings = shared.settings
         gateways = cluster.gateways
-        self.master_keys = MasterKeys(database, gateways.process_id, f"{gateways.hostname}:{config.gateway.port}")
+        self.master_keys = MasterKeys(
+            database,
+            gateways.process_id,
+            f"{gateways.hostname}:{config.gateway.port}",
+            is_shared=bool(config.database.host),
+        )
         report_keys = make_periodic_task(self.master_keys.report, get_renewal_interval_s(config))
         registry.add(process_tasks={"master keys": report_keys}, warnings=self.master_keys.get_warnings)
         rewrapper = KeyRewrapper(database)
