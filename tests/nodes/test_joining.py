@@ -377,6 +377,17 @@ def test_removed_node_exits_with_reason_and_id_is_reusable_with_new_code(machine
         assert "certs invite" in node.err.read_text().splitlines()[-1]
         node.start()
     assert node.wait() == Exit.NOT_NOW
+
+    run_admin(cluster, "node", "readmit", "node9", "--yes")
+    node.start()
+    assert node.wait() != Exit.OK
+    assert "revoked" in node.err.read_text().splitlines()[-2]
+    machine.join(cluster.invite("node9"), "node9")
+    node.start()
+    cluster.wait(lambda: "node9" in cluster.online(), what="the readmitted node9")
+    run_admin(cluster, "node", "remove", "node9", "--yes")
+    assert node.wait() == Exit.NOT_NOW
+
     (data / "node_storage_node9").rename(data / "away")
     machine.join(cluster.invite("node9"), "node9")
     node.start()
