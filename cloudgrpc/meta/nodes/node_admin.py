@@ -221,7 +221,7 @@ def remove(node_id: str, operator: str, *, is_lost: bool, forgotten: int = 0) ->
     Node.delete().where(Node.node_id == node_id).execute()
     now_us = now()
     RemovedNode.insert(instance_id=node.instance_id, node_id=node_id, removed_at=now_us).on_conflict_ignore().execute()
-    is_readmitted = (RemovedNode.node_id == node_id) & RemovedNode.is_readmitted
+    is_readmitted = (RemovedNode.instance_id == node.instance_id) & RemovedNode.is_readmitted
     RemovedNode.update(is_readmitted=False, removed_at=now_us).where(is_readmitted).execute()
     serials, _ = certificates.revoke_credentials(node_id, now_us)
     removed = kinds.NodeRemovedEvent(
