@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections import Counter, deque
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, TypeVar
 
 import grpc
 
@@ -23,8 +23,16 @@ from cloudgrpc.network import rpc
 from cloudgrpc.network.cluster_channel import ClusterChannel
 from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceStub
 
+Request = TypeVar("Request")
+Response = TypeVar("Response")
+
 if TYPE_CHECKING:
     from collections.abc import Callable
+
+    from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceAsyncStub
+
+    # Selects an RPC from a stub, so that its request and response are type-checked.
+    NodeRpc = Callable[[NodeServiceAsyncStub], grpc.aio.UnaryUnaryMultiCallable[Request, Response]]
 
 log = logging.getLogger(__name__)
 
@@ -51,14 +59,15 @@ class GatewayChannels:
     """
 
     def __init__(self, addresses: str, current_tls: Callable[[], rpc.Tls] | None, expected: str) -> None:
-        # Typed as Any, because the generated stubs only have types for synchronous calls.
-        self._channels: deque[ClusterChannel[Any]] = deque(
+        self._channels: deque[ClusterChannel[NodeServiceAsyncStub]] = deque(
             ClusterChannel(host, port, NodeServiceStub, current_tls=current_tls, expected=expected)
             for host, port in rpc.places(addresses)
         )
         self._silences: Counter[str] = Counter()
 
-    async def call(self, method: str, request: object, secret: str, timeout_s: float) -> Any:
+    async def call(
+        self, method: NodeRpc[Request, Response], request: Request, secret: str, timeout_s: float
+    ) -> Response:
         """Call a NodeService method that is safe to retry. `timeout_s` applies per gateway. Raises: CloudError."""
         errors = []
         for channel in list(self._channels):
@@ -87,7 +96,7 @@ class GatewayChannels:
         for channel in self._channels:
             await channel.close()
 
-    async def _record_result(self, channel: ClusterChannel[Any], *, is_silent: bool) -> None:
+    async def _record_result(self, channel: ClusterChannel[NodeServiceAsyncStub], *, is_silent: bool) -> None:
         """Count a gateway's consecutive timeouts, and reconnect after `MAX_CONSECUTIVE_TIMEOUTS` of them."""
         self._silences[channel.address] = self._silences[channel.address] + 1 if is_silent else 0
         if self._silences[channel.address] >= MAX_CONSECUTIVE_TIMEOUTS:
@@ -95,9 +104,15 @@ class GatewayChannels:
             await channel.reconnect()
 
 
-async def _call(channel: ClusterChannel[Any], method: str, request: object, secret: str, timeout_s: float) -> Any:
+async def _call(
+    channel: ClusterChannel[NodeServiceAsyncStub],
+    method: NodeRpc[Request, Response],
+    request: Request,
+    secret: str,
+    timeout_s: float,
+) -> Response:
     try:
-        return await getattr(channel.calls, method)(request, timeout=timeout_s, metadata=((rpc.SECRET_KEY, secret),))
+        return await method(channel.calls)(request, timeout=timeout_s, metadata=((rpc.SECRET_KEY, secret),))
     except grpc.aio.AioRpcError as failure:
         error = rpc.error_of(failure, channel.address)
         tls_error = await channel.diagnose_failure(failure) if isinstance(error, GatewayUnreachable) else None

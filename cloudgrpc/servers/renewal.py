@@ -111,7 +111,7 @@ def make_node_renewer(credentials: Credentials, gateways: Callable[[], str], sec
         )
         channel = GatewayChannels(gateways(), lambda: credentials.tls, GATEWAY_IDENTITY.host)
         try:
-            reply = await channel.call("RenewCertificate", request, secret.current, CALL_TIMEOUT_S)
+            reply = await channel.call(lambda stub: stub.RenewCertificate, request, secret.current, CALL_TIMEOUT_S)
         finally:
             await channel.close()
         await asyncio.to_thread(credentials.accept, reply.certificate, reply.authorities)

@@ -45,7 +45,7 @@ def test_next_call_skips_gateway_that_failed_concurrent_calls() -> None:
             stack.push_async_callback(channels.close)
 
             async def heartbeat() -> None:
-                await channels.call("Heartbeat", pb.HeartbeatRequest(), "secret", timeout_s=60)
+                await channels.call(lambda stub: stub.Heartbeat, pb.HeartbeatRequest(), "secret", timeout_s=60)
 
             await asyncio.gather(heartbeat(), heartbeat())
             await heartbeat()

@@ -8,7 +8,7 @@ import logging
 import secrets
 from dataclasses import asdict, dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.core.backoff import Backoff
 from cloudgrpc.core.nodes.node_registration import TUNNEL
@@ -45,6 +45,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.nodes.rejected_requests import RejectedRequestLog
     from cloudgrpc.chunks.base import NodeStore
     from cloudgrpc.core.encryption.rotation import AnySecret
+    from cloudgrpc.network.gateway_channels import NodeRpc, Request, Response
     from cloudgrpc.servers.node.tunnel_dialer import TunnelDialer
     from cloudgrpc.trust.credentials import Credentials
     from cloudgrpc.trust.identity import PresentedCertificate
@@ -182,7 +183,7 @@ class ClusterMembership:
             async with asyncio.timeout(LAST_SEGMENT_TIMEOUT_S), self._open_channel(self.gateway) as channel:
                 request = await self._build_heartbeat_request()
                 request.is_stopping = True
-                await self._call(channel, "Heartbeat", request, LAST_SEGMENT_TIMEOUT_S)
+                await self._call(channel, lambda stub: stub.Heartbeat, request, LAST_SEGMENT_TIMEOUT_S)
 
     @contextlib.asynccontextmanager
     async def _open_channel(self, gateways: str) -> AsyncIterator[GatewayChannels]:
@@ -220,7 +221,7 @@ class ClusterMembership:
         while True:
             try:
                 response = await self._call(
-                    channel, "RegisterNode", await self._build_register_request(), REGISTER_TIMEOUT_S
+                    channel, lambda stub: stub.RegisterNode, await self._build_register_request(), REGISTER_TIMEOUT_S
                 )
                 # Binds the store to the cluster, or raises NodeForeign if it belongs to a different one.
                 await self._store.adopt(response.cluster_id)
@@ -305,7 +306,7 @@ class ClusterMembership:
         )
         if self._trust:
             request.authorities_digest = compute_bundle_digest(self._trust.credentials.bundle)
-        response: pb.HeartbeatResponse = await self._call(channel, "Heartbeat", request)
+        response = await self._call(channel, lambda stub: stub.Heartbeat, request)
         if self._kit and response.sealed_kit:
             self._kit.receive(response.sealed_kit)
         if self._upgrader:
@@ -412,8 +413,12 @@ class ClusterMembership:
         return self._offered_bytes
 
     async def _call(
-        self, channel: GatewayChannels, method: str, request: object, timeout_s: float = CALL_TIMEOUT_S
-    ) -> Any:
+        self,
+        channel: GatewayChannels,
+        method: NodeRpc[Request, Response],
+        request: Request,
+        timeout_s: float = CALL_TIMEOUT_S,
+    ) -> Response:
         return await channel.call(method, request, self._secret.current, timeout_s)
 
     def _log_once(self, error: CloudError) -> None:
