@@ -6,6 +6,9 @@ fields.
 
 An update must name its columns where mypy can see them: as keywords, by unpacking a TypedDict or `asdict(...)` with
 `**`, or as the keys of a `Columns` dictionary such as `{Entry.name: "a"}`. The plugin rejects any other mapping.
+
+The plugin also corrects the hints for a few results: `first()` is a row or None, `~condition` is a condition, and the
+rows of `dicts()` and `tuples()` aren't model instances.
 """
 
 from __future__ import annotations
@@ -15,7 +18,18 @@ from typing import TYPE_CHECKING
 from mypy.errorcodes import CALL_ARG
 from mypy.nodes import CallExpr, DictExpr, MemberExpr, RefExpr, TypeInfo
 from mypy.plugin import Plugin
-from mypy.types import CallableType, Instance, Overloaded, TypedDictType, TypeType, get_proper_type
+from mypy.types import (
+    AnyType,
+    CallableType,
+    Instance,
+    NoneType,
+    Overloaded,
+    TypedDictType,
+    TypeOfAny,
+    TypeType,
+    UnionType,
+    get_proper_type,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -25,11 +39,20 @@ if TYPE_CHECKING:
     from mypy.types import Type
 
 PACKAGE = "cloudgrpc.meta"
+MODEL_SELECT = "peewee.ModelSelect"
 UNCHECKED = "Cannot check these columns; pass keywords, a TypedDict, asdict(), or a dictionary of the type Columns"
 
 
 class ColumnsPlugin(Plugin):
     def get_method_hook(self, fullname: str) -> Callable[[MethodContext], Type] | None:
+        if fullname.startswith("peewee."):
+            results = {
+                "first": _infer_first_row,
+                "dicts": _forget_model,
+                "tuples": _forget_model,
+                "__invert__": _infer_negation,
+            }
+            return results.get(fullname.rpartition(".")[2])
         if not fullname.startswith(PACKAGE):
             return None
         methods = {"update": _check_update, "insert": _check_insert, "create": _check_insert}
@@ -46,6 +69,28 @@ class ColumnsPlugin(Plugin):
 def plugin(_version: str) -> type[Plugin]:
     """Return the plugin class. mypy looks this function up by name."""
     return ColumnsPlugin
+
+
+def _infer_first_row(call: MethodContext) -> Type:
+    """Return the type of `Entry.select().first()`, which is a row or None."""
+    query = get_proper_type(call.type)
+    if not isinstance(query, Instance) or query.type.fullname != MODEL_SELECT or any(call.args):
+        return call.default_return_type
+    return UnionType([query.args[0], NoneType()])
+
+
+def _forget_model(call: MethodContext) -> Type:
+    query = get_proper_type(call.type)
+    if not isinstance(query, Instance) or query.type.fullname != MODEL_SELECT:
+        return call.default_return_type
+    return query.copy_modified(args=[AnyType(TypeOfAny.special_form)])
+
+
+def _infer_negation(call: MethodContext) -> Type:
+    operand = get_proper_type(call.type)
+    bases = operand.type.mro if isinstance(operand, Instance) else []
+    condition = next((base for base in bases if base.fullname == "peewee.ColumnBase"), None)
+    return Instance(condition, []) if condition else call.default_return_type
 
 
 def _check_update(call: MethodContext) -> Type:

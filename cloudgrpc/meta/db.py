@@ -43,6 +43,7 @@ if TYPE_CHECKING:
 
 P = ParamSpec("P")
 T = TypeVar("T")
+M = TypeVar("M", bound=peewee.Model)
 
 SQLITE_READER_THREADS = 4
 
@@ -271,7 +272,7 @@ def start_clock() -> None:
         transaction.clock_read_s = time.monotonic()
 
 
-def clock_column() -> Any:
+def clock_column() -> peewee.ColumnBase:
     """Return a column that selects `now`, saving a round trip. On SQLite it's NULL, so call `now` instead."""
     return peewee.SQL(_CLOCK_US if is_postgres() else "NULL")
 
@@ -333,7 +334,7 @@ def prefer_indexes(*, for_order: bool = False) -> None:
         transaction.planning = "in_order" if for_order else "by_index"
 
 
-def locked(query: peewee.ModelSelect[Any], only: type[peewee.Model] | None = None) -> peewee.ModelSelect[Any]:
+def locked(query: peewee.ModelSelect[M], only: type[peewee.Model] | None = None) -> peewee.ModelSelect[M]:
     """Lock the query's rows until the transaction ends. SQLite has a single writer, so it needs no locks.
 
     `FOR NO KEY UPDATE` still lets other transactions insert rows that reference the locked ones. With a stronger lock,

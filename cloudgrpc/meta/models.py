@@ -19,6 +19,7 @@ from typing import Any, TypeAlias
 from peewee import (
     BigIntegerField,
     BooleanField,
+    ColumnBase,
     DatabaseProxy,
     Field,
     IntegerField,
@@ -61,7 +62,7 @@ def get_primary_key(table: type[Table]) -> list[Any]:
     return list(meta.get_primary_keys())
 
 
-def limit_condition(table: type[Table], condition: Any) -> Any:
+def limit_condition(table: type[Table], condition: ColumnBase) -> Any:
     """Return a condition for at most `ROWS_PER_STEP` of the matching rows. UPDATE and DELETE have no portable LIMIT."""
     key = get_primary_key(table)
     return Tuple(*key).in_(table.select(*key).where(condition).limit(ROWS_PER_STEP))

@@ -6,14 +6,17 @@ works on both engines.
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.models import NamedLock
 
+if TYPE_CHECKING:
+    from peewee import ModelInsert
+
 
 @prepared.change
-def lock(name: str) -> Any:
+def lock(name: str) -> ModelInsert:
     """Acquire the named lock, waiting if necessary, and hold it until the transaction ends.
 
     The first call creates the row, and later calls lock it with a no-op update. Rows are never deleted, so the name

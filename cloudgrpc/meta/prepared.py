@@ -4,7 +4,7 @@ peewee takes at least 0.3 ms to compile a query, which is ten times as long as r
 file, chunk, sign-in or maintenance run are therefore prepared:
 
     @prepared.rows(tuple[str, int])
-    def _sizes(entry_id: str) -> Any:
+    def _sizes(entry_id: str) -> ModelSelect[Version]:
         return Version.select(Version.version_id, Version.size_bytes).where(Version.entry == entry_id)
 
 The function body runs once per database engine, with placeholders as its arguments, so it must not read the clock or
@@ -63,14 +63,14 @@ MAX_PREPARED_ROWS = 4
 _INSERT = re.compile(r"(INSERT .* VALUES )(\([^()]*\))(?: RETURNING .*)?")
 
 
-def rows(kind: TypeForm[Row]) -> Callable[[Callable[P, Any]], PreparedQuery[P, list[Row]]]:
+def rows(kind: TypeForm[Row]) -> Callable[[Callable[P, peewee.Query]], PreparedQuery[P, list[Row]]]:
     """Prepare a query that returns all its rows."""
     if (convert := _make_converter(kind)) is None:
         return lambda build: PreparedQuery(build, methodcaller("fetchall"), list, kind)
     return lambda build: PreparedQuery(build, lambda cursor: convert(cursor, cursor.fetchall()), list, kind)
 
 
-def row(kind: TypeForm[Row]) -> Callable[[Callable[P, Any]], PreparedQuery[P, Row | None]]:
+def row(kind: TypeForm[Row]) -> Callable[[Callable[P, peewee.Query]], PreparedQuery[P, Row | None]]:
     """Prepare a query that returns its first row, or None if there is none."""
     if (convert := _make_converter(kind)) is None:
         return lambda build: PreparedQuery(build, methodcaller("fetchone"), kind=kind)
@@ -82,22 +82,22 @@ def row(kind: TypeForm[Row]) -> Callable[[Callable[P, Any]], PreparedQuery[P, Ro
     return lambda build: PreparedQuery(build, fetch, kind=kind)
 
 
-def number(build: Callable[P, Any]) -> PreparedQuery[P, int]:
+def number(build: Callable[P, peewee.Query]) -> PreparedQuery[P, int]:
     """Prepare a query that always returns a single number. NULL (the sum of no rows) becomes 0."""
     return PreparedQuery(build, lambda cursor: int(cursor.fetchone()[0] or 0), int, int)
 
 
-def exists(build: Callable[P, Any]) -> PreparedQuery[P, bool]:
+def exists(build: Callable[P, peewee.Query]) -> PreparedQuery[P, bool]:
     """Prepare a query that returns whether it found a row."""
     return PreparedQuery(build, lambda cursor: cursor.fetchone() is not None)
 
 
-def change(build: Callable[P, Any]) -> PreparedQuery[P, int]:
+def change(build: Callable[P, peewee.Query]) -> PreparedQuery[P, int]:
     """Prepare an INSERT, UPDATE or DELETE that returns the number of changed rows."""
     return PreparedQuery(build, lambda cursor: cursor.rowcount, int)
 
 
-def deferred(build: Callable[P, Any]) -> PreparedQuery[P, None]:
+def deferred(build: Callable[P, peewee.Query]) -> PreparedQuery[P, None]:
     """Prepare a write that PostgreSQL may only receive with the next statement or the COMMIT, to save a round trip.
 
     Later queries see its effect. But it fails late, so use `change` if the caller handles its error, or relies on its
@@ -154,7 +154,7 @@ class PreparedQuery(Generic[P, Result]):
 
     def __init__(
         self,
-        build: Callable[P, Any],
+        build: Callable[P, peewee.Query],
         read: Callable[[Any], Result] | None,
         nothing: Callable[[], Any] | None = None,
         kind: object = None,
@@ -282,7 +282,7 @@ def _insert_query(table: type[peewee.Model], *columns: str) -> PreparedQuery[...
 
 @functools.cache
 def _update_query(table: type[peewee.Model], key: str, *columns: str) -> PreparedQuery[..., None]:
-    def build(which: str, *values: object) -> Any:
+    def build(which: str, *values: object) -> peewee.ModelUpdate:
         return table.update(dict(zip(columns, values, strict=True))).where(getattr(table, key) == which)
 
     return PreparedQuery(build, lambda _: None)

@@ -16,11 +16,19 @@ from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.core.backups.revocations import RevocationKind, intersect_link_options
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files.link_policy import LinkOptions, LinkPolicy
-from cloudgrpc.errors import RemovedFromFolder
+from cloudgrpc.errors import BackupAwaited, RemovedFromFolder
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.accounts import account_admin, accounts, closed_accounts, invitations, sessions
 from cloudgrpc.meta.accounts.models import Account, Session
-from cloudgrpc.meta.backups import journal, money_replay, restored_access, restoring, revocation_replay, revocations
+from cloudgrpc.meta.backups import (
+    journal,
+    money_replay,
+    restore_mode,
+    restored_access,
+    restoring,
+    revocation_replay,
+    revocations,
+)
 from cloudgrpc.meta.backups.models import Revocation
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import changes
@@ -384,6 +392,13 @@ def test_replay_skips_applied_or_unknown_items_and_revokes_only_listed_credentia
     for table in ("access_key", "passkey", "session"):
         assert database.rows(f"SELECT account_id FROM {table}") == [(bob.account_id,)], table
     assert database.run(revocation_replay.count_replayed, 0) == {"access_key": 1, "passkey": 1}
+
+
+def test_newer_backup_is_rejected_while_server_awaits_its_backup(database):
+    later = restored_access.read_later_backup(io.BytesIO(back_up(database)))
+    database.run(restore_mode.await_backup, later.header.cluster_id)
+    with pytest.raises(BackupAwaited):
+        database.run(restored_access.apply_later_backup, later, "boss")
 
 
 def test_replay_enables_account_unless_suspended_and_signs_out_removed_account(database):

@@ -6,7 +6,7 @@ Every request queries the database, so a revoked key stops working everywhere im
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.core.accounts.access_keys import KeyScope
 from cloudgrpc.core.accounts.notifications import DeviceAdded
@@ -21,6 +21,8 @@ from cloudgrpc.meta.db import clock_column, now
 from cloudgrpc.meta.files import tree
 
 if TYPE_CHECKING:
+    from peewee import ModelSelect
+
     from cloudgrpc.core.nodes.peers import PeerInfo
     from cloudgrpc.meta.models import Columns
 
@@ -105,7 +107,7 @@ def _authenticate(row: _KeyRow | None) -> Caller:
     )
 
 
-def _keys_query() -> Any:
+def _keys_query() -> ModelSelect[AccessKey]:
     return AccessKey.select(
         AccessKey.key_id,
         AccessKey.name,
@@ -120,10 +122,10 @@ def _keys_query() -> Any:
 
 
 @prepared.row(_KeyRow)
-def _find_by_digest(digest: str) -> Any:
+def _find_by_digest(digest: str) -> ModelSelect[AccessKey]:
     return _keys_query().where(AccessKey.digest == digest)
 
 
 @prepared.row(_KeyRow)
-def _find_by_id(key_id: str) -> Any:
+def _find_by_id(key_id: str) -> ModelSelect[AccessKey]:
     return _keys_query().where(AccessKey.key_id == key_id)

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import itertools
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Unpack
 
 from msgspec.structs import replace
 
@@ -36,6 +36,8 @@ from cloudgrpc.meta.transfers import uploads
 from cloudgrpc.meta.transfers.models import Upload
 
 if TYPE_CHECKING:
+    from peewee import Expression
+
     from cloudgrpc.core.accounts.access_keys import AccessKeyOptions
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.files.tree import DriveLimits
@@ -68,7 +70,9 @@ class ListedKey:
     link_count: int
 
 
-def create(user: str, options: AccessKeyOptions, digest: str, limits: DriveLimits, **cause: Any) -> ListedKey:
+def create(
+    user: str, options: AccessKeyOptions, digest: str, limits: DriveLimits, **cause: Unpack[events.EventCause]
+) -> ListedKey:
     """Create a key. If the key can write and its folder doesn't exist, create the folder too.
 
     `digest` is the key's keyed digest; the key itself is never stored. `limits` restricts the depth and path length of
@@ -126,7 +130,9 @@ def create(user: str, options: AccessKeyOptions, digest: str, limits: DriveLimit
     return listed
 
 
-def create_own(caller: Caller, options: AccessKeyOptions, digest: str, limits: DriveLimits, **cause: Any) -> ListedKey:
+def create_own(
+    caller: Caller, options: AccessKeyOptions, digest: str, limits: DriveLimits, **cause: Unpack[events.EventCause]
+) -> ListedKey:
     """Create a key for a signed-in user. Raises: SessionEnded, and the same errors as `create`."""
     tree.lock([caller.account_id])
     # The session may have been signed out, and all keys revoked, while this transaction was waiting for the lock.
@@ -135,7 +141,7 @@ def create_own(caller: Caller, options: AccessKeyOptions, digest: str, limits: D
 
 
 def create_if_missing(
-    caller: Caller, options: AccessKeyOptions, digest: str, limits: DriveLimits, **cause: Any
+    caller: Caller, options: AccessKeyOptions, digest: str, limits: DriveLimits, **cause: Unpack[events.EventCause]
 ) -> None:
     """Create a key unless the caller's account already has it.
 
@@ -161,7 +167,7 @@ def list_all(user: str) -> list[ListedKey]:
     return [_to_listed_key(account, key) for key in _list_keys(account.account_id)]
 
 
-def revoke(user: str, name: str, *, with_links: bool = False, **cause: Any) -> None:
+def revoke(user: str, name: str, *, with_links: bool = False, **cause: Unpack[events.EventCause]) -> None:
     """Revoke the key with this ID or name, and optionally disable the links it created.
 
     Raises: UserUnknown, AccessKeyUnknown.
@@ -175,12 +181,12 @@ def revoke(user: str, name: str, *, with_links: bool = False, **cause: Any) -> N
         links.disable_for_key(key.account_id, key.key_id, **cause)
 
 
-def revoke_all(account_id: str, **cause: Any) -> None:
+def revoke_all(account_id: str, **cause: Unpack[events.EventCause]) -> None:
     for key in _list_keys(account_id):
         _revoke(key, cause)
 
 
-def _revoke(key: AccessKey, cause: dict[str, Any]) -> None:
+def _revoke(key: AccessKey, cause: events.EventCause) -> None:
     """Delete a key and release the quota reserved by its unfinished uploads."""
     is_key_upload = (Upload.actor_id == key.account_id) & (Upload.state == "open") & (Upload.key_id == key.key_id)
     # An upload to a shared folder reserves quota in the folder owner's drive, so lock that drive too.
@@ -199,7 +205,7 @@ def _list_keys(account_id: str) -> list[AccessKey]:
     return list(query.order_by(AccessKey.created_at.desc()))
 
 
-def _is_expired_unused() -> Any:
+def _is_expired_unused() -> Expression:
     """Return the SQL condition for device keys that expired before their first use."""
     return AccessKey.is_for_device & AccessKey.until_at.is_null(False) & (AccessKey.until_at <= now())
 

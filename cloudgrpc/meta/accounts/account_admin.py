@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core import field_errors
@@ -188,7 +188,7 @@ def enable(user: str, operator: str, peer: PeerInfo) -> str:
     return str(account.account_id)
 
 
-def _make_audit_fields(operator: str, peer: PeerInfo) -> dict[str, Any]:
+def _make_audit_fields(operator: str, peer: PeerInfo) -> events.EventCause:
     return {"operator": operator, "peer": peer}
 
 

@@ -6,7 +6,7 @@ Callers only pass keyed digests of codes and tokens, never the codes and tokens 
 from __future__ import annotations
 
 from dataclasses import dataclass, field, fields
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts import anonymous_limits, otp
@@ -39,6 +39,8 @@ from cloudgrpc.meta.prepared import insert_row, update_row
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
+
+    from peewee import ModelDelete, ModelInsert, ModelSelect, Select
 
     from cloudgrpc.core.accounts.access_keys import KeyScope
     from cloudgrpc.core.accounts.rate_limit import RateLimit
@@ -95,12 +97,12 @@ ACCOUNT_COLUMNS = [getattr(Account, column.name) for column in fields(AccountRow
 
 
 @prepared.row(OtpChallenge)
-def _lock_code(email: str) -> Any:
+def _lock_code(email: str) -> Select:
     return locked(OtpChallenge.select().where(OtpChallenge.email == email))
 
 
 @prepared.change
-def _store_code(*, email: str, digest: str, expires_at: int, attempts: int, seed: str, link_digest: str) -> Any:
+def _store_code(*, email: str, digest: str, expires_at: int, attempts: int, seed: str, link_digest: str) -> ModelInsert:
     values = {
         "digest": digest,
         "expires_at": expires_at,
@@ -112,17 +114,17 @@ def _store_code(*, email: str, digest: str, expires_at: int, attempts: int, seed
 
 
 @prepared.change
-def _delete_code(email: str) -> Any:
+def _delete_code(email: str) -> ModelDelete:
     return OtpChallenge.delete().where(OtpChallenge.email == email)
 
 
 @prepared.row(_SessionRow)
-def _find_session_by_digest(digest: str, now_us: int) -> Any:
+def _find_session_by_digest(digest: str, now_us: int) -> ModelSelect[Session]:
     return _live_sessions_query(now_us).where(Session.digest == digest)
 
 
 @prepared.row(_SessionRow)
-def _find_session_by_id(session_id: str, now_us: int) -> Any:
+def _find_session_by_id(session_id: str, now_us: int) -> ModelSelect[Session]:
     return _live_sessions_query(now_us).where(Session.session_id == session_id)
 
 
@@ -476,12 +478,12 @@ def _to_caller(row: _SessionRow, now_us: int) -> Caller:
 
 
 @prepared.exists
-def _is_disabled_account_session(digest: str) -> Any:
+def _is_disabled_account_session(digest: str) -> ModelSelect[Session]:
     query = Session.select(Session.digest).join(Account)
     return query.where(Session.digest == digest, Account.disabled_at.is_null(False))
 
 
-def _live_sessions_query(now_us: int) -> Any:
+def _live_sessions_query(now_us: int) -> ModelSelect[Session]:
     query = Session.select(*ACCOUNT_COLUMNS, Session.session_id, Session.expires_at, Session.client)
     return query.join(Account).where(Session.expires_at > now_us)
 
@@ -561,27 +563,27 @@ def use_nonce(nonce: str) -> bool:
 
 
 @prepared.row(tuple[int | None, str])
-def _get_account_status(email: str) -> Any:
+def _get_account_status(email: str) -> ModelSelect[Account]:
     return Account.select(Account.disabled_at, Account.disabled_reason).where(Account.email == email)
 
 
 @prepared.change
-def _sweep_codes(now_us: int) -> Any:
+def _sweep_codes(now_us: int) -> ModelDelete:
     return OtpChallenge.delete().where(OtpChallenge.expires_at < now_us)
 
 
 @prepared.change
-def _sweep_challenges(now_us: int) -> Any:
+def _sweep_challenges(now_us: int) -> ModelDelete:
     return UsedChallenge.delete().where(UsedChallenge.expires_at < now_us)
 
 
 @prepared.change
-def _sweep_proofs(now_us: int) -> Any:
+def _sweep_proofs(now_us: int) -> ModelDelete:
     return Proof.delete().where(Proof.expires_at < now_us)
 
 
 @prepared.rows(tuple[str, str, str])
-def _lock_expired_sessions(now_us: int) -> Any:
+def _lock_expired_sessions(now_us: int) -> Select:
     """Lock expired sessions, except the tombstones left by `account_admin.disable`, whose `expires_at` is 0."""
     query = Session.select(Session.digest, Account.account_id, Account.email)
     return locked(query.join(Account).where(Session.expires_at < now_us, Session.expires_at > 0))

@@ -6,7 +6,7 @@ A key's name is never reused, because events refer to it.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.admin_roles import CONSOLE_SESSION_S, AdminIdentity, AdminRole
@@ -21,6 +21,8 @@ from cloudgrpc.text.collation import sort_key
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+
+    from peewee import ModelSelect
 
     from cloudgrpc.core.accounts.rate_limit import RateLimit
 
@@ -100,6 +102,6 @@ def list_all() -> list[AdminKey]:
 
 
 @prepared.row(tuple[str, str, int | None])
-def _find_active(digest: str) -> Any:
+def _find_active(digest: str) -> ModelSelect[AdminKey]:
     query = AdminKey.select(AdminKey.name, AdminKey.role, AdminKey.last_used_at)
     return query.where((AdminKey.digest == digest) & AdminKey.revoked_at.is_null())

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Unpack
 
-from peewee import fn
+from peewee import ModelSelect, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.backups.revocations import RevocationKind
@@ -94,7 +94,7 @@ def remove(account_id: str) -> bool:
     return True
 
 
-def erase(account: Account, **cause: Any) -> None:
+def erase(account: Account, **cause: Unpack[events.EventCause]) -> None:
     """Remove a locked account. `cause` is passed on to the event.
 
     Afterwards no one can access the account's contents, and its email address can enrol again. Its rows are deleted
@@ -168,12 +168,12 @@ _HAS_ROOT_FOLDER = Account.root_id != ""
 
 
 @prepared.rows(str)
-def _list_due_ids(moment: int, limit: int) -> Any:
+def _list_due_ids(moment: int, limit: int) -> ModelSelect[Account]:
     query = Account.select(Account.account_id).where(Account.closes_at <= moment, _HAS_ROOT_FOLDER)
     return query.order_by(Account.closes_at).limit(limit)
 
 
 @prepared.rows(str)
-def _list_emptied_ids(limit: int) -> Any:
+def _list_emptied_ids(limit: int) -> ModelSelect[Account]:
     query = Account.select(Account.account_id).where(Account.closes_at.is_null(False), ~_HAS_ROOT_FOLDER)
     return query.where(~fn.EXISTS(Entry.select(Entry.entry_id).where(Entry.account == Account.account_id))).limit(limit)

@@ -12,7 +12,7 @@ from collections import defaultdict
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from peewee import Case, fn
+from peewee import Case, ColumnBase, Expression, ModelSelect, ModelUpdate, fn
 
 from cloudgrpc import errors
 from cloudgrpc.core.accounts import notifications as kinds
@@ -273,19 +273,19 @@ def _estimate_min_size_bytes(error: errors.CloudError) -> int:
     return int(error.left.facts["size_bytes"]) + 1
 
 
-def _active_accounts() -> Any:
+def _active_accounts() -> ModelSelect[Account]:
     """Return a query for the accounts that are neither closed nor disabled, joined with their root folders."""
     query = Account.select(Account.account_id).join(Entry, on=(Entry.entry_id == Account.root_id))
     return query.where(Account.closes_at.is_null(), Account.disabled_at.is_null())
 
 
-def _unreclaimable_bytes() -> Any:
+def _unreclaimable_bytes() -> ColumnBase:
     """Return the SQL for the used space that uploads can't reclaim. With `auto_free`, that's just live files."""
     may_auto_free = Account.auto_free & (Account.used_bytes <= Account.quota_bytes)
     return Case(None, [(may_auto_free, Entry.total_bytes)], Account.used_bytes)
 
 
-def _is_newly_full() -> Any:
+def _is_newly_full() -> Expression:
     """Return the SQL condition for a nearly full drive whose owner hasn't been warned at the current quota."""
     margin_bytes = Account.quota_bytes / NEARLY_FULL_DIVISOR
     is_nearly_full = (_unreclaimable_bytes() > 0) & (_unreclaimable_bytes() >= Account.quota_bytes - margin_bytes)
@@ -293,7 +293,7 @@ def _is_newly_full() -> Any:
     return is_nearly_full & is_unwarned
 
 
-def _has_recovered() -> Any:
+def _has_recovered() -> Expression:
     """Return the SQL condition for a drive whose owner was warned and that has enough free space again.
 
     For hysteresis, this requires twice the warning's margin. Otherwise a drive at the threshold would trigger an email
@@ -304,7 +304,7 @@ def _has_recovered() -> Any:
     return was_warned & (_unreclaimable_bytes() < Account.quota_bytes - margin_bytes * 2)
 
 
-def _is_silent() -> Any:
+def _is_silent() -> Expression:
     """Return the SQL condition for an access key whose device used to back up photos but has stopped.
 
     A device whose files are being rejected doesn't count as silent, as its owner has been notified of the rejections.
@@ -315,14 +315,14 @@ def _is_silent() -> Any:
     return was_backing_up & (AccessKey.last_photo_at < since_at) & ~fn.EXISTS(rejections)
 
 
-def _is_given_up() -> Any:
+def _is_given_up() -> Expression:
     """Return the SQL condition for a missing file that its device, though in use, has long stopped retrying."""
     last_used_at = AccessKey.select(AccessKey.last_used_at).where(AccessKey.key_id == MissingFile.key)
     return MissingFile.refused_at + GIVE_UP_AFTER_US < last_used_at
 
 
 @prepared.rows(Missing)
-def _list_missing(account_id: str) -> Any:
+def _list_missing(account_id: str) -> ModelSelect[MissingFile]:
     lacks_storage = MissingFile.quota_bytes.is_null(False).alias("lacks_storage")
     columns = MissingFile.key.alias("key_id"), MissingFile.name, MissingFile.size_bytes, MissingFile.refused_at
     query = MissingFile.select(*columns, lacks_storage).where(MissingFile.account == account_id)
@@ -330,6 +330,6 @@ def _list_missing(account_id: str) -> Any:
 
 
 @prepared.change
-def _record_photos(key_id: str, name: str, count: int, moment: int) -> Any:
+def _record_photos(key_id: str, name: str, count: int, moment: int) -> ModelUpdate:
     query = AccessKey.update(last_photo=name, last_photo_at=moment, photo_count=AccessKey.photo_count + count)
     return query.where(AccessKey.key_id == key_id)

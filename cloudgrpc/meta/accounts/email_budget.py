@@ -8,9 +8,9 @@ from __future__ import annotations
 import math
 from dataclasses import dataclass
 from enum import Enum
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import SQL, fn
+from peewee import SQL, ModelDelete, ModelSelect, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts import anonymous_limits, email_priority
@@ -246,24 +246,24 @@ def _compute_wait_us(limit: EmailLimit) -> int:
 
 
 @prepared.row(tuple[int, int, int])
-def _get_seniority_row(email: str) -> Any:
+def _get_seniority_row(email: str) -> ModelSelect[Account]:
     is_paid = Payment.completed_at.is_null(False) & Payment.refunded_at.is_null()
     payments = Payment.select(SQL("1")).where(Payment.account_id == Account.account_id, is_paid)
     return Account.select(Account.created_at, Account.quota_bytes, fn.EXISTS(payments)).where(Account.email == email)
 
 
 @prepared.rows(tuple[int, int])
-def _count_by_rank(since_at: int) -> Any:
+def _count_by_rank(since_at: int) -> ModelSelect[MailedCode]:
     query = MailedCode.select(MailedCode.rank, fn.COUNT(SQL("*"))).group_by(MailedCode.rank)
     return query.where(MailedCode.sent_at > since_at)
 
 
 @prepared.row(int)
-def _get_sent_at(highest_rank: int, lowest_rank: int, newer_mails: int) -> Any:
+def _get_sent_at(highest_rank: int, lowest_rank: int, newer_mails: int) -> ModelSelect[MailedCode]:
     query = MailedCode.select(MailedCode.sent_at).where(MailedCode.rank.between(highest_rank, lowest_rank))
     return query.order_by(MailedCode.sent_at.desc()).limit(1).offset(newer_mails)
 
 
 @prepared.change
-def _delete_until(until_at: int) -> Any:
+def _delete_until(until_at: int) -> ModelDelete:
     return MailedCode.delete().where(MailedCode.sent_at <= until_at)

@@ -5,7 +5,7 @@ Payments and events keep the address that was in use at the time.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Unpack
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.notifications import NOTIFICATION_TYPES, EmailChangedNotification
@@ -63,7 +63,7 @@ def check_available(email: str) -> None:
         raise EmailTaken(email=email)
 
 
-def move(account: Account, email: str, **cause: Any) -> None:
+def move(account: Account, email: str, **cause: Unpack[events.EventCause]) -> None:
     """Move a locked account to an unused email address and notify both addresses.
 
     `cause` is passed on to the event. Each module that refers to the account by its address updates its own records.

@@ -16,6 +16,8 @@ from cloudgrpc.meta.payments.models import Countdown
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from peewee import Expression, ModelSelect
+
 # The limit is per kind, so that a flood of one kind of notification doesn't push out the others.
 MAX_KEPT_PER_KIND = 10
 
@@ -35,7 +37,7 @@ class NotificationColumns(TypedDict, total=False):
 
 
 @prepared.row(Account)
-def find_recipient(email: str) -> Any:
+def find_recipient(email: str) -> ModelSelect[Account]:
     """Return the account with this email address, or None."""
     return Account.select().where(Account.email == email)
 
@@ -105,13 +107,13 @@ def add_for_all(accounts: Any, notice: notifications.Notification) -> None:
 
 
 @prepared.rows(ListedNotice)
-def list_all(account_id: str) -> Any:
+def list_all(account_id: str) -> ModelSelect[ListedNotice]:
     """Return an account's notifications, newest first."""
     return _select_newest_first(account_id)
 
 
 @prepared.rows(ListedNotice)
-def list_unread(account_id: str) -> Any:
+def list_unread(account_id: str) -> ModelSelect[ListedNotice]:
     """Return an account's unread notifications, newest first."""
     return _select_newest_first(account_id).where(~ListedNotice.is_read)
 
@@ -142,7 +144,7 @@ def set_preferences(account_id: str, choices: NotificationColumns) -> None:
     Account.update(**choices).where(Account.account_id == account_id).execute()
 
 
-def _select_newest_first(account_id: str) -> Any:
+def _select_newest_first(account_id: str) -> ModelSelect[ListedNotice]:
     return ListedNotice.select().where(ListedNotice.account == account_id).order_by(ListedNotice.created_at.desc())
 
 
@@ -150,11 +152,11 @@ def _generate_number() -> int:
     return 1 + secrets.randbelow(MAX_NUMBER)
 
 
-def _has_number(account_id: str, numbers: Sequence[int]) -> Any:
+def _has_number(account_id: str, numbers: Sequence[int]) -> Expression:
     return (ListedNotice.account == account_id) & ListedNotice.number.in_(numbers)
 
 
 @prepared.rows(tuple[int, int])
-def _list_by_kind(account_id: str, kind: str) -> Any:
+def _list_by_kind(account_id: str, kind: str) -> ModelSelect[ListedNotice]:
     query = ListedNotice.select(ListedNotice.number, ListedNotice.created_at).order_by(ListedNotice.created_at.desc())
     return query.where(ListedNotice.account == account_id, ListedNotice.kind == kind)

@@ -9,9 +9,9 @@ follow its schedule.
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any, TypedDict
+from typing import TYPE_CHECKING, TypedDict
 
-from peewee import SQL, Case, fn
+from peewee import SQL, Case, ColumnBase, ModelDelete, ModelInsert, ModelSelect, fn
 
 from cloudgrpc.core import event_kinds
 from cloudgrpc.core.accounts import custom_texts, notifications
@@ -276,31 +276,31 @@ def _count_or_postpone(
     return True
 
 
-def _select_ids(email: str, kind: str) -> Any:
+def _select_ids(email: str, kind: str) -> ModelSelect[Notice]:
     return Notice.select(Notice.notice_id).where(Notice.email == email, Notice.kind == kind)
 
 
-def _build_job_insert(condition: Any, moment: int) -> Any:
+def _build_job_insert(condition: ColumnBase, moment: int) -> ModelInsert:
     selected = Notice.select().where(condition)
     return queue.build_insert_for_rows(EMAIL, selected, moment, subject=Notice.notice_id, priority=_PRIORITY)
 
 
 @prepared.change
-def _add_job(notice_id: str, moment: int) -> Any:
+def _add_job(notice_id: str, moment: int) -> ModelInsert:
     return _build_job_insert(Notice.notice_id == notice_id, moment)
 
 
 @prepared.row(Notice)
-def _find_notification(notice_id: str) -> Any:
+def _find_notification(notice_id: str) -> ModelSelect[Notice]:
     return Notice.select().where(Notice.notice_id == notice_id)
 
 
 @prepared.rows(Notice)
-def _list_pending(email: str, kind: str) -> Any:
+def _list_pending(email: str, kind: str) -> ModelSelect[Notice]:
     query = Notice.select().where(Notice.email == email, Notice.kind == kind)
     return query.order_by(Notice.created_at, Notice.notice_id).limit(MAX_LINES_PER_EMAIL)
 
 
 @prepared.change
-def _delete(notice_ids: Sequence[str]) -> Any:
+def _delete(notice_ids: Sequence[str]) -> ModelDelete:
     return Notice.delete().where(Notice.notice_id.in_(notice_ids))

@@ -7,7 +7,7 @@ let users edit theirs. As with passkeys, every change locks the account first.
 from __future__ import annotations
 
 from dataclasses import dataclass, fields
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Unpack
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.notifications import OidcLinkedNotification
@@ -25,6 +25,8 @@ from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.prepared import fetch_records, update_row
 
 if TYPE_CHECKING:
+    from peewee import Expression
+
     from cloudgrpc.core.accounts.oidc import AddressPolicy, OidcIdentity, OidcTicket
     from cloudgrpc.core.accounts.site import SiteSettings
     from cloudgrpc.core.nodes.peers import PeerInfo
@@ -182,7 +184,7 @@ def remove_unless_used_by(caller: Caller, peer: PeerInfo, *, made_in: str | None
         remove_own(caller, peer)
 
 
-def remove(account_id: str, **cause: Any) -> str:
+def remove(account_id: str, **cause: Unpack[events.EventCause]) -> str:
     """Remove an account's link, and return its ID, or "" if there was none.
 
     `cause` contains keyword arguments for `events.record` that identify who is removing it.
@@ -221,5 +223,5 @@ def _use_ticket(ticket: OidcTicket, *, is_allowed: bool) -> None:
         raise OidcFailed
 
 
-def _matches(identity: OidcIdentity) -> Any:
+def _matches(identity: OidcIdentity) -> Expression:
     return (OidcLink.issuer == identity.issuer) & (OidcLink.subject == identity.subject)

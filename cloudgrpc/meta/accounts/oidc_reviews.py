@@ -8,7 +8,7 @@ question by removing or replacing the link, or by signing the owner out as soon 
 from __future__ import annotations
 
 from enum import StrEnum
-from typing import Any, Protocol
+from typing import TYPE_CHECKING, Any, Protocol
 from urllib.parse import urlsplit
 
 from cloudgrpc.core.accounts.notifications import OidcLinkedNotification
@@ -18,6 +18,9 @@ from cloudgrpc.meta.accounts import notifications
 from cloudgrpc.meta.accounts.models import OidcLink, Session
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.prepared import update_row
+
+if TYPE_CHECKING:
+    from peewee import ModelSelect
 
 # How long the owner's new session is protected from the others. It's short, so that an honest user who never answers
 # can still sign out a lost device.
@@ -98,7 +101,7 @@ def confirm(caller: SignedInUser) -> None:
 
 
 @prepared.row(OidcLink)
-def _find_under_review(account_id: str) -> Any:
+def _find_under_review(account_id: str) -> ModelSelect[OidcLink]:
     is_open = (OidcLink.made_in == ReviewState.UNCONFIRMED.value) | (
         OidcLink.made_in == ReviewState.OWNER_NOTIFIED.value
     )
@@ -106,9 +109,9 @@ def _find_under_review(account_id: str) -> Any:
 
 
 @prepared.exists
-def _has_proved_address(session_id: str) -> Any:
+def _has_proved_address(session_id: str) -> ModelSelect[Session]:
     return _select_proved_sessions().where(Session.session_id == session_id)
 
 
-def _select_proved_sessions() -> Any:
+def _select_proved_sessions() -> ModelSelect[Session]:
     return Session.select(Session.digest).where(Session.passkey_id == "", Session.oidc_link_id == "")

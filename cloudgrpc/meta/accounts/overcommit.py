@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import SQL, Case, Select, fn
+from peewee import SQL, Case, Expression, Select, fn
 
 from cloudgrpc.core.accounts.shared_quotas import is_measured_quota
 from cloudgrpc.core.clock import DAY_US
@@ -65,7 +65,7 @@ def tracks_capacity(policy: OvercommitPolicy) -> bool:
 
 
 @prepared.exists
-def lock_quotas() -> Any:
+def lock_quotas() -> Select:
     """Take the lock for raising quotas, so that two transactions can't both claim the last of the storage."""
     return locked(Cluster.select(Cluster.cluster_id))
 
@@ -129,13 +129,13 @@ def get_free_quota(email: str, policy: OvercommitPolicy) -> int:
     return get_new_quota_bytes(policy)
 
 
-def is_free(free_bytes: int) -> Any:
+def is_free(free_bytes: int) -> Expression:
     """Return an SQL condition for accounts that have never paid and have no more than the free quota."""
     paid = Payment.select(SQL("1")).where(Payment.account_id == Account.account_id, Payment.completed_at.is_null(False))
     return (Account.quota_bytes <= free_bytes) & ~fn.EXISTS(paid)
 
 
-def is_idle(since_at: int) -> Any:
+def is_idle(since_at: int) -> Expression:
     """Return an SQL condition for accounts that no one has signed in to or used since `since_at`."""
     condition = fn.COALESCE(Account.last_login_at, Account.created_at) < since_at
     for table in (Session, AccessKey):
@@ -187,7 +187,7 @@ _IS_OVER = Account.used_bytes > Account.quota_bytes
 # Use a single statement, because a payment that completed between two statements would be missed by both. The states
 # are literals because SQLite only uses a partial index if the query repeats its condition.
 @prepared.rows(tuple[Sum, Sum, Sum])
-def _get_promised_sums() -> Any:
+def _get_promised_sums() -> Select:
     """Select the bytes promised to accounts, to open payments and to unredeemed gifts.
 
     An open payment counts as one tier and an open transfer doesn't count, so that unpaid orders can't block all sales.

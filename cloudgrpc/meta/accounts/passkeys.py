@@ -7,7 +7,7 @@ session out, or a passkey could start a session just as the owner removes it.
 from __future__ import annotations
 
 from dataclasses import dataclass, fields
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Unpack
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.notifications import PasskeyAddedNotification
@@ -23,6 +23,8 @@ from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.prepared import fetch_records, update_row
 
 if TYPE_CHECKING:
+    from peewee import ColumnBase, ModelSelect
+
     from cloudgrpc.core.nodes.peers import PeerInfo
     from cloudgrpc.meta.accounts.accounts import Caller, NewSession
 
@@ -142,7 +144,7 @@ def remove_for_session(caller: Caller, session_id: str, peer: PeerInfo) -> None:
     remove(caller.account_id, was_added_by_session | has_opened_session, peer=peer)
 
 
-def remove(account_id: str, *conditions: Any, **cause: Any) -> int:
+def remove(account_id: str, *conditions: ColumnBase, **cause: Unpack[events.EventCause]) -> int:
     """Remove the account's passkeys that match all `conditions`, and return how many were removed.
 
     `cause` contains keyword arguments for `events.record` that identify who is removing them.
@@ -162,7 +164,7 @@ def _use_challenge(nonce: str) -> None:
         raise PasskeyRefused
 
 
-def _select_listed() -> Any:
+def _select_listed() -> ModelSelect[Passkey]:
     """Return a query that selects the fields of `ListedPasskey`."""
     columns = [getattr(Passkey, field.name).alias(field.name) for field in fields(ListedPasskey)]
     return Passkey.select(*columns)

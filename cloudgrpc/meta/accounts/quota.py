@@ -6,9 +6,9 @@ The rules are in `core.accounts.quota` and `core.accounts.item_limits`. The call
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import fn
+from peewee import ColumnBase, ModelSelect, ModelUpdate, fn
 
 from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.core.accounts.item_limits import ItemCounts, ItemLimit
@@ -119,7 +119,7 @@ def check_credit(claim: QuotaClaim, freed_bytes: int) -> bool:
 
 
 @prepared.change
-def cancel_credits(owner_id: str, file_id: str) -> Any:
+def cancel_credits(owner_id: str, file_id: str) -> ModelUpdate:
     """Cancel the credits of open uploads to a file that is losing a version.
 
     A credit is the space that an upload expects to free by displacing old versions of the file in its `entry_id`.
@@ -454,25 +454,25 @@ def _adjust_usage(owner_id: str, *, used_bytes: int = 0, reserved_bytes: int = 0
         _add_bytes(owner_id, used_bytes, reserved_bytes)
 
 
-def _select_credit_sum(condition: Any, owner_id: str) -> Any:
+def _select_credit_sum(condition: ColumnBase, owner_id: str) -> ModelSelect[Upload]:
     total = fn.COALESCE(fn.SUM(Upload.credit_bytes), 0).cast("BIGINT")
     return Upload.select(total).where((Upload.account == owner_id) & (Upload.state == "open"), condition)
 
 
 @prepared.rows(str)
-def _list_credited_file_ids(owner_id: str) -> Any:
+def _list_credited_file_ids(owner_id: str) -> ModelSelect[Upload]:
     query = Upload.select(Upload.entry_id).distinct()
     return query.where((Upload.account == owner_id) & (Upload.state == "open"), Upload.entry_id.is_null(False))
 
 
 @prepared.number
-def _get_promised_credit(owner_id: str, file_id: str) -> Any:
+def _get_promised_credit(owner_id: str, file_id: str) -> ModelSelect[Upload]:
     """Select the bytes of a file's old versions that its open uploads already expect to free."""
     return _select_credit_sum(Upload.entry_id == file_id, owner_id)
 
 
 @prepared.row(QuotaBalance)
-def _read_balance(owner_id: str) -> Any:
+def _read_balance(owner_id: str) -> ModelSelect[Account]:
     """Select an account's counters and its open uploads' credits.
 
     A credit is the space that an upload expects to free by displacing old versions of the file in its `entry_id`.
@@ -490,7 +490,7 @@ def _read_balance(owner_id: str) -> Any:
 
 
 @prepared.row(tuple[int, int])
-def _read_live_and_rejected_bytes(owner_id: str, except_name: str) -> Any:
+def _read_live_and_rejected_bytes(owner_id: str, except_name: str) -> ModelSelect[Account]:
     """Select the total size of the drive's current files, and of its devices' rejected uploads."""
     rejected_total = MissingFile.select(fn.COALESCE(fn.SUM(MissingFile.size_bytes), 0).cast("BIGINT"))
     rejected_total = rejected_total.where(MissingFile.account == owner_id, MissingFile.name != except_name)
@@ -499,14 +499,14 @@ def _read_live_and_rejected_bytes(owner_id: str, except_name: str) -> Any:
 
 
 @prepared.deferred
-def _add_bytes(owner_id: str, used_bytes: int, reserved_bytes: int) -> Any:
+def _add_bytes(owner_id: str, used_bytes: int, reserved_bytes: int) -> ModelUpdate:
     return Account.update(
         used_bytes=Account.used_bytes + used_bytes, reserved_bytes=Account.reserved_bytes + reserved_bytes
     ).where(Account.account_id == owner_id)
 
 
 @prepared.row(tuple[int, int, int, int, int])
-def _read_item_counts(owner_id: str) -> Any:
+def _read_item_counts(owner_id: str) -> ModelSelect[Account]:
     return Account.select(
         Account.quota_bytes,
         Account.entry_count,
@@ -517,7 +517,7 @@ def _read_item_counts(owner_id: str) -> Any:
 
 
 @prepared.deferred
-def _add_item_counts(owner_id: str, entries: int, versions: int, property_bytes: int) -> Any:
+def _add_item_counts(owner_id: str, entries: int, versions: int, property_bytes: int) -> ModelUpdate:
     return Account.update(
         entry_count=Account.entry_count + entries,
         version_count=Account.version_count + versions,

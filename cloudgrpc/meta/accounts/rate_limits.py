@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import fn
+from peewee import ModelDelete, ModelInsert, ModelSelect, ModelUpdate, fn
 
 from cloudgrpc.core.accounts.rate_limit import try_acquire
 from cloudgrpc.meta import prepared
@@ -45,7 +45,7 @@ def get_wait_us(rules: Sequence[RateLimit]) -> int:
 
 
 @prepared.change
-def _lock(name: str) -> Any:
+def _lock(name: str) -> ModelInsert:
     """Lock a limit's row until the end of the transaction, creating the row if necessary.
 
     An existing row is locked by updating it to its current value. If the insert ignored the conflict instead, `sweep`
@@ -67,7 +67,7 @@ def refund(rules: Sequence[RateLimit]) -> None:
 
 
 @prepared.change
-def reset(name: str) -> Any:
+def reset(name: str) -> ModelDelete:
     """Reset a limit so that the next request is allowed immediately."""
     return Pace.delete().where(Pace.name == name)
 
@@ -78,15 +78,15 @@ def sweep() -> None:
 
 
 @prepared.number
-def _get_due_at(name: str) -> Any:
+def _get_due_at(name: str) -> ModelSelect[Pace]:
     return Pace.select(fn.MAX(Pace.due_at)).where(Pace.name == name)
 
 
 @prepared.change
-def _refund(name: str, every_us: int) -> Any:
+def _refund(name: str, every_us: int) -> ModelUpdate:
     return Pace.update(due_at=Pace.due_at - every_us).where(Pace.name == name)
 
 
 @prepared.change
-def _sweep(moment: int) -> Any:
+def _sweep(moment: int) -> ModelDelete:
     return Pace.delete().where(Pace.due_at < moment)

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import Case
+from peewee import Case, ModelUpdate
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.errors import SessionUnknown
@@ -117,7 +117,7 @@ def touch(digest: str, renewal_us: int) -> None:
 
 
 @prepared.change
-def _touch(digest: str, now_us: int, renewal_us: int, renewed_until_at: int) -> Any:
+def _touch(digest: str, now_us: int, renewal_us: int, renewed_until_at: int) -> ModelUpdate:
     is_renewable = Session.renewal_us > 0
     return Session.update(
         last_used_at=now_us,

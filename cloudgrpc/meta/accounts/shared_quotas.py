@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import Case
+from peewee import Case, ColumnBase, Expression
 
 from cloudgrpc.core.accounts.shared_quotas import TOLERANCE
 from cloudgrpc.meta.accounts import overcommit
@@ -32,12 +32,12 @@ def update_quota(account_id: str, policy: OvercommitPolicy) -> None:
     change.where(Account.account_id == account_id, _is_outdated(policy, size_bytes)).execute()
 
 
-def _target_bytes(size_bytes: int) -> Any:
+def _target_bytes(size_bytes: int) -> ColumnBase:
     occupied_bytes = Account.used_bytes + Account.reserved_bytes
     return Case(None, [(occupied_bytes > size_bytes, occupied_bytes)], size_bytes)
 
 
-def _is_outdated(policy: OvercommitPolicy, size_bytes: int) -> Any:
+def _is_outdated(policy: OvercommitPolicy, size_bytes: int) -> Expression:
     margin_bytes = int(size_bytes * TOLERANCE)
     is_too_small = Account.quota_bytes < size_bytes - margin_bytes
     is_too_large = Account.quota_bytes > _target_bytes(size_bytes) + margin_bytes

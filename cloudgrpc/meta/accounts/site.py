@@ -16,6 +16,8 @@ from cloudgrpc.meta.events import events
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
+    from peewee import ModelSelect
+
     from cloudgrpc.core.accounts.site import SiteSettings
 
 # The logo is stored in a separate row so that it isn't loaded with the other settings.
@@ -75,5 +77,5 @@ def _store(name: str, value: object) -> None:
 
 
 @prepared.rows(tuple[str, str])
-def _read_overrides() -> Any:
+def _read_overrides() -> ModelSelect[SiteSetting]:
     return SiteSetting.select(SiteSetting.name, SiteSetting.value).where(SiteSetting.name.in_(STORED_FIELDS))

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.core.webdav.phones import detect_phone
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import AccessKey, Account
+
+if TYPE_CHECKING:
+    from peewee import ModelSelect
 
 # The desktop app's name in its User-Agent. It identifies an app that was given an ordinary access key.
 DESKTOP_APP_MARKER = "mirall/"
@@ -20,6 +23,6 @@ def has_any(email: str) -> bool:
 
 
 @prepared.rows(tuple[bool, str])
-def _list_used_keys(email: str) -> Any:
+def _list_used_keys(email: str) -> ModelSelect[AccessKey]:
     query = AccessKey.select(AccessKey.is_for_device, AccessKey.client).join(Account)
     return query.where(Account.email == email, AccessKey.last_used_at.is_null(False))

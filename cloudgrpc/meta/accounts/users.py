@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import SQL, fn
+from peewee import SQL, ModelSelect, fn
 
 from cloudgrpc.core.accounts.sign_in_links import expand_user_name
 from cloudgrpc.errors import UserUnknown
@@ -150,7 +150,7 @@ def get_details(user: str, max_files: int, max_payments: int, max_events: int) -
     )
 
 
-def _select_newest_accounts(after: PageCursor | None) -> Any:
+def _select_newest_accounts(after: PageCursor | None) -> ModelSelect[Account]:
     query = Account.select().where(IS_NOT_REMOVED)
     if after:
         # The `created_at <= ...` condition is redundant, but the database needs it to use an index.

@@ -6,10 +6,10 @@ Timelines don't expire while the server is read-only, because the admin may stil
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import msgspec
-from peewee import fn
+from peewee import ModelSelect, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.backups.timelines import LogPoint
@@ -34,7 +34,7 @@ _POINT_DECODER = msgspec.json.Decoder(LogPoint)
 
 
 @prepared.rows(AbandonedTimeline)
-def list_newest_first() -> Any:
+def list_newest_first() -> ModelSelect[AbandonedTimeline]:
     return AbandonedTimeline.select().order_by(AbandonedTimeline.generation.desc(), AbandonedTimeline.position.desc())
 
 
@@ -174,6 +174,6 @@ def get_deletion_cutoff(grace_us: int) -> int:
 
 
 @prepared.number
-def _get_earliest_end(moment: int) -> Any:
+def _get_earliest_end(moment: int) -> ModelSelect[AbandonedTimeline]:
     query = AbandonedTimeline.select(fn.COALESCE(fn.MIN(AbandonedTimeline.made_at), 0))
     return query.where(AbandonedTimeline.expires_at > moment)

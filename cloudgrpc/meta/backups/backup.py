@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from peewee import BooleanField
+from peewee import BooleanField, Select
 
 from cloudgrpc.core.backups import backup_format
 from cloudgrpc.core.backups.backup_format import FORMAT, BackupHeader, BackupTableHeading, TableRows
@@ -164,7 +164,7 @@ class BackupSection:
 
     name: str
     fields: list[Any]
-    query: Any
+    query: Select
 
 
 def write(file: BinaryIO, program: str, *, with_keys: bool = False, is_last: bool = False) -> BackupResult:
@@ -229,7 +229,7 @@ def _read_section(section: BackupSection) -> Iterator[list[Any]]:
         yield [_convert_booleans(row, booleans) for row in batch] if booleans and not is_postgres() else batch
 
 
-def select_all(table: type[Table]) -> Any:
+def select_all(table: type[Table]) -> Select:
     """Return a query for the rows of a table that are backed up, in an order that a restore can insert them in."""
     if table is Job:
         return Job.select().where(Job.kind.not_in(SEARCH_KIND_NAMES))
@@ -245,7 +245,7 @@ def select_all(table: type[Table]) -> Any:
     )
 
 
-def _fetch_batches(query: Any) -> Iterator[list[Any]]:
+def _fetch_batches(query: Select) -> Iterator[list[Any]]:
     """Yield a query's rows in batches. Without a server-side cursor, psycopg2 would load them all at once."""
     sql, values = query.sql()
     if not is_postgres():

@@ -10,10 +10,10 @@ from __future__ import annotations
 
 import json
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from blake3 import blake3
-from peewee import fn
+from peewee import ModelSelect, fn
 
 from cloudgrpc.core.backups.node_backups import make_next_name
 from cloudgrpc.core.backups.timelines import ANY_WRITER, History, LogPoint, extend_history
@@ -55,7 +55,7 @@ def lock_state() -> ChangeLog:
 
 
 @prepared.row(ChangeLog)
-def _select_state() -> Any:
+def _select_state() -> ModelSelect[ChangeLog]:
     return ChangeLog.select()
 
 

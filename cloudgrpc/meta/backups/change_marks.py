@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from functools import reduce
 from typing import TYPE_CHECKING, Any
 
-from peewee import JOIN, SQL, Select, TextField, fn
+from peewee import JOIN, SQL, ModelDelete, ModelSelect, Select, TextField, fn
 
 from cloudgrpc.core.backups.change_log import REMOVED_PREFIX
 from cloudgrpc.meta import prepared, schema, schema_steps
@@ -45,12 +45,12 @@ class WrittenSegment:
 
 
 @prepared.exists
-def has_urgent() -> Any:
+def has_urgent() -> ModelSelect[ChangeMark]:
     return ChangeMark.select(ChangeMark.mark_id).where(ChangeMark.is_urgent)
 
 
 @prepared.number
-def count() -> Any:
+def count() -> ModelSelect[ChangeMark]:
     return ChangeMark.select(fn.COUNT(SQL("*")))
 
 
@@ -126,5 +126,5 @@ def _build_sections(table: type[Table]) -> list[backup.BackupSection]:
 
 
 @prepared.change
-def _delete_range(first_id: int, last_id: int) -> Any:
+def _delete_range(first_id: int, last_id: int) -> ModelDelete:
     return ChangeMark.delete().where(ChangeMark.mark_id.between(first_id, last_id))

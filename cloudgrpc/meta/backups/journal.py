@@ -42,6 +42,8 @@ from cloudgrpc.meta.sharing.models import Contact, Share
 if TYPE_CHECKING:
     from typing import BinaryIO
 
+    from peewee import ColumnBase
+
     from cloudgrpc.meta.models import Table
 
 # A row from a file, keyed by column name. Rows written by or for an earlier release lack the newer columns.
@@ -181,7 +183,7 @@ def write(file: BinaryIO, program: str, since_at: int) -> backup.BackupResult:
     return backup.write_rows(file, program, sections, needed_steps)
 
 
-def _build_sections(table: type[Table], condition: Any) -> list[backup.BackupSection]:
+def _build_sections(table: type[Table], condition: ColumnBase) -> list[backup.BackupSection]:
     """Return the sections for a table's matching rows: two for payments and vouchers, one for other tables."""
     name = backup.get_table_name(table)
     fields = get_fields(table)

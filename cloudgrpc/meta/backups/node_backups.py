@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.backups import retention
@@ -18,6 +18,8 @@ from cloudgrpc.meta.models import new_id
 
 if TYPE_CHECKING:
     from collections.abc import Collection
+
+    from peewee import ModelSelect
 
     from cloudgrpc.meta.backups.backup import BackupResult
 
@@ -127,7 +129,7 @@ def get_series() -> BackupSeries:
 
 
 @prepared.rows(NodeBackup)
-def _list_newest_first() -> Any:
+def _list_newest_first() -> ModelSelect[NodeBackup]:
     return NodeBackup.select().order_by(NodeBackup.name.desc())
 
 
@@ -315,6 +317,6 @@ def prune(every_us: int, grace_us: int) -> set[str]:
 
 
 @prepared.rows(str)
-def _list_unreleased_hold_ids() -> Any:
+def _list_unreleased_hold_ids() -> ModelSelect[Backup]:
     holds = Backup.select(Backup.backup_id).join(NodeBackup, on=Backup.backup_id == NodeBackup.hold_id)
     return holds.where(~Backup.is_yielding)

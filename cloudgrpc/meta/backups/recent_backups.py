@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
-
-from peewee import Case, fn
+from peewee import Case, Expression, ModelDelete, fn
 
 from cloudgrpc.core.clock import MINUTE_US
 from cloudgrpc.meta import prepared
@@ -41,12 +39,12 @@ def delete_expired(grace_us: int) -> None:
     _delete_before(confirmed_now() - grace_us)
 
 
-def refers_to_chunk(grace_us: int) -> Any:
+def refers_to_chunk(grace_us: int) -> Expression:
     """Return the condition for a backup that is within the grace period and was made while a chunk was in use."""
     return (earliest_now() - grace_us <= _MADE_AT) & was_used_in_backup()
 
 
-def was_used_in_backup() -> Any:
+def was_used_in_backup() -> Expression:
     # If a chunk appears to have been created after its last use, the clock was ahead when it was created.
     existed = (Chunk.created_at <= _MADE_AT) | (Chunk.created_at > Chunk.unreferenced_at)
     # Allow an extra minute for unencrypted chunks. Encrypting a live file replaces its chunks, and the snapshot may
@@ -56,5 +54,5 @@ def was_used_in_backup() -> Any:
 
 
 @prepared.change
-def _delete_before(before: int) -> Any:
+def _delete_before(before: int) -> ModelDelete:
     return Backup.delete().where(before > _MADE_AT)

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import json
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import SQL, Value, fn
+from peewee import SQL, Expression, ModelSelect, Value, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.backups.node_backups import compute_next_generation
@@ -94,7 +94,7 @@ def get_state() -> RestoreState:
 
 
 @prepared.rows(RestoreState)
-def _select_state() -> Any:
+def _select_state() -> ModelSelect[Cluster]:
     return Cluster.select(
         Cluster.cluster_id,
         Cluster.restored_at,
@@ -106,18 +106,18 @@ def _select_state() -> Any:
 
 
 @prepared.exists
-def is_restored() -> Any:
+def is_restored() -> ModelSelect[Cluster]:
     """Return whether the database is read-only after a restore. Admins can still make changes."""
     return Cluster.select(Cluster.cluster_id).where(Cluster.restored_at.is_null(False))
 
 
 @prepared.exists
-def is_stopped() -> Any:
+def is_stopped() -> ModelSelect[Cluster]:
     return Cluster.select(Cluster.cluster_id).where(Cluster.is_stopped)
 
 
 @prepared.exists
-def is_read_only() -> Any:
+def is_read_only() -> ModelSelect[Cluster]:
     return Cluster.select(Cluster.cluster_id).where(Cluster.restored_at.is_null(False) | Cluster.is_stopped)
 
 
@@ -166,7 +166,7 @@ def await_other_cluster(cluster_id: str) -> bool:
 
 
 @prepared.exists
-def is_awaiting_backup() -> Any:
+def is_awaiting_backup() -> ModelSelect[Cluster]:
     query = Cluster.select(Cluster.cluster_id)
     return query.where(Cluster.restored_at.is_null(False), Cluster.backup_made_at.is_null())
 
@@ -244,13 +244,13 @@ def adopt_unknown_files() -> None:
     Node.update(inventory_at=None).where(~Node.is_collecting).execute()
 
 
-def _unknown_strays() -> Any:
+def _unknown_strays() -> ModelSelect[Stray]:
     return Stray.select().where(
         Stray.doomed_at.is_null() & ~fn.EXISTS(Chunk.select(SQL("1")).where(Chunk.chunk_id == Stray.chunk_id))
     )
 
 
-def may_differ_at_campay(backup_made_at: int) -> Any:
+def may_differ_at_campay(backup_made_at: int) -> Expression:
     """Return the condition for payments whose state at Campay may differ from the backup."""
     is_recent = Payment.created_at > backup_made_at - LOOK_BACK_US
     may_have_been_sent = Payment.is_unclear | Payment.reference.is_null(False)

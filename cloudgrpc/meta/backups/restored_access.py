@@ -10,13 +10,13 @@ from __future__ import annotations
 from dataclasses import asdict, dataclass
 from typing import TYPE_CHECKING, Any
 
-from peewee import Value
+from peewee import Select, Value
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.backups.backup_format import BackupHeader
 from cloudgrpc.core.backups.revocations import earlier_expiry, intersect_link_options, stricter_permission
 from cloudgrpc.core.files.link_policy import LinkOptions
-from cloudgrpc.errors import BackupUnreadable, NotRestored
+from cloudgrpc.errors import BackupAwaited, BackupUnreadable, NotRestored
 from cloudgrpc.meta.accounts import users
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.backups import restoring
@@ -175,11 +175,13 @@ def read_later_backup(file: BinaryIO) -> LaterBackup:
 def apply_later_backup(later: LaterBackup, operator: str) -> AccessCounts:
     """Apply a later backup's restrictions to links, shares and accounts, and count those revoked or disabled.
 
-    Raises: NotRestored once the server accepts writes, BackupUnreadable.
+    Raises: NotRestored once the server accepts writes, BackupAwaited, BackupUnreadable.
     """
     cluster = locked(Cluster.select()).get()
     if cluster.restored_at is None:
         raise NotRestored.with_message(TOO_LATE_MESSAGE)
+    if cluster.backup_made_at is None:
+        raise BackupAwaited
     if later.header.cluster_id != cluster.cluster_id:
         raise BackupUnreadable(reason="it belongs to a different cluster")
     if later.header.made_at <= cluster.backup_made_at:
@@ -309,11 +311,11 @@ def _build_filters(selection: AccessSelection, *, is_suspended: bool | None = No
     return filters
 
 
-def _build_list_query(kind: str) -> Any:
+def _build_list_query(kind: str) -> Select:
     """Return a query for the `RestoredAccessItem` fields after `kind`, with the entry ID in place of the path."""
     if kind == "account":
         return Account.select(Account.account_id, Account.email, Account.disabled_at, *[Value("")] * 3)
-    query: Any
+    query: Select
     if kind == "link":
         query = Link.select(Link.link_id, Account.email, Link.is_suspended, Link.entry, Link.access, Value(""))
     else:

@@ -10,9 +10,7 @@ out from another device needs a revocation too. A named admin key keeps its row 
 
 from __future__ import annotations
 
-from typing import Any
-
-from peewee import Value, fn
+from peewee import ColumnBase, ModelDelete, ModelSelect, Value, fn
 
 from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.core.clock import DAY_US
@@ -36,7 +34,7 @@ def record(kind: RevocationKind, subject: str) -> None:
     store(kind, subject, timestamp)
 
 
-def record_sessions(condition: Any) -> None:
+def record_sessions(condition: ColumnBase) -> None:
     """Record that the matching sessions are being signed out. Call this before deleting them."""
     for (session_id,) in rows(Session.select(Session.session_id).where(condition)):
         record(RevocationKind.PASSKEY, session_id)
@@ -63,12 +61,12 @@ def sweep() -> None:
 
 
 @prepared.row(int)
-def _select_recorded_at(kind: str, subject: str) -> Any:
+def _select_recorded_at(kind: str, subject: str) -> ModelSelect[Revocation]:
     return Revocation.select(Revocation.recorded_at).where(Revocation.subject == subject, Revocation.kind == kind)
 
 
 @prepared.change
-def _sweep(before: int) -> Any:
+def _sweep(before: int) -> ModelDelete:
     # An invitation limit lasts as long as its link. Its subject is the link's ID, followed by a space and more.
     # PostgreSQL would answer an EXISTS by reading every link.
     link_count = Link.select(fn.COUNT(Link.link_id)).where(Link.link_id == fn.SUBSTR(Revocation.subject, 1, ID_LENGTH))

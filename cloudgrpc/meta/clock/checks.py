@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import asdict, replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import fn
+from peewee import Select, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.clock import MINUTE_US, TOLERANCE_US, ClockReading, ClockState, ClockVerdict, evaluate_reading
@@ -28,7 +28,7 @@ CONFIRMATION_WINDOW_US = 10 * MINUTE_US
 
 
 @prepared.exists
-def _lock_clock() -> Any:
+def _lock_clock() -> Select:
     return locked(Clock.select(Clock.name))
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import fields, replace
-from typing import Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.core.clock import ClockState
 from cloudgrpc.meta import prepared
@@ -11,12 +11,15 @@ from cloudgrpc.meta.clock import liveness
 from cloudgrpc.meta.clock.models import Clock
 from cloudgrpc.meta.db import now
 
+if TYPE_CHECKING:
+    from peewee import ModelSelect
+
 ROW_NAME = "database"
 COLUMNS = [field.name for field in fields(ClockState)]
 
 
 @prepared.row(ClockState)
-def _read_state() -> Any:
+def _read_state() -> ModelSelect[Clock]:
     return Clock.select(*(getattr(Clock, name) for name in COLUMNS))
 
 

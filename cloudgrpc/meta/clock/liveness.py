@@ -8,12 +8,16 @@ crash, the stored timestamps are a few minutes old, as if the gateway had stoppe
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING, Any
 from weakref import WeakKeyDictionary
 
 from cloudgrpc.meta.clock.models import Clock
 from cloudgrpc.meta.models import DATABASE
 from cloudgrpc.meta.nodes.models import Node
+
+if TYPE_CHECKING:
+    from peewee import Field
+
 
 SAVE_INTERVAL_S = 300.0
 
@@ -25,7 +29,7 @@ MAX_LAG_US = 360_000_000
 class LivenessTimestamp:
     """A column whose updates can be deferred, and its table's primary key."""
 
-    column: Any
+    column: Field[Any]
     key: Any
 
     def get_latest(self, row_id: str, stored_at: int) -> int:

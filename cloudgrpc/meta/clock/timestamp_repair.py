@@ -61,7 +61,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
-from peewee import SQL, Cast, Select, fn
+from peewee import SQL, Cast, Field, Select, fn
 
 from cloudgrpc.core import jobs
 from cloudgrpc.core.accounts import otp, sessions, sign_in_links
@@ -127,7 +127,7 @@ class TimestampLimit:
     A later timestamp is clamped to this limit, or set to the current time if `ends` is true.
     """
 
-    column: Any
+    column: Field[Any]
     span_us: int = 0
     rows: Any = True
     ends: bool = False
@@ -341,7 +341,7 @@ def _build_lifetime_limits(max_durations: MaxDurations) -> list[TimestampLimit]:
 
 def _prepare_exceeded_query(limits: list[TimestampLimit]) -> prepared.PreparedQuery[[int], list[tuple[int, ...]]]:
     @prepared.rows(tuple[int, ...])
-    def query(latest: int) -> Any:
+    def query(latest: int) -> Select:
         beyond = [
             limit.column.model.select(SQL("1")).where(limit.is_exceeded(Cast(latest, "BIGINT"))) for limit in limits
         ]

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
-
-from peewee import fn
+from peewee import ModelSelect, fn
 
 from cloudgrpc.core.clock import MINUTE_US, TOLERANCE_US, ClockReading
 from cloudgrpc.meta import prepared
@@ -46,12 +44,12 @@ def compute_time_before(moment: int, span_us: int) -> int:
 
 
 @prepared.number
-def get_resumed_at() -> Any:
+def get_resumed_at() -> ModelSelect[Downtime]:
     """Return when the last downtime ended, or 0."""
     return Downtime.select(fn.COALESCE(fn.MAX(Downtime.ended_at), 0))
 
 
 @prepared.rows(tuple[int, int])
-def _list_downtime_after(moment: int) -> Any:
+def _list_downtime_after(moment: int) -> ModelSelect[Downtime]:
     query = Downtime.select(Downtime.began_at, Downtime.ended_at).where(Downtime.ended_at > moment)
     return query.order_by(Downtime.ended_at.desc())

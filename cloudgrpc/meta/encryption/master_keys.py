@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from peewee import fn
+from peewee import ModelUpdate, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.encryption.sealing import get_master_key_id
@@ -96,6 +96,6 @@ def rewrap(account_ids: Sequence[str]) -> tuple[int, int]:
 
 
 @prepared.change
-def _rewrap(account_id: str, old: str, wrapped_key: str) -> Any:
+def _rewrap(account_id: str, old: str, wrapped_key: str) -> ModelUpdate:
     query = Account.update(wrapped_key=wrapped_key)
     return query.where((Account.account_id == account_id) & (Account.wrapped_key == old))

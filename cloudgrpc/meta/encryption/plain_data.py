@@ -14,9 +14,9 @@ from __future__ import annotations
 import secrets
 from contextlib import suppress
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import SQL, Cast, Value, fn
+from peewee import SQL, Cast, ModelDelete, ModelInsert, ModelSelect, ModelUpdate, Select, Value, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.encryption.sealing import KEY_BYTES, TAG_BYTES, AccountKey, ContentCipher
@@ -134,7 +134,7 @@ def record_completion() -> bool:
 
 
 @prepared.rows(str)
-def find_keyless_versions(after: str, limit: int) -> Any:
+def find_keyless_versions(after: str, limit: int) -> ModelSelect[Version]:
     """Return the sorted IDs of versions without a data key, starting after `after`."""
     query = Version.select(Version.version_id).where(NO_KEY, Version.version_id > after)
     return query.order_by(Version.version_id).limit(limit)
@@ -180,7 +180,7 @@ def assign_data_key(version_id: str) -> int:
 
 
 @prepared.rows(str)
-def find_keyless_uploads(after: str, limit: int) -> Any:
+def find_keyless_uploads(after: str, limit: int) -> ModelSelect[Upload]:
     """Return the sorted IDs of finished uploads with an unencrypted digest, starting after `after`."""
     query = _plain_uploads().select(Upload.upload_id)
     return query.where(Upload.upload_id > after).order_by(Upload.upload_id).limit(limit)
@@ -274,11 +274,11 @@ def swap_chunk(
     return True
 
 
-def _plain_chunks() -> Any:
+def _plain_chunks() -> ModelSelect[Chunk]:
     return Chunk.select().where(PLAIN & Chunk.unreferenced_at.is_null())
 
 
-def _plain_uploads() -> Any:
+def _plain_uploads() -> ModelSelect[Upload]:
     return Upload.select().where(NO_KEY & HAS_DIGEST)
 
 
@@ -364,7 +364,7 @@ def _fits_all_versions(unencrypted: UnencryptedChunk, owners: Iterable[str]) -> 
 
 
 @prepared.rows(str)
-def _find_sharer_ids(version_id: str) -> Any:
+def _find_sharer_ids(version_id: str) -> ModelSelect[Extent]:
     other = Extent.alias()
     return (
         Extent.select(other.version)
@@ -375,7 +375,7 @@ def _find_sharer_ids(version_id: str) -> Any:
 
 
 @prepared.change
-def _add_copy(chunk_id: str, node_id: str, moment: int) -> Any:
+def _add_copy(chunk_id: str, node_id: str, moment: int) -> ModelInsert:
     marked_for_deletion = Stray.select().where(
         (Stray.node == Node.node_id) & (Stray.chunk_id == chunk_id) & Stray.doomed_at.is_null(False)
     )
@@ -387,7 +387,7 @@ def _add_copy(chunk_id: str, node_id: str, moment: int) -> Any:
 
 
 @prepared.rows(tuple[str, str, str, str, str, str])
-def _list_sharer_rows(ids: Sequence[str]) -> Any:
+def _list_sharer_rows(ids: Sequence[str]) -> ModelSelect[Version]:
     return (
         Version.select(
             Version.version_id, Version.digest, Version.wrapped_key, Entry.account, Account.wrapped_key, Account.root_id
@@ -399,18 +399,18 @@ def _list_sharer_rows(ids: Sequence[str]) -> Any:
 
 
 @prepared.change
-def _set_version_key(version_id: str, wrapped_key: str, digest: str) -> Any:
+def _set_version_key(version_id: str, wrapped_key: str, digest: str) -> ModelUpdate:
     query = Version.update(wrapped_key=wrapped_key, digest=digest, checksums="")
     return query.where((Version.version_id == version_id) & (Version.wrapped_key == ""))
 
 
 @prepared.change
-def drop_thumbnail(version_id: str) -> Any:
+def drop_thumbnail(version_id: str) -> ModelDelete:
     return Thumbnail.delete().where(Thumbnail.version == version_id)
 
 
 @prepared.row(tuple[str, str, str, str])
-def _get_plain_upload(upload_id: str) -> Any:
+def _get_plain_upload(upload_id: str) -> ModelSelect[Upload]:
     return (
         Upload.select(Upload.digest, Upload.account, Account.wrapped_key, Account.root_id)
         .join(Account, on=(Account.account_id == Upload.account))
@@ -419,51 +419,51 @@ def _get_plain_upload(upload_id: str) -> Any:
 
 
 @prepared.change
-def _set_upload_key(upload_id: str, wrapped_key: str, digest: str) -> Any:
+def _set_upload_key(upload_id: str, wrapped_key: str, digest: str) -> ModelUpdate:
     query = Upload.update(wrapped_key=wrapped_key, digest=digest)
     return query.where((Upload.upload_id == upload_id) & (Upload.wrapped_key == ""))
 
 
 @prepared.change
-def _insert_planned_chunk(chunk_id: str, length: int, moment: int, is_sealed: bool) -> Any:
+def _insert_planned_chunk(chunk_id: str, length: int, moment: int, is_sealed: bool) -> ModelInsert:
     return Chunk.insert(
         chunk_id=chunk_id, length=length, checksum="", created_at=moment, unreferenced_at=moment, is_sealed=is_sealed
     )
 
 
 @prepared.rows(tuple[int, str, str, str, str])
-def _find_chunk_references(chunk_id: str) -> Any:
+def _find_chunk_references(chunk_id: str) -> ModelSelect[Extent]:
     query = Extent.select(Extent.position, Version.wrapped_key, Entry.account, Account.wrapped_key, Account.root_id)
     return query.join(Version).join(Entry).join(Account).where(Extent.chunk == chunk_id)
 
 
 @prepared.rows(tuple[str, int, int | None])
-def _lock_chunks(old_id: str, new_id: str) -> Any:
+def _lock_chunks(old_id: str, new_id: str) -> Select:
     query = Chunk.select(Chunk.chunk_id, Chunk.is_sealed, Chunk.unreferenced_at)
     return locked(query.where(Chunk.chunk_id.in_([old_id, new_id])).order_by(Chunk.chunk_id))
 
 
 @prepared.change
-def _delete_stray(chunk_id: str, node_id: str) -> Any:
+def _delete_stray(chunk_id: str, node_id: str) -> ModelDelete:
     return Stray.delete().where((Stray.node == node_id) & (Stray.chunk_id == chunk_id) & Stray.doomed_at.is_null())
 
 
 @prepared.number
-def _count_readable_copies(chunk_id: str) -> Any:
+def _count_readable_copies(chunk_id: str) -> ModelSelect[Copy]:
     query = Copy.select(fn.COUNT(Copy.node)).join(Node)
     return query.where((Copy.chunk == chunk_id) & (Copy.state == "good") & Node.is_online)
 
 
 @prepared.change
-def _replace_chunk_id(old_id: str, new_id: str) -> Any:
+def _replace_chunk_id(old_id: str, new_id: str) -> ModelUpdate:
     return Extent.update(chunk=new_id).where(Extent.chunk == old_id)
 
 
 @prepared.exists
-def _has_plain_chunk() -> Any:
+def _has_plain_chunk() -> ModelSelect[Chunk]:
     return _plain_chunks().select(Chunk.chunk_id).where(Chunk.chunk_id > "").limit(1)
 
 
 @prepared.exists
-def _has_begun() -> Any:
+def _has_begun() -> ModelSelect[Cluster]:
     return Cluster.select(Cluster.cluster_id).where(Cluster.sealing_since_at.is_null(False))

@@ -23,6 +23,8 @@ from cloudgrpc.meta.encryption import key_agreement, key_reports
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from peewee import ModelSelect, ModelUpdate
+
     from cloudgrpc.core.encryption.rotation import MasterKeys
     from cloudgrpc.core.encryption.sealing import AccountKey
 
@@ -243,7 +245,7 @@ class Rewrapper:
         return account_key(self._target_account_id)
 
 
-def owner_key_subquery(account_id: Any) -> Any:
+def owner_key_subquery(account_id: Any) -> ModelSelect[Account]:
     """Return a subquery for the owner's wrapped key. `account_id` is the column containing the owner's ID."""
     # Use an alias, because the outer query may already have joined another account.
     owner = Account.alias("owner")
@@ -251,11 +253,11 @@ def owner_key_subquery(account_id: Any) -> Any:
 
 
 @prepared.row(str)
-def read_wrapped_key(account_id: str) -> Any:
+def read_wrapped_key(account_id: str) -> ModelSelect[Account]:
     return Account.select(Account.wrapped_key).where(Account.account_id == account_id)
 
 
 @prepared.change
-def _set_first_key(account_id: str, wrapped_key: str) -> Any:
+def _set_first_key(account_id: str, wrapped_key: str) -> ModelUpdate:
     query = Account.update(wrapped_key=wrapped_key)
     return query.where((Account.account_id == account_id) & (Account.wrapped_key == ""))

@@ -15,6 +15,7 @@ from cloudgrpc.meta.files.models import Version
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+
 PAGE = 10_000
 
 
@@ -37,7 +38,6 @@ def replace(replacements: dict[StoredKey, str]) -> None:
     """
     count = 0
     for key, wrapped in replacements.items():
-        query: Any
         if key.table == ACCOUNT:
             query = Account.update(wrapped_key=wrapped)
             query = query.where(Account.account_id == key.row_id, Account.wrapped_key == key.wrapped)

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import json
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import JOIN, fn
+from peewee import JOIN, ModelSelect, fn
 
 from cloudgrpc.core import event_kinds, legacy_messages
 from cloudgrpc.core.accounts.sign_in_links import expand_user_name
@@ -133,7 +133,7 @@ def resolve_account_id(user: str) -> str:
     raise UserUnknown(user=user)
 
 
-def _select_events() -> Any:
+def _select_events() -> ModelSelect[Event]:
     return Event.select(
         Event.number,
         Event.at,

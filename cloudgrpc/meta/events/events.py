@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import json
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, TypedDict
 
-from peewee import fn
+from peewee import ModelDelete, ModelInsert, ModelSelect, ModelUpdate, Select, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.meta import prepared
@@ -35,8 +35,18 @@ def insert(
     node_id: str,
     details: str,
     change: str,
-) -> Any:
+) -> ModelInsert:
     return Event.insert(**locals())
+
+
+class EventCause(TypedDict, total=False):
+    """Who caused an event, for a function that passes it on to `record`."""
+
+    actor_id: str
+    peer: PeerInfo | None
+    by: str | None
+    operator: str
+    access_key: str
 
 
 def record(
@@ -113,7 +123,7 @@ def delete_expired(age_us: int, limit: int) -> int:
 
 
 @prepared.change
-def _assign_numbers(last: int, limit: int) -> Any:
+def _assign_numbers(last: int, limit: int) -> ModelUpdate:
     # All IDs are above 0, but the condition makes SQLite use the index of unnumbered events.
     waiting = (
         Event.select(Event.event_id, fn.ROW_NUMBER().over(order_by=[Event.event_id]).alias("place"))
@@ -127,21 +137,21 @@ def _assign_numbers(last: int, limit: int) -> Any:
 
 
 @prepared.change
-def _delete_expired(before: int, limit: int) -> Any:
+def _delete_expired(before: int, limit: int) -> ModelDelete:
     old = Event.select(Event.event_id).where(Event.at < before, Event.number.is_null(False))
     return Event.delete().where(Event.event_id.in_(old.order_by(Event.at).limit(limit)))
 
 
 @prepared.number
-def _lock_last_number() -> Any:
+def _lock_last_number() -> Select:
     return locked(Cluster.select(Cluster.last_event_number))
 
 
 @prepared.number
-def _get_highest_number() -> Any:
+def _get_highest_number() -> ModelSelect[Event]:
     return Event.select(fn.MAX(Event.number))
 
 
 @prepared.change
-def _set_last_number(last: int) -> Any:
+def _set_last_number(last: int) -> ModelUpdate:
     return Cluster.update(last_event_number=last)

@@ -7,7 +7,7 @@ import json
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
-from peewee import SQL
+from peewee import SQL, ColumnBase, ModelSelect
 
 from cloudgrpc.core import legacy_messages
 from cloudgrpc.core.paging import count_fitting
@@ -62,13 +62,13 @@ def list_events(principal: Principal, before: int, limit: int) -> tuple[list[His
 
 
 @prepared.rows(tuple[str, str])
-def _select_names(ids: Sequence[str]) -> Any:
+def _select_names(ids: Sequence[str]) -> ModelSelect[Account]:
     return Account.select(Account.account_id, Account.full_name).where(
         Account.account_id.in_(ids), Account.root_id != ""
     )
 
 
-def _select_newest(condition: Any, before: int, limit: int) -> Any:
+def _select_newest(condition: ColumnBase, before: int, limit: int) -> ModelSelect[Event]:
     return (
         Event.select(
             Event.event_id,
@@ -87,13 +87,13 @@ def _select_newest(condition: Any, before: int, limit: int) -> Any:
 
 
 @prepared.rows(_Row)
-def _list_in_own_account(before: int, limit: int, account_id: str) -> Any:
+def _list_in_own_account(before: int, limit: int, account_id: str) -> ModelSelect[Event]:
     return _select_newest(Event.account_id == account_id, before, limit)
 
 
 # `actor_id <> ''` must be written exactly as in the partial index, or SQLite won't use the index.
 @prepared.rows(_Row)
-def _list_in_other_accounts(before: int, limit: int, account_id: str) -> Any:
+def _list_in_other_accounts(before: int, limit: int, account_id: str) -> ModelSelect[Event]:
     return _select_newest((Event.actor_id == account_id) & SQL("actor_id <> ''"), before, limit)
 
 

@@ -7,7 +7,7 @@ import operator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from peewee import fn
+from peewee import Expression, ModelSelect, fn
 
 from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.meta import prepared
@@ -69,12 +69,12 @@ def delete(category: TrimmableRecords, account_id: str, keys: Sequence[Any]) -> 
     category.key.model.delete().where(category.key.in_(keys), category.of(account_id)).execute()
 
 
-def _is_trimmable_event(account_id: str) -> Any:
+def _is_trimmable_event(account_id: str) -> Expression:
     # Keep unnumbered events, as `events.delete_expired` does.
     return (Event.account_id == account_id) & Event.number.is_null(False) & ~Event.kind.startswith("payment.")
 
 
-def _is_about_files() -> Any:
+def _is_about_files() -> Expression:
     return functools.reduce(operator.or_, (Event.kind.startswith(topic) for topic in FILE_TOPICS))
 
 
@@ -101,12 +101,12 @@ CATEGORIES = (
 
 
 @prepared.rows(AccountActivity)
-def _count_activity(after_id: int, last_id: int) -> Any:
+def _count_activity(after_id: int, last_id: int) -> ModelSelect[Event]:
     query = Event.select(Account.account_id, Account.quota_bytes, fn.COUNT(Event.event_id).alias("events"))
     query = query.join(Account, on=(Account.account_id == Event.account_id))
     return query.where(Event.event_id > after_id, Event.event_id <= last_id).group_by(Account.account_id)
 
 
 @prepared.number
-def _get_newest_id() -> Any:
+def _get_newest_id() -> ModelSelect[Event]:
     return Event.select(fn.MAX(Event.event_id))

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.files.models import Entry
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
+
+    from peewee import ModelSelect
 
 
 class Ancestry:
@@ -67,7 +69,7 @@ class Ancestry:
 
 
 @prepared.rows(tuple[str, str, str | None, int, int])
-def _select_entries(ids: Sequence[str]) -> Any:
+def _select_entries(ids: Sequence[str]) -> ModelSelect[Entry]:
     # Root folders are the only other parentless entries that aren't trashed or purged, and they have no name.
     is_unfinished_copy = Entry.parent.is_null() & Entry.trashed_at.is_null() & (Entry.name != "")
     is_purged = Entry.purged_at.is_null(False) | is_unfinished_copy

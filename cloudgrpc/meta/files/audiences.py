@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from peewee import SQL, Case, fn
+from peewee import SQL, Case, ColumnBase, Expression, ModelSelect, SelectBase, fn
 
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import now
@@ -68,11 +68,11 @@ def get_last_added_at(account_id: str) -> tuple[int, int]:
     return _get_last_share_at(account_id), _get_last_link_at(account_id)
 
 
-def share_has_audience(moment: int) -> Any:
+def share_has_audience(moment: int) -> Expression:
     return is_unexpired(Share.until_at, moment)
 
 
-def link_has_audience(moment: int) -> Any:
+def link_has_audience(moment: int) -> Expression:
     return (Link.access != "drop") & is_unexpired(Link.until_at, moment)
 
 
@@ -83,11 +83,11 @@ def _find_newest_per_entry(audiences: Iterable[tuple[str, int]]) -> dict[str, in
     return newest
 
 
-def _later(first: Any, second: Any) -> Any:
+def _later(first: Any, second: Any) -> ColumnBase:
     return Case(None, [(first > second, first)], second)
 
 
-def _audiences_query(moment: int, *, shares: Any, links: Any, album_members: Any) -> Any:
+def _audiences_query(moment: int, *, shares: Any, links: Any, album_members: Any) -> SelectBase:
     """Return a query for the entry and start time of each audience that meets the condition for its kind."""
     is_link_active = link_has_audience(moment)
     link_since_at = _later(Link.created_at, Link.reopened_at)
@@ -102,40 +102,40 @@ def _audiences_query(moment: int, *, shares: Any, links: Any, album_members: Any
 
 
 @prepared.rows(tuple[str, int])
-def _select_for_drive(account_id: str, moment: int) -> Any:
+def _select_for_drive(account_id: str, moment: int) -> SelectBase:
     is_own_link = Link.account == account_id
     return _audiences_query(moment, shares=Share.account == account_id, links=is_own_link, album_members=is_own_link)
 
 
 @prepared.rows(tuple[str, int])
-def _select_for_entries(ids: Sequence[str], moment: int) -> Any:
+def _select_for_entries(ids: Sequence[str], moment: int) -> SelectBase:
     return _audiences_query(
         moment, shares=Share.entry.in_(ids), links=Link.entry.in_(ids), album_members=AlbumMember.entry.in_(ids)
     )
 
 
 @prepared.rows(tuple[str, int])
-def _select_shares(ids: Sequence[str], moment: int) -> Any:
+def _select_shares(ids: Sequence[str], moment: int) -> SelectBase:
     return _audiences_query(moment, shares=Share.entry.in_(ids), links=_NO_ROW, album_members=_NO_ROW)
 
 
 @prepared.rows(tuple[str, int])
-def _select_links(ids: Sequence[str], moment: int) -> Any:
+def _select_links(ids: Sequence[str], moment: int) -> SelectBase:
     return _audiences_query(moment, shares=_NO_ROW, links=Link.entry.in_(ids), album_members=AlbumMember.entry.in_(ids))
 
 
 @prepared.rows(str)
-def _list_albums_linked_since(account_id: str, since_at: int, moment: int) -> Any:
+def _list_albums_linked_since(account_id: str, since_at: int, moment: int) -> ModelSelect[Link]:
     is_newer = _later(Link.created_at, Link.reopened_at) > since_at
     is_album_link = (Link.account == account_id) & Link.album.is_null(False)
     return Link.select(Link.album).where(is_album_link, link_has_audience(moment), is_newer)
 
 
 @prepared.number
-def _get_last_share_at(account_id: str) -> Any:
+def _get_last_share_at(account_id: str) -> ModelSelect[Share]:
     return Share.select(fn.MAX(Share.created_at)).where(Share.account == account_id)
 
 
 @prepared.number
-def _get_last_link_at(account_id: str) -> Any:
+def _get_last_link_at(account_id: str) -> ModelSelect[Link]:
     return Link.select(fn.MAX(Link.created_at)).where(Link.account == account_id)

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import SQL, fn
+from peewee import SQL, ModelSelect, fn
 
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
@@ -38,7 +38,7 @@ def get_names(emails: Iterable[str]) -> dict[str, str]:
 
 
 @prepared.rows(tuple[str, str])
-def _select_names(ids: Sequence[str]) -> Any:
+def _select_names(ids: Sequence[str]) -> ModelSelect[Account]:
     return Account.select(Account.email, Account.full_name).where(Account.email.in_(ids))
 
 

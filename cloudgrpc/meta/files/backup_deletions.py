@@ -6,7 +6,7 @@ this, no one would notice a sync to the wrong folder until the files had expired
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.core.accounts.notifications import OlderFilesDeletedByBackupKey
 from cloudgrpc.meta import prepared
@@ -17,6 +17,8 @@ from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.models import Entry
 
 if TYPE_CHECKING:
+    from peewee import ModelSelect
+
     from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
 
 
@@ -34,13 +36,13 @@ def report_if_older_than_key(principal: Principal, entry: AccessibleEntry) -> No
 
 
 @prepared.row(tuple[str, int])
-def _find_unreported_key(key_id: str) -> Any:
+def _find_unreported_key(key_id: str) -> ModelSelect[AccessKey]:
     query = AccessKey.select(AccessKey.name, AccessKey.created_at)
     return query.where(AccessKey.key_id == key_id, AccessKey.deletion_emailed_at.is_null())
 
 
 @prepared.exists
-def _contains_older_file(folder_id: str, moment: int) -> Any:
+def _contains_older_file(folder_id: str, moment: int) -> ModelSelect[Entry]:
     contents = tree.subtree_cte(Entry.parent == folder_id)
     is_older_file = (contents.c.kind != "folder") & (Entry.created_at < moment)
     return tree.select_entries(contents, Entry.entry_id).where(is_older_file).limit(1)

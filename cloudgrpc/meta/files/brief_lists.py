@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import functools
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.meta import prepared
@@ -15,6 +15,8 @@ from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.text.collation import sort_key
 
 if TYPE_CHECKING:
+    from peewee import ModelSelect
+
     from cloudgrpc.meta.files.descriptions import Folder
     from cloudgrpc.meta.files.tree import Principal
 
@@ -83,7 +85,7 @@ def _prepare_files_query(is_natural: bool) -> prepared.PreparedQuery[[str, str, 
     order = folder_lists.order_column(is_natural=is_natural)
 
     @prepared.rows(BriefFile)
-    def build(folder_id: str, key: str, limit: int) -> Any:
+    def build(folder_id: str, key: str, limit: int) -> ModelSelect[Entry]:
         query = Entry.select(
             Entry.entry_id, Entry.name, Version.size_bytes, Entry.modified_at, descriptions.MODIFIED_NS
         )

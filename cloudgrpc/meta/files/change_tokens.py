@@ -11,7 +11,7 @@ import hashlib
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from peewee import Value, fn
+from peewee import ModelSelect, Select, Value, fn
 
 from cloudgrpc.core.sharing.consent import ACCEPTED, WAITING
 from cloudgrpc.meta import prepared
@@ -112,12 +112,12 @@ def list_received_shares(principal: Principal) -> list[ReceivedShareState]:
 
 
 @prepared.rows(ReceivedShareState)
-def list_accepted_shares(email: str, moment: int) -> Any:
+def list_accepted_shares(email: str, moment: int) -> ModelSelect[Share]:
     return _select_received((Share.email == email) & (Share.consent == ACCEPTED), moment)
 
 
 @prepared.rows(ReceivedShareState)
-def list_pending_shares(email: str, owner: str, moment: int) -> Any:
+def list_pending_shares(email: str, owner: str, moment: int) -> ModelSelect[Share]:
     """Return one owner's shares that the user at `email` hasn't responded to yet.
 
     `owner` is the owner's name as it appears in paths.
@@ -127,17 +127,17 @@ def list_pending_shares(email: str, owner: str, moment: int) -> Any:
 
 
 @prepared.exists
-def _has_many_shares(email: str) -> Any:
+def _has_many_shares(email: str) -> ModelSelect[ShareName]:
     return ShareName.select(ShareName.email).where(ShareName.email == email).limit(1).offset(MAX_SHARES_IN_LOOP)
 
 
 @prepared.rows(str)
-def _get_newest_pending(email: str) -> Any:
+def _get_newest_pending(email: str) -> ModelSelect[Share]:
     query = Share.select(Share.share_id).where(Share.email == email, Share.consent == WAITING)
     return query.order_by(Share.created_at.desc(), Share.share_id.desc()).limit(1)
 
 
-def _select_received(which: Any, moment: int) -> Any:
+def _select_received(which: Any, moment: int) -> ModelSelect[Share]:
     """Build a query for `ReceivedShareState` rows: the shares that match `which` and grant access at `moment`.
 
     This excludes expired and suspended shares, deleted entries, and owners whose accounts are closed or disabled.
@@ -167,7 +167,7 @@ def _select_received(which: Any, moment: int) -> Any:
     )
 
 
-def _select_live_shares(which: Any) -> Any:
+def _select_live_shares(which: Any) -> Select:
     """Build a query for the IDs of the matching shares whose entries are under their owner's root folder."""
     root_id = Account.select(Account.root_id).where(Account.account_id == Share.account)
     first = Share.select(Share.share_id, root_id, Share.entry, Value(0)).where(which)
@@ -181,10 +181,10 @@ def _select_live_shares(which: Any) -> Any:
 
 
 @prepared.rows(str)
-def _read_fingerprint() -> Any:
+def _read_fingerprint() -> ModelSelect[Cluster]:
     return FINGERPRINT
 
 
 @prepared.row(tuple[int, str, int])
-def _read_token_state(entry_id: str) -> Any:
+def _read_token_state(entry_id: str) -> ModelSelect[Entry]:
     return Entry.select(Entry.stamp, FINGERPRINT, damage.may_have_losses()).where(Entry.entry_id == entry_id)

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import SQL, fn
+from peewee import SQL, ModelSelect, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.jobs import DIGEST
@@ -126,7 +126,7 @@ def _get_row(version_id: str) -> _ChecksumRow:
 
 
 @prepared.rows(str)
-def _select_claims_to_verify(moment: int) -> Any:
+def _select_claims_to_verify(moment: int) -> ModelSelect[Version]:
     """Return the versions with a claimed digest that a member uploaded, or whose owner shares anything."""
     # Written exactly as in the partial index. SQLite won't match the index if a parameter is used.
     is_claimed = Version.claimed_by != SQL("''")
@@ -142,7 +142,7 @@ def _select_claims_to_verify(moment: int) -> Any:
 
 
 @prepared.rows(_ChecksumRow)
-def _select_rows(ids: Sequence[str]) -> Any:
+def _select_rows(ids: Sequence[str]) -> ModelSelect[Version]:
     return (
         Version.select(
             Version.version_id,

@@ -6,7 +6,7 @@ import itertools
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
-from peewee import JOIN
+from peewee import JOIN, ModelSelect
 
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.encryption import sealing
@@ -80,7 +80,7 @@ def _rows_to_chunks(
         yield version_id, VersionChunk(position, chunk_id, length, checksum, _to_holders(copies), cipher)
 
 
-def _copies_query() -> Any:
+def _copies_query() -> ModelSelect[Extent]:
     chunk_columns = Extent.position, Extent.chunk, Extent.length, Chunk.checksum, Chunk.is_sealed
     return (
         Extent.select(Extent.version, *chunk_columns, Copy.node, Copy.state)
@@ -90,18 +90,18 @@ def _copies_query() -> Any:
 
 
 @prepared.rows(_CopyRow)
-def _list_copies_between(version_id: str, after: int, last: int) -> Any:
+def _list_copies_between(version_id: str, after: int, last: int) -> ModelSelect[Extent]:
     query = _copies_query().where(Extent.version == version_id, Extent.position > after, Extent.position <= last)
     return query.order_by(Extent.position)
 
 
 @prepared.rows(_CopyRow)
-def _list_copies_at(position: int, version_ids: Sequence[str]) -> Any:
+def _list_copies_at(position: int, version_ids: Sequence[str]) -> ModelSelect[Extent]:
     return _copies_query().where(Extent.version.in_(version_ids), Extent.position == position).order_by(Extent.version)
 
 
 @prepared.rows(tuple[str, str])
-def _select_keys(version_id: str) -> Any:
+def _select_keys(version_id: str) -> ModelSelect[Version]:
     query = Version.select(sealing.owner_key_subquery(Entry.account), Version.wrapped_key)
     return query.join(Entry).where(Version.version_id == version_id)
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from functools import cached_property
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.encryption import sealing
@@ -18,6 +18,8 @@ from cloudgrpc.meta.files.models import Entry, Version
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+
+    from peewee import ModelSelect
 
     from cloudgrpc.meta.files.tree import Principal
 
@@ -119,7 +121,7 @@ def _nanosecond_range(second: int) -> tuple[int, int]:
     return max(second * SECOND_NS, -(1 << 63)), min((second + 1) * SECOND_NS, 1 << 63) - 1
 
 
-def _versions_query(account_id: str) -> Any:
+def _versions_query(account_id: str) -> ModelSelect[Version]:
     """Return a query for an account's versions, with the fields of `CandidateVersion`."""
     return (
         Version.select(
@@ -142,21 +144,23 @@ def _versions_query(account_id: str) -> Any:
     )
 
 
-def _size_query(account_id: str, size_bytes: int, limit: int) -> Any:
+def _size_query(account_id: str, size_bytes: int, limit: int) -> ModelSelect[Version]:
     query = _versions_query(account_id).where(Version.size_bytes == size_bytes, Entry.purged_at.is_null())
     return query.order_by(Version.modified_ns.desc()).limit(limit)
 
 
 @prepared.rows(CandidateVersion)
-def _select_by_id(ids: Sequence[str], account_id: str) -> Any:
+def _select_by_id(ids: Sequence[str], account_id: str) -> ModelSelect[Version]:
     return _versions_query(account_id).where(Version.version_id.in_(ids))
 
 
 @prepared.rows(CandidateVersion)
-def _select_by_size(account_id: str, size_bytes: int, limit: int) -> Any:
+def _select_by_size(account_id: str, size_bytes: int, limit: int) -> ModelSelect[Version]:
     return _size_query(account_id, size_bytes, limit)
 
 
 @prepared.rows(CandidateVersion)
-def _select_by_size_and_time(account_id: str, size_bytes: int, limit: int, first_ns: int, last_ns: int) -> Any:
+def _select_by_size_and_time(
+    account_id: str, size_bytes: int, limit: int, first_ns: int, last_ns: int
+) -> ModelSelect[Version]:
     return _size_query(account_id, size_bytes, limit).where(Version.modified_ns.between(first_ns, last_ns))

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from peewee import SQL, Case, fn
+from peewee import SQL, Case, ColumnBase, Expression, ModelSelect, fn
 
 from cloudgrpc.core.replication.tally import NO_HOLDERS
 from cloudgrpc.meta import prepared
@@ -18,17 +18,17 @@ from cloudgrpc.meta.nodes.models import Node, RemovedNode
 from cloudgrpc.meta.replication.models import IS_BAD, AuditNote, AuditRange, Copy, TotalTally
 
 
-def is_lost() -> Any:
+def is_lost() -> Expression:
     """Return the condition that a chunk of `Version` has no good copy. A copy on an offline node is still good."""
     return _lacks_good_copy(Copy.select(Copy.node))
 
 
-def is_unreachable() -> Any:
+def is_unreachable() -> Expression:
     """Return the condition that a chunk of `Version` has no good copy on an online node."""
     return _lacks_good_copy(Copy.select(Copy.node).join(Node).where(Node.is_online))
 
 
-def may_have_losses() -> Any:
+def may_have_losses() -> Expression:
     """Return a condition that's false on a healthy server, and true if any version is lost. Its cost is constant.
 
     A chunk's last good copy is either marked as bad, or deleted with its node. In the second case, the audit has
@@ -40,39 +40,39 @@ def may_have_losses() -> Any:
     return has_bad_copy | (_has_row(RemovedNode.instance_id) & (has_counted_loss | is_uncounted))
 
 
-def is_lost_or_null() -> Any:
+def is_lost_or_null() -> ColumnBase:
     """Return `is_lost` for long lists. On a healthy server it's null, and no chunks are looked up."""
     return Case(None, [(may_have_losses(), is_lost())])
 
 
 @prepared.exists
-def is_server_intact() -> Any:
+def is_server_intact() -> ModelSelect[Cluster]:
     return Cluster.select(Cluster.cluster_id).where(~may_have_losses())
 
 
 @prepared.exists
-def is_version_lost(version_id: str) -> Any:
+def is_version_lost(version_id: str) -> ModelSelect[Version]:
     return Version.select(Version.version_id).where(Version.version_id == version_id, is_lost())
 
 
 @prepared.rows(str)
-def list_damaged_children(folder_id: str) -> Any:
+def list_damaged_children(folder_id: str) -> ModelSelect[Entry]:
     query = Entry.select(Entry.entry_id).join(Version, on=(Version.version_id == Entry.version_id))
     return query.where(Entry.parent == folder_id, is_lost())
 
 
-def _has_row(indexed: Any, *conditions: Any) -> Any:
+def _has_row(indexed: Any, *conditions: ColumnBase) -> Expression:
     # With EXISTS, PostgreSQL may scan the table in the hope of an early match.
     first = indexed.model.select(fn.MIN(indexed)).where(indexed >= SQL("''"), *conditions)
     return _is_found(first)
 
 
-def _lacks_good_copy(copies: Any) -> Any:
+def _lacks_good_copy(copies: Any) -> Expression:
     good = copies.where(Copy.chunk == Extent.chunk, Copy.state == "good")
     content = Extent.select(Extent.position).where(Extent.version == Version.version_id, IS_CONTENT)
     # With EXISTS, PostgreSQL may read every account's extents and copies into a hash table.
     return _is_found(content.where(~_is_found(good.limit(SQL("1")))).limit(SQL("1")))
 
 
-def _is_found(scalar_query: Any) -> Any:
+def _is_found(scalar_query: Any) -> Expression:
     return fn.COALESCE(scalar_query, SQL("NULL")).is_null(False)

@@ -7,9 +7,9 @@ with the file that is kept. The storage is only freed once the file is removed f
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import fn
+from peewee import ModelSelect, fn
 
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import now
@@ -106,19 +106,19 @@ def describe(principal: Principal, file_ids: list[str]) -> list[DeletableFile]:
 
 
 @prepared.rows(tuple[str, int])
-def _count_versions(ids: Sequence[str]) -> Any:
+def _count_versions(ids: Sequence[str]) -> ModelSelect[Version]:
     query = Version.select(Version.entry, fn.COUNT(Version.number))
     return query.where(Version.entry.in_(ids)).group_by(Version.entry)
 
 
 @prepared.rows(str)
-def _select_writable(ids: Sequence[str], moment: int) -> Any:
+def _select_writable(ids: Sequence[str], moment: int) -> ModelSelect[Share]:
     is_active = is_unexpired(Share.until_at, moment)
     return Share.select(Share.entry).where(Share.entry.in_(ids), Share.permission == "write", is_active)
 
 
 @prepared.rows(str)
-def _select_album_members(ids: Sequence[str]) -> Any:
+def _select_album_members(ids: Sequence[str]) -> ModelSelect[AlbumMember]:
     """Return the entries that are in an album.
 
     Selections don't count: to the owner, a selection is just the content of a link, not an album.

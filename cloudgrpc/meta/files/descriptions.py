@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, NotRequired
 
-from peewee import JOIN, Case, fn
+from peewee import JOIN, Case, ModelSelect, Select, SelectBase, fn
 
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.core.transfers import chunking
@@ -146,12 +146,12 @@ class ListedEntryRow(media.MediaColumns):
     marks: NotRequired[tuple[str, ...]]
 
 
-def entries_query(*, with_digests: bool = True) -> Any:
+def entries_query(*, with_digests: bool = True) -> ModelSelect[Any]:
     """Return a query for files and folders with the columns that `convert_rows` needs. The caller adds conditions."""
     return version_query(IS_NEWEST, JOIN.LEFT_OUTER, with_digests=with_digests)
 
 
-def version_query(version: peewee.Expression, join: str = JOIN.INNER, *, with_digests: bool = True) -> Any:
+def version_query(version: peewee.Expression, join: str = JOIN.INNER, *, with_digests: bool = True) -> ModelSelect[Any]:
     """Return a query for `ListedEntryRow` rows, joining each entry with the version that matches `version`.
 
     An outer `join` includes folders, which have no version. `with_digests` adds the digest and the keys that decrypt
@@ -341,7 +341,7 @@ def mark_favourites(rows: Sequence[ListedEntryRow], principal: Principal | None)
 
 
 @prepared.number
-def count_chunks(version_id: str) -> Any:
+def count_chunks(version_id: str) -> ModelSelect[Extent]:
     return Extent.select(fn.COUNT(Extent.position)).where(Extent.version == version_id, IS_CONTENT)
 
 
@@ -370,11 +370,11 @@ def _visible_parent_id(row: ListedEntryRow, *, is_top: bool) -> str:
 
 
 @prepared.exists
-def _is_shared(entry_id: str, moment: int) -> Any:
+def _is_shared(entry_id: str, moment: int) -> SelectBase:
     return _unexpired_query(Share, [entry_id], moment) + _unexpired_query(Link, [entry_id], moment)
 
 
-def _unexpired_query(table: type[Share | Link], entry_ids: Sequence[str], moment: int) -> Any:
+def _unexpired_query(table: type[Share | Link], entry_ids: Sequence[str], moment: int) -> Select:
     is_active = is_unexpired(table.until_at, moment)
     if table is Link:
         is_active &= Link.album.is_null()
@@ -382,6 +382,6 @@ def _unexpired_query(table: type[Share | Link], entry_ids: Sequence[str], moment
 
 
 @prepared.rows(tuple[str, str, int])
-def _count_children(ids: Sequence[str]) -> Any:
+def _count_children(ids: Sequence[str]) -> ModelSelect[Entry]:
     query = Entry.select(Entry.parent, Entry.kind, fn.COUNT(Entry.entry_id))
     return query.where(Entry.parent.in_(ids)).group_by(Entry.parent, Entry.kind)

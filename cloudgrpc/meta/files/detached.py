@@ -9,14 +9,16 @@ count towards the drive's item limits and totals until the job finishes.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.meta.jobs.models import Job
 
 if TYPE_CHECKING:
+    from peewee import ModelSelect
+
     from cloudgrpc.core.jobs import JobKind
 
 
-def select_entry_ids(*kinds: JobKind) -> Any:
+def select_entry_ids(*kinds: JobKind) -> ModelSelect[Job]:
     """Return a query for the IDs of the entries that have a job of these kinds, in all drives."""
     return Job.select(Job.subject).where(Job.kind.in_([kind.name for kind in kinds]))

@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from peewee import fn
+from peewee import ModelSelect, Select, fn
 
 from cloudgrpc.core.sharing.audience import reveals_captions
 from cloudgrpc.errors import LastCopy, Missing
@@ -310,7 +310,7 @@ def _count_entries(folder_ids: list[str]) -> Counter[str]:
 
 
 @prepared.rows(str)
-def _list_starred_by_others(ids: Sequence[str], owner_id: str) -> Any:
+def _list_starred_by_others(ids: Sequence[str], owner_id: str) -> ModelSelect[Favourite]:
     return Favourite.select(Favourite.entry).where(Favourite.entry.in_(ids), Favourite.account != owner_id)
 
 
@@ -337,7 +337,7 @@ def _keep_priority(
 
 
 @prepared.rows(tuple[int, int])
-def _list_repeated_sizes(owner_id: str, max_bytes: int, limit: int) -> Any:
+def _list_repeated_sizes(owner_id: str, max_bytes: int, limit: int) -> Select:
     """Return each size shared by several of a drive's versions, with the version count, largest first.
 
     Previous versions and the trash are included, so that the query only needs to read the index.

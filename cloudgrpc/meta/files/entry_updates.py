@@ -22,7 +22,7 @@ from enum import Enum, auto
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, TypedDict, assert_never
 
-from peewee import SQL, Case, fn
+from peewee import SQL, Case, ModelUpdate, fn
 
 from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.meta import prepared
@@ -551,7 +551,7 @@ def _absorb(update: AbsorbFile, batch: _Batch) -> None:
 
 
 @prepared.deferred
-def _write_version(file_id: str, version_id: str, moment: int, source_id: str) -> Any:
+def _write_version(file_id: str, version_id: str, moment: int, source_id: str) -> ModelUpdate:
     """Point a file at a version, and hide the file if the entry `source_id` is marked as hidden."""
     source = Entry.alias("source")
     is_source_hidden = fn.EXISTS(source.select(source.entry_id).where(source.entry_id == source_id, source.is_hidden))
@@ -559,12 +559,12 @@ def _write_version(file_id: str, version_id: str, moment: int, source_id: str) -
     return Entry.update(version_id=version_id, modified_at=moment, is_hidden=is_hidden).where(Entry.entry_id == file_id)
 
 
-def _purge_query(moment: int, kept_at: Any = None) -> Any:
+def _purge_query(moment: int, kept_at: Any = None) -> ModelUpdate:
     return Entry.update(parent=None, trashed_at=None, trashed_from_id=None, purged_at=moment, kept_at=kept_at)
 
 
 @prepared.change
-def _detach_folders(moment: int, ids: Sequence[str]) -> Any:
+def _detach_folders(moment: int, ids: Sequence[str]) -> ModelUpdate:
     """Mark folders as purged. They inherit their parent's `kept_at`, from which their chunks' grace period counts."""
     parent = Entry.alias("purged_parent")
     kept_at = parent.select(parent.kept_at).where(parent.entry_id == Entry.parent)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import Missing
 from cloudgrpc.meta import prepared
@@ -13,32 +13,34 @@ from cloudgrpc.meta.files.models import Favourite
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
+    from peewee import ModelDelete, ModelInsert, ModelSelect
+
     from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
 
 
 @prepared.change
-def _add(account_id: str, entry_id: str) -> Any:
+def _add(account_id: str, entry_id: str) -> ModelInsert:
     return Favourite.insert(account=account_id, entry=entry_id).on_conflict_ignore()
 
 
 @prepared.change
-def _remove(account_id: str, entry_id: str) -> Any:
+def _remove(account_id: str, entry_id: str) -> ModelDelete:
     return Favourite.delete().where(Favourite.account == account_id, Favourite.entry == entry_id)
 
 
 @prepared.rows(str)
-def _select_favourites(account_id: str, ids: Sequence[str]) -> Any:
+def _select_favourites(account_id: str, ids: Sequence[str]) -> ModelSelect[Favourite]:
     return Favourite.select(Favourite.entry).where(Favourite.account == account_id, Favourite.entry.in_(ids))
 
 
 @prepared.rows(str)
-def _select_page(account_id: str, after: str, limit: int) -> Any:
+def _select_page(account_id: str, after: str, limit: int) -> ModelSelect[Favourite]:
     query = Favourite.select(Favourite.entry).where(Favourite.account == account_id, Favourite.entry > after)
     return query.order_by(Favourite.entry).limit(limit)
 
 
 @prepared.rows(tuple[str, str])
-def _select_marks(ids: Sequence[str]) -> Any:
+def _select_marks(ids: Sequence[str]) -> ModelSelect[Favourite]:
     return Favourite.select(Favourite.account, Favourite.entry).where(Favourite.entry.in_(ids))
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, cast
 
-from peewee import JOIN, SQL, NodeList, fn
+from peewee import JOIN, SQL, ColumnBase, Expression, ModelSelect, NodeList, Select, fn
 
 from cloudgrpc.core.files import categories
 from cloudgrpc.core.paging import count_fitting
@@ -56,7 +56,7 @@ class SearchFilter:
         is_in_category = not self.category or categories.contains(self.category, name)
         return is_in_category and (self.name is None or self.name.matches(name))
 
-    def build_date_condition(self, timestamp: Any) -> Any:
+    def build_date_condition(self, timestamp: ColumnBase) -> Any:
         """Return the condition that an SQL expression, in microseconds since 1970, is within the date range."""
         condition: Any = SQL("1 = 1")
         if self.newer_than is not None:
@@ -157,7 +157,7 @@ def list_favourites(principal: Principal, after: str, limit: int) -> tuple[list[
     return add_public_marks(principal, results), shown[-1].entry_id if len(shown) < len(accessible) else last
 
 
-def paginate_by_time(query: Any, after: tuple[int, str] | None, count: int) -> Any:
+def paginate_by_time(query: Select, after: tuple[int, str] | None, count: int) -> Select:
     """Paginate `query` by descending timestamp. The query must select the columns of `DatedRow`."""
     timestamp = query.selected_columns[0]
     if after:
@@ -301,7 +301,7 @@ def build_condition(search_filter: SearchFilter) -> Any:
     )
 
 
-def may_have_extension(extensions: Iterable[str]) -> Any:
+def may_have_extension(extensions: Iterable[str]) -> Expression:
     """Return the condition that `Entry` is a file whose last three characters fit one of these extensions."""
     # Use the sort key, which ends with the name, because it's indexed and the name isn't.
     ending = fn.LOWER(fn.SUBSTR(Entry.sort_key, fn.LENGTH(Entry.sort_key) - 2))
@@ -338,18 +338,18 @@ def load_results(
 
 
 @prepared.rows(descriptions.ListedEntryRow)
-def _load_details(ids: Sequence[str]) -> Any:
+def _load_details(ids: Sequence[str]) -> ModelSelect[Entry]:
     return descriptions.entries_query().where(Entry.entry_id.in_(ids))
 
 
 @prepared.rows(descriptions.ListedEntryRow)
-def _load_details_without_digests(ids: Sequence[str]) -> Any:
+def _load_details_without_digests(ids: Sequence[str]) -> ModelSelect[Entry]:
     return descriptions.entries_query(with_digests=False).where(Entry.entry_id.in_(ids))
 
 
 # The `entry_account` index covers all of these columns.
 @prepared.rows(str)
-def _list_ids_by_name(owner_id: str, after: str, like: str, limit: int) -> Any:
+def _list_ids_by_name(owner_id: str, after: str, like: str, limit: int) -> ModelSelect[Entry]:
     return (
         Entry.select(Entry.entry_id)
         .where(Entry.account == owner_id, Entry.entry_id > after)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.core.files import paths
 from cloudgrpc.errors import InvalidField, KeyDamaged, MasterKeyMissing, Missing, VersionUnknown
@@ -17,6 +17,8 @@ from cloudgrpc.meta.sharing import shared_versions
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
+
+    from peewee import ModelSelect
 
     from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
 
@@ -133,17 +135,17 @@ def locate(accessible: AccessibleEntry, principal: Principal) -> LocatedEntry:
 
 
 @prepared.rows(ListedEntryRow)
-def _select_newest(entry_id: str) -> Any:
+def _select_newest(entry_id: str) -> ModelSelect[Entry]:
     return descriptions.entries_query().where(Entry.entry_id == entry_id)
 
 
 @prepared.rows(ListedEntryRow)
-def _select_newest_batch(entry_ids: Sequence[str]) -> Any:
+def _select_newest_batch(entry_ids: Sequence[str]) -> ModelSelect[Entry]:
     return descriptions.entries_query().where(Entry.entry_id.in_(entry_ids))
 
 
 @prepared.rows(ListedEntryRow)
-def _select_version(number: int, entry_id: str) -> Any:
+def _select_version(number: int, entry_id: str) -> ModelSelect[Entry]:
     return descriptions.version_query((Version.entry == Entry.entry_id) & (Version.number == number)).where(
         Entry.entry_id == entry_id
     )

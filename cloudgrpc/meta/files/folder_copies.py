@@ -12,10 +12,10 @@ from __future__ import annotations
 from collections import ChainMap
 from dataclasses import dataclass, field, replace
 from functools import cache
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import msgspec
-from peewee import JOIN, fn
+from peewee import JOIN, ModelSelect, fn
 
 from cloudgrpc.core import jobs
 from cloudgrpc.core.accounts.item_limits import ItemCounts
@@ -333,21 +333,21 @@ def _find_remaining_entries(originals: Sequence[Original]) -> dict[str, _Present
 
 
 @prepared.rows(_PresentEntry)
-def _list_present_entries(ids: Sequence[str]) -> Any:
+def _list_present_entries(ids: Sequence[str]) -> ModelSelect[Entry]:
     return Entry.select(Entry.entry_id, Entry.parent, Entry.name, Entry.purged_at).where(Entry.entry_id.in_(ids))
 
 
 @prepared.rows(tuple[str, str, str])
-def _list_wrapped_keys(ids: Sequence[str]) -> Any:
+def _list_wrapped_keys(ids: Sequence[str]) -> ModelSelect[Version]:
     return Version.select(Version.entry, Version.version_id, Version.wrapped_key).where(Version.version_id.in_(ids))
 
 
 @prepared.exists
-def _has_changed_contents(folder_id: str, moment: int) -> Any:
+def _has_changed_contents(folder_id: str, moment: int) -> ModelSelect[Entry]:
     contents = tree.subtree_cte(Entry.parent == folder_id)
     return tree.select_entries(contents, Entry.entry_id).where(undo_log.is_changed_since(moment)).limit(1)
 
 
 @prepared.number
-def _count_contents(folder_id: str) -> Any:
+def _count_contents(folder_id: str) -> ModelSelect[Entry]:
     return tree.select_entries(tree.subtree_cte(Entry.parent == folder_id), fn.COUNT(Entry.entry_id))

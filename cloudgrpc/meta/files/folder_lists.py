@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import functools
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Literal
+from typing import TYPE_CHECKING, Literal
 
 from cloudgrpc.core.files import paths
 from cloudgrpc.meta import prepared
@@ -15,6 +15,8 @@ from cloudgrpc.meta.photos import sidecar_files
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+
+    from peewee import ColumnBase, ModelSelect
 
     from cloudgrpc.meta.files.tree import Principal
 
@@ -104,12 +106,12 @@ def list_page(
     return FolderPage(folders, visible_files, last, rename_count=renames, side_file_count=len(sidecar_ids))
 
 
-def order_column(*, is_natural: bool) -> Any:
+def order_column(*, is_natural: bool) -> ColumnBase:
     return Entry.sort_key if is_natural else Entry.name_key
 
 
 @prepared.number
-def rename_count(folder_id: str) -> Any:
+def rename_count(folder_id: str) -> ModelSelect[Entry]:
     return Entry.select(Entry.rename_count).where(Entry.entry_id == folder_id)
 
 
@@ -118,7 +120,7 @@ def _prepare_page_query(kind: str, in_trash: bool, has_end: bool, with_digests: 
     """Return a query for a folder's entries of one kind, sorted by name, after `key` and `entry_id`."""
 
     @prepared.rows(ListedEntryRow)
-    def build(folder_id: str, key: str, entry_id: str, end: str, limit: int) -> Any:
+    def build(folder_id: str, key: str, entry_id: str, end: str, limit: int) -> ModelSelect[Entry]:
         order = order_column(is_natural=is_natural)
         is_trashed = (Entry.trashed_from_id == folder_id) & Entry.trashed_at.is_null(False)
         query = descriptions.entries_query(with_digests=with_digests).where(

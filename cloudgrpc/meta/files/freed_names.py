@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.core.files.saves import MAX_SAVE_DURATION_US, MAX_WAIT_US, compute_freed_name_window
@@ -12,6 +12,8 @@ from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.models import FreedName
 
 if TYPE_CHECKING:
+    from peewee import ModelDelete, ModelInsert, ModelSelect, ModelUpdate
+
     from cloudgrpc.meta.files.tree import Principal
 
 
@@ -58,17 +60,17 @@ def find_successor(principal: Principal, file_id: str) -> str:
 
 
 @prepared.change
-def expect_retry(file_id: str) -> Any:
+def expect_retry(file_id: str) -> ModelUpdate:
     return FreedName.update(is_retry=True).where(FreedName.entry == file_id)
 
 
 @prepared.change
-def forget(file_id: str) -> Any:
+def forget(file_id: str) -> ModelDelete:
     return FreedName.delete().where(FreedName.entry == file_id)
 
 
 @prepared.change
-def _clear(entry_id: str, before: int, folder_id: str, name_key: str, key_id: str) -> Any:
+def _clear(entry_id: str, before: int, folder_id: str, name_key: str, key_id: str) -> ModelDelete:
     return FreedName.delete().where(
         ((FreedName.folder_id == folder_id) & (FreedName.name_key == name_key))
         | ((FreedName.entry == entry_id) & ~(FreedName.key_id == key_id))
@@ -77,12 +79,12 @@ def _clear(entry_id: str, before: int, folder_id: str, name_key: str, key_id: st
 
 
 @prepared.change
-def _add(entry_id: str, moment: int, folder_id: str, name_key: str, key_id: str) -> Any:
+def _add(entry_id: str, moment: int, folder_id: str, name_key: str, key_id: str) -> ModelInsert:
     return FreedName.insert(folder_id=folder_id, name_key=name_key, entry=entry_id, key_id=key_id, vacated_at=moment)
 
 
 @prepared.row(tuple[str, bool])
-def _find(folder_id: str, name_key: str, key_id: str, first_at: int, last_at: int) -> Any:
+def _find(folder_id: str, name_key: str, key_id: str, first_at: int, last_at: int) -> ModelSelect[FreedName]:
     return FreedName.select(FreedName.entry, FreedName.is_retry).where(
         (FreedName.folder_id == folder_id)
         & (FreedName.name_key == name_key)
@@ -92,13 +94,13 @@ def _find(folder_id: str, name_key: str, key_id: str, first_at: int, last_at: in
 
 
 @prepared.exists
-def _has_recent(key_id: str, first_at: int, last_at: int) -> Any:
+def _has_recent(key_id: str, first_at: int, last_at: int) -> ModelSelect[FreedName]:
     query = FreedName.select(FreedName.entry)
     return query.where((FreedName.key_id == key_id) & FreedName.vacated_at.between(first_at, last_at)).limit(1)
 
 
 @prepared.rows(tuple[str, str, str])
-def _list_with_successor(entry_id: str, key_id: str, first_at: int, last_at: int) -> Any:
+def _list_with_successor(entry_id: str, key_id: str, first_at: int, last_at: int) -> ModelSelect[FreedName]:
     return FreedName.select(FreedName.folder_id, FreedName.name_key, FreedName.successor_id).where(
         (FreedName.entry == entry_id)
         & (FreedName.key_id == key_id)

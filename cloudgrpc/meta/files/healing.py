@@ -6,9 +6,9 @@ so its history, links and photo details stay as they are, and sync apps have not
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import Value
+from peewee import SelectBase, Value
 
 from cloudgrpc.errors import DataLost
 from cloudgrpc.meta import prepared
@@ -85,7 +85,7 @@ def _replace_content(version_id: str, source: Version) -> None:
 
 
 @prepared.rows(str)
-def _list_lost_with_same_size(version_id: str) -> Any:
+def _list_lost_with_same_size(version_id: str) -> SelectBase:
     source = Version.alias()
     other = Version.alias()
     same_size = source.select(other.version_id).join(other, on=(other.size_bytes == source.size_bytes))

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from peewee import SQL, fn
+from peewee import SQL, ColumnBase, Expression, ModelDelete, ModelInsert, SelectBase, fn
 
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import DeletingKey
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 
 @prepared.rows(int)
-def list_timestamps(owner_id: str) -> Any:
+def list_timestamps(owner_id: str) -> SelectBase:
     """Return the points in time that a drive's holds protect."""
     device_holds = DeletingKey.select(DeletingKey.held_at).where(
         DeletingKey.account == owner_id, DeletingKey.held_at > 0
@@ -33,7 +33,7 @@ def list_timestamps(owner_id: str) -> Any:
 
 
 @prepared.change
-def add_for_rewind(owner_id: str, held_at: int, until_at: int) -> Any:
+def add_for_rewind(owner_id: str, held_at: int, until_at: int) -> ModelInsert:
     query = RewindHold.insert(account=owner_id, held_at=held_at, until_at=until_at)
     return query.on_conflict(conflict_target=[RewindHold.account, RewindHold.held_at], update={"until_at": until_at})
 
@@ -49,14 +49,14 @@ def release_expired() -> None:
     _delete_expired(confirmed_now())
 
 
-def covers_version() -> Any:
+def covers_version() -> Expression:
     """Return a condition that is true if the `Version` of an `Entry` is protected by a hold.
 
     This covers every version that was still the newest at the hold's point in time, or was added later. A rewind may
     need these versions, so they aren't deleted to free storage.
     """
 
-    def was_not_replaced_before(held_at: Any) -> Any:
+    def was_not_replaced_before(held_at: Any) -> ColumnBase:
         later = Version.alias()
         successors = later.select(SQL("1")).where(
             later.entry == Version.entry, later.number > Version.number, later.created_at < held_at
@@ -66,12 +66,12 @@ def covers_version() -> Any:
     return _has_hold(was_not_replaced_before)
 
 
-def covers_trash() -> Any:
+def covers_trash() -> Expression:
     """Return a condition that is true if an `Entry` was deleted during a hold."""
     return _has_hold(lambda held_at: held_at <= Entry.trashed_at)
 
 
-def _has_hold(condition_for: Callable[[Any], Any]) -> Any:
+def _has_hold(condition_for: Callable[[Any], Any]) -> Expression:
     """Return a condition that is true if the drive of an `Entry` has a hold that matches `condition_for`."""
     device_holds = DeletingKey.select(SQL("1")).where(
         DeletingKey.account == Entry.account, DeletingKey.held_at > 0, condition_for(DeletingKey.held_at)
@@ -83,5 +83,5 @@ def _has_hold(condition_for: Callable[[Any], Any]) -> Any:
 
 
 @prepared.change
-def _delete_expired(moment: int) -> Any:
+def _delete_expired(moment: int) -> ModelDelete:
     return RewindHold.delete().where(RewindHold.until_at <= moment)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.core.files.paths import find_free_name, replace_control_chars
 from cloudgrpc.meta import prepared
@@ -10,6 +10,9 @@ from cloudgrpc.meta.files import entry_updates, tree
 from cloudgrpc.meta.files.entry_updates import RepairName
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.files.names import PAGE
+
+if TYPE_CHECKING:
+    from peewee import ModelSelect
 
 
 def replace_control_characters() -> None:
@@ -32,6 +35,6 @@ def _rename(entry_id: str, parent_id: str, old_name: str, trashed_path: str) -> 
 
 
 @prepared.rows(tuple[str, str | None, str, str])
-def _select_names(after: str) -> Any:
+def _select_names(after: str) -> ModelSelect[Entry]:
     query = Entry.select(Entry.entry_id, Entry.parent, Entry.name, Entry.trashed_path)
     return query.where(Entry.entry_id > after).order_by(Entry.entry_id).limit(PAGE)

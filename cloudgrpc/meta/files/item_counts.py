@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from peewee import JOIN, fn
+from peewee import JOIN, ColumnBase, ModelSelect, fn
 
 from cloudgrpc.core import jobs
 from cloudgrpc.core.accounts.item_limits import NEW_FOLDER, NO_ITEMS, ItemCounts
@@ -38,14 +38,14 @@ def _rows_to_items(rows: list[_Row]) -> list[tuple[str, ItemCounts]]:
     ]
 
 
-def _counts_query(tops: Any) -> Any:
+def _counts_query(tops: Any) -> ModelSelect[Entry]:
     """Return a query that counts, by owner, the entries matching `tops` and everything inside them.
 
     The columns are the owner's ID, the number of entries, the number of versions that count towards the quota, and the
     size of the properties in bytes.
     """
 
-    def total(value: Any) -> Any:
+    def total(value: Any) -> ColumnBase:
         return fn.COALESCE(fn.SUM(value), 0).cast("BIGINT")
 
     versions = Version.select(fn.COUNT(Version.entry)).where(Version.entry == Entry.entry_id, ~Version.is_extra)
@@ -63,11 +63,11 @@ def _counts_query(tops: Any) -> Any:
 
 
 @prepared.rows(_Row)
-def _select_subtree_counts(ids: Sequence[str]) -> Any:
+def _select_subtree_counts(ids: Sequence[str]) -> ModelSelect[Entry]:
     return _counts_query(Entry.entry_id.in_(ids))
 
 
 @prepared.rows(_Row)
-def _select_drive_counts(ids: Sequence[str]) -> Any:
+def _select_drive_counts(ids: Sequence[str]) -> ModelSelect[Entry]:
     is_counted = Entry.purged_at.is_null() | Entry.entry_id.in_(detached.select_entry_ids(jobs.DELETION))
     return _counts_query(Entry.account.in_(ids) & Entry.parent.is_null() & is_counted)

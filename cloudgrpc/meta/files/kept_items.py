@@ -8,9 +8,9 @@ of their own. `kept_restores` brings items back, and `spare_space` erases them w
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import JOIN, SQL, fn
+from peewee import JOIN, SQL, ColumnBase, ModelSelect, ModelUpdate, fn
 
 from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.core.accounts.eviction import FreeableItem
@@ -61,39 +61,39 @@ def find(principal: Principal, entry_id: str) -> Entry | None:
 
 
 @prepared.rows(KeptUsage)
-def list_usage() -> Any:
+def list_usage() -> ModelSelect[Entry]:
     """Return the totals of every drive that has kept items."""
     return _select_usage(IS_KEPT & (Entry.account > ""))
 
 
 @prepared.row(KeptUsage)
-def get_usage(owner_id: str) -> Any:
+def get_usage(owner_id: str) -> ModelSelect[Entry]:
     """Return a drive's totals, or None if it has no kept items."""
     return _select_usage(IS_KEPT & (Entry.account == owner_id))
 
 
 @prepared.rows(FreeableItem)
-def list_oldest(owner_id: str, limit: int) -> Any:
+def list_oldest(owner_id: str, limit: int) -> ModelSelect[Entry]:
     return _select_oldest(limit).where(Entry.account == owner_id)
 
 
 @prepared.rows(FreeableItem)
-def list_oldest_in_all_drives(limit: int) -> Any:
+def list_oldest_in_all_drives(limit: int) -> ModelSelect[Entry]:
     return _select_oldest(limit).where(Entry.kept_at > 0)
 
 
 @prepared.rows(str)
-def filter_kept(ids: Sequence[str]) -> Any:
+def filter_kept(ids: Sequence[str]) -> ModelSelect[Entry]:
     return Entry.select(Entry.entry_id).where(Entry.entry_id.in_(ids), IS_KEPT)
 
 
 @prepared.number
-def get_last_kept_at(owner_id: str) -> Any:
+def get_last_kept_at(owner_id: str) -> ModelSelect[Entry]:
     return Entry.select(fn.MAX(Entry.kept_at)).where(Entry.account == owner_id, IS_KEPT)
 
 
 @prepared.change
-def erase(ids: Sequence[str]) -> Any:
+def erase(ids: Sequence[str]) -> ModelUpdate:
     """Let the sweep delete these kept items. The caller must have locked their drive, as for all functions below."""
     return Entry.update(kept_bytes=None).where(Entry.entry_id.in_(ids), IS_KEPT)
 
@@ -153,7 +153,7 @@ def erase_expired(owner_id: str, age_us: int) -> bool:
     return erase_until(owner_id, confirmed_now() - age_us)
 
 
-def _select_usage(condition: Any) -> Any:
+def _select_usage(condition: ColumnBase) -> ModelSelect[Entry]:
     return (
         Entry.select(
             Entry.account.alias("owner_id"),
@@ -170,7 +170,7 @@ def _select_usage(condition: Any) -> Any:
     )
 
 
-def _select_oldest(limit: int) -> Any:
+def _select_oldest(limit: int) -> ModelSelect[Entry]:
     query = Entry.select(
         Entry.kept_at.alias("ended_at"),
         Entry.entry_id,
@@ -182,16 +182,16 @@ def _select_oldest(limit: int) -> Any:
 
 
 @prepared.rows(tuple[str, int])
-def _list_oldest_counts(owner_id: str, limit: int) -> Any:
+def _list_oldest_counts(owner_id: str, limit: int) -> ModelSelect[Entry]:
     query = Entry.select(Entry.entry_id, Entry.kept_entries).where(Entry.account == owner_id, IS_KEPT)
     return query.order_by(Entry.kept_at, Entry.entry_id).limit(limit)
 
 
 @prepared.rows(str)
-def _list_owners_until(until_at: int) -> Any:
+def _list_owners_until(until_at: int) -> ModelSelect[Entry]:
     return Entry.select(Entry.account).where(IS_KEPT, Entry.kept_at <= until_at)
 
 
 @prepared.exists
-def _has_replaced_versions(owner_id: str) -> Any:
+def _has_replaced_versions(owner_id: str) -> ModelSelect[Entry]:
     return Entry.select(Entry.entry_id).where(Entry.account == owner_id, HAS_REPLACED_VERSIONS).limit(1)

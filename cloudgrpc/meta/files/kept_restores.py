@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import JOIN
+from peewee import JOIN, ModelSelect
 
 from cloudgrpc.core.accounts.item_limits import ItemCounts
 from cloudgrpc.core.paging import count_fitting
@@ -203,5 +203,5 @@ def _charge(principal: Principal, item: Entry, counts: ItemCounts) -> None:
 
 
 @prepared.exists
-def _has_kept_items(owner_id: str) -> Any:
+def _has_kept_items(owner_id: str) -> ModelSelect[Entry]:
     return Entry.select(Entry.entry_id).where(Entry.account == owner_id, IS_KEPT).limit(1)

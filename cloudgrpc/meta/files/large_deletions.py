@@ -22,6 +22,8 @@ from cloudgrpc.meta.jobs import queue
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from peewee import ModelSelect
+
     from cloudgrpc.core.accounts.item_limits import ItemCounts
 
 # Counting this many entries takes about 30 ms.
@@ -96,7 +98,7 @@ def cancel(entry_id: str) -> bool:
 
 
 @prepared.row(tuple[str, str, int])
-def _find_next_queued(owner_id: str) -> Any:
+def _find_next_queued(owner_id: str) -> ModelSelect[Entry]:
     is_queued = Entry.entry_id.in_(detached.select_entry_ids(jobs.DELETION))
     query = Entry.select(Entry.account, Entry.entry_id, Entry.purged_at)
     return query.where(is_queued, cast("Any", owner_id).in_(["", Entry.account])).limit(1)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from peewee import JOIN, SQL, Tuple, fn
+from peewee import JOIN, SQL, Select, Tuple, fn
 
 from cloudgrpc.meta.db import prefer_indexes, rows
 from cloudgrpc.meta.files import deletion_effects, tree
@@ -61,7 +61,7 @@ def list_largest(
     return files, SizeCursor(next_size_bytes, skipped_count)
 
 
-def order_by_size(query: Any, owner_id: str, max_bytes: int) -> Any:
+def order_by_size(query: Select, owner_id: str, max_bytes: int) -> Select:
     """Restrict a query to a drive's versions of 1 to `max_bytes` bytes, and order them largest first."""
     # The owner condition is written as a range so that the owner stays part of the sort order. With "=", PostgreSQL may
     # sort using the version_size index instead, and read the larger files of all other drives.
@@ -70,7 +70,7 @@ def order_by_size(query: Any, owner_id: str, max_bytes: int) -> Any:
     return query.order_by(Version.owner_id.desc(), Version.size_bytes.desc())
 
 
-def live_files_query(principal: Principal, *columns: Any) -> Any:
+def live_files_query(principal: Principal, *columns: Any) -> Select:
     """Return a query for `columns` of the person's live files, each joined with its newest version.
 
     The caller must add a condition that restricts `Version` to the person's drive.

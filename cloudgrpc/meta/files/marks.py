@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import SQL
+from peewee import SQL, SelectBase
 
 from cloudgrpc.core.files.link_policy import INVITATION_PERMISSIONS
 from cloudgrpc.meta import prepared
@@ -52,7 +52,7 @@ def filter_public(entry_ids: Sequence[str], ancestry: Ancestry) -> set[str]:
 
 
 @prepared.rows(tuple[str, str])
-def _select_access(moment: int, ids: Sequence[str]) -> Any:
+def _select_access(moment: int, ids: Sequence[str]) -> SelectBase:
     is_direct = Link.entry.in_(ids) & Link.album.is_null()
     links = Link.select(Link.entry, Link.access).where(is_direct, is_unexpired(Link.until_at, moment))
     shares = Share.select(Share.entry, SQL("'share'")).where(Share.entry.in_(ids), audiences.share_has_audience(moment))

@@ -11,9 +11,9 @@ releases the hold. Counting a large folder takes a second or more, so the job do
 from __future__ import annotations
 
 from dataclasses import asdict, dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import JOIN, SQL, Case, fn
+from peewee import JOIN, SQL, Case, Expression, ModelInsert, ModelSelect, ModelUpdate, fn
 
 from cloudgrpc.core import jobs
 from cloudgrpc.core.accounts.notifications import ManyFilesDeleted, ManyFilesOverwritten, Notification
@@ -411,15 +411,15 @@ def _count_failed_overwrites(account_id: str, key_id: str, since_at: int) -> int
     return int(Entry.select(fn.COUNT(Entry.name.distinct())).where(is_file, Entry.name.in_(names)).scalar())
 
 
-def _is_device(account_id: str, key_id: str) -> Any:
+def _is_device(account_id: str, key_id: str) -> Expression:
     return (DeletingKey.account == account_id) & (DeletingKey.key_id == key_id)
 
 
-def _is_changed_by(account_id: str, key_id: str, since_at: int) -> Any:
+def _is_changed_by(account_id: str, key_id: str, since_at: int) -> Expression:
     return (FormerState.key_id == key_id) & (FormerState.account == account_id) & (FormerState.ended_at >= since_at)
 
 
-def _reports_query(account_id: str) -> Any:
+def _reports_query(account_id: str) -> ModelSelect[DeletingKey]:
     query = DeletingKey.select(
         DeletingKey.key_id,
         DeletingKey.device,
@@ -433,25 +433,25 @@ def _reports_query(account_id: str) -> Any:
 
 
 @prepared.rows(MassChange)
-def _list_reports(account_id: str) -> Any:
+def _list_reports(account_id: str) -> ModelSelect[DeletingKey]:
     return _reports_query(account_id)
 
 
 @prepared.rows(MassChange)
-def _open_reports(account_id: str) -> Any:
+def _open_reports(account_id: str) -> ModelSelect[DeletingKey]:
     is_trashed = moved_originals.is_trashed_by(DeletingKey.account, DeletingKey.key_id, DeletingKey.since_at)
     has_trash = fn.EXISTS(Entry.select(Entry.entry_id).where(is_trashed))
     return _reports_query(account_id).where((DeletingKey.overwritten_count >= BURST_ENTRIES) | has_trash)
 
 
 @prepared.rows(tuple[str, int])
-def _list_trashed_folders(account_id: str, key_id: str, since_at: int) -> Any:
+def _list_trashed_folders(account_id: str, key_id: str, since_at: int) -> ModelSelect[Entry]:
     query = Entry.select(Entry.entry_id, Entry.stamp)
     return query.where(moved_originals.is_trashed_by(account_id, key_id, since_at), Entry.kind == "folder")
 
 
 @prepared.rows(tuple[int, prepared.Sum])
-def _count_trashed_files(account_id: str, key_id: str, since_at: int) -> Any:
+def _count_trashed_files(account_id: str, key_id: str, since_at: int) -> ModelSelect[Entry]:
     """Return the number and total size of the files that were trashed on their own."""
     query = Entry.select(fn.COUNT(Entry.entry_id), fn.SUM(Version.size_bytes))
     query = query.join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
@@ -460,7 +460,7 @@ def _count_trashed_files(account_id: str, key_id: str, since_at: int) -> Any:
 
 
 @prepared.rows(tuple[int, prepared.Sum, prepared.Sum])
-def _count_overwritten(account_id: str, key_id: str, since_at: int) -> Any:
+def _count_overwritten(account_id: str, key_id: str, since_at: int) -> ModelSelect[Entry]:
     """Return the number of files still overwritten, how many have no replaced version left, and their bytes."""
     is_kept = (Version.version_id == FormerState.version_id) & (Version.entry == Entry.entry_id)
 
@@ -479,34 +479,34 @@ def _count_overwritten(account_id: str, key_id: str, since_at: int) -> Any:
 
 
 @prepared.row(str)
-def _get_session_client(session_id: str) -> Any:
+def _get_session_client(session_id: str) -> ModelSelect[Session]:
     return Session.select(Session.client).where(Session.session_id == session_id)
 
 
 @prepared.rows(tuple[int | None, int | None, int])
-def _select_device_state(account_id: str, key_id: str) -> Any:
+def _select_device_state(account_id: str, key_id: str) -> ModelSelect[DeletingKey]:
     query = DeletingKey.select(DeletingKey.began_at, DeletingKey.held_at, DeletingKey.counts_from_at)
     return query.where(_is_device(account_id, key_id))
 
 
 @prepared.rows(str)
-def _list_first_losses(account_id: str, key_id: str, since_at: int) -> Any:
+def _list_first_losses(account_id: str, key_id: str, since_at: int) -> ModelSelect[FormerState]:
     query = FormerState.select(FormerState.entry_id).distinct()
     return query.where(_is_changed_by(account_id, key_id, since_at), FormerState.is_loss).limit(BURST_ENTRIES)
 
 
 @prepared.number
-def _get_first_change_at(account_id: str, key_id: str, since_at: int) -> Any:
+def _get_first_change_at(account_id: str, key_id: str, since_at: int) -> ModelSelect[FormerState]:
     return FormerState.select(fn.MIN(FormerState.ended_at)).where(_is_changed_by(account_id, key_id, since_at))
 
 
 @prepared.change
-def _start_hold(account_id: str, key_id: str, held_at: int | None) -> Any:
+def _start_hold(account_id: str, key_id: str, held_at: int | None) -> ModelUpdate:
     return DeletingKey.update(held_at=held_at).where(_is_device(account_id, key_id))
 
 
 @prepared.deferred
-def _upsert_device(account_id: str, key_id: str, device: str, moment: int) -> Any:
+def _upsert_device(account_id: str, key_id: str, device: str, moment: int) -> ModelInsert:
     query = DeletingKey.insert(account=account_id, key_id=key_id, device=device, began_at=moment)
     return query.on_conflict(
         conflict_target=[DeletingKey.account, DeletingKey.key_id],

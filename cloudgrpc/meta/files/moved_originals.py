@@ -10,7 +10,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from peewee import Cast, fn
+from peewee import Cast, ModelSelect, fn
 
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.files import actors, tree
@@ -65,5 +65,5 @@ def is_trashed_by(account_id: Any, device_id: Any, since_at: Any) -> Any:
 
 
 @prepared.rows(str)
-def _list_marks(account_id: str, device_id: str, since_at: int) -> Any:
+def _list_marks(account_id: str, device_id: str, since_at: int) -> ModelSelect[Entry]:
     return Entry.select(Entry.trashed_by).distinct().where(is_trashed_by(account_id, device_id, since_at))

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Any, TypedDict
+from typing import TYPE_CHECKING, TypedDict
 
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.models import DATABASE
 from cloudgrpc.text.collation import sort_key
+
+if TYPE_CHECKING:
+    from peewee import ModelSelect
 
 PAGE = 2_000
 
@@ -37,7 +40,7 @@ def add_sort_keys() -> None:
 
 
 @prepared.rows(tuple[str, str])
-def _list_without_sort_key(after: str) -> Any:
+def _list_without_sort_key(after: str) -> ModelSelect[Entry]:
     query = Entry.select(Entry.entry_id, Entry.name)
     query = query.where(Entry.entry_id > after, Entry.sort_key == "", Entry.name != "")
     return query.order_by(Entry.entry_id).limit(PAGE)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass, fields
 from typing import TYPE_CHECKING, Any
 
-from peewee import Value, ValuesList, chunked, fn
+from peewee import ModelInsert, Value, ValuesList, chunked, fn
 
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.files import provenance
@@ -72,7 +72,7 @@ def add_uploaded(
     claimed_by: str,
     checksums: str,
     is_extra: bool,
-) -> Any:
+) -> ModelInsert:
     """Insert a version. Fails if the model has a column with no matching parameter."""
     values = locals()
     return Version.insert({field: values[field.column_name] for field in get_fields(Version)})

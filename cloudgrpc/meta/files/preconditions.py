@@ -6,7 +6,7 @@ Each list or preview comes with a token, which is a digest of what the action wo
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import PreconditionFailed
 from cloudgrpc.meta import prepared
@@ -16,6 +16,8 @@ from cloudgrpc.meta.files.models import Entry
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
+
+    from peewee import ModelSelect
 
     from cloudgrpc.meta.accounts.models import Account
 
@@ -79,5 +81,5 @@ def make_account_token(account: Account, root_stamp: int, fingerprint: str) -> s
 
 
 @prepared.rows(tuple[str, int])
-def _list_trashed_change_tokens(account_id: str) -> Any:
+def _list_trashed_change_tokens(account_id: str) -> ModelSelect[Entry]:
     return Entry.select(Entry.entry_id, Entry.stamp).where(Entry.account == account_id, Entry.trashed_at.is_null(False))

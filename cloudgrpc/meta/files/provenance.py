@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from peewee import fn
+from peewee import Expression, fn
 
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.files.models import Entry, Version
@@ -38,7 +38,7 @@ def get_original_for_copy(entry_id: str) -> Entry:
     return original
 
 
-def _has_owners_version(entry: Any, is_candidate: Any) -> Any:
+def _has_owners_version(entry: Any, is_candidate: Any) -> Expression:
     # `Version.is_foreign` doesn't say who wrote the content, because a new version inherits it with the mode.
     email = _Owner.select(_Owner.email).where(_Owner.account_id == entry.account)
     # The concatenation stops the database from using the author index, where every one of the owner's versions would

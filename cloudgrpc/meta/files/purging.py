@@ -10,7 +10,7 @@ from collections import defaultdict
 from functools import partial
 from typing import TYPE_CHECKING, Any, cast
 
-from peewee import Case, chunked, fn
+from peewee import Case, Expression, ModelDelete, ModelSelect, ModelUpdate, Select, chunked, fn
 
 from cloudgrpc.core import jobs
 from cloudgrpc.meta import prepared
@@ -157,7 +157,7 @@ def _delete_empty_folders(folders: Sequence[str]) -> int:
     return _delete_entries([folder_id for folder_id in folders if folder_id not in non_empty])
 
 
-def _select_extents() -> Any:
+def _select_extents() -> ModelSelect[Extent]:
     folder = Entry.alias("folder")
     kept_at = fn.COALESCE(Entry.kept_at, folder.select(folder.kept_at).where(folder.entry_id == Entry.parent))
     return (
@@ -165,16 +165,16 @@ def _select_extents() -> Any:
     )
 
 
-def _is_extent_at(version_id: str, position: int) -> Any:
+def _is_extent_at(version_id: str, position: int) -> Expression:
     return (Extent.version == version_id) & (Extent.position == position)
 
 
-def _is_extent_of_files(ids: Sequence[str]) -> Any:
+def _is_extent_of_files(ids: Sequence[str]) -> Expression:
     return Extent.version.in_(Version.select(Version.version_id).where(Version.entry.in_(ids)))
 
 
 @prepared.rows(tuple[str, str])
-def _lock_purged_roots(limit: int, owner_id: str) -> Any:
+def _lock_purged_roots(limit: int, owner_id: str) -> Select:
     query = Entry.select(Entry.entry_id, Entry.kind)
     query = query.where(Entry.purged_at.is_null(False), cast("Any", owner_id).in_(["", Entry.account]))
     query = query.where(Entry.kept_bytes.is_null(), Entry.entry_id.not_in(detached.select_entry_ids(jobs.DELETION)))
@@ -182,32 +182,32 @@ def _lock_purged_roots(limit: int, owner_id: str) -> Any:
 
 
 @prepared.rows(tuple[str, str])
-def _list_children(ids: Sequence[str], limit: int) -> Any:
+def _list_children(ids: Sequence[str], limit: int) -> ModelSelect[Entry]:
     return Entry.select(Entry.entry_id, Entry.kind).where(Entry.parent.in_(ids)).limit(limit)
 
 
 @prepared.rows(str)
-def _list_non_empty_folders(ids: Sequence[str]) -> Any:
+def _list_non_empty_folders(ids: Sequence[str]) -> ModelSelect[Entry]:
     return Entry.select(Entry.parent).distinct().where(Entry.parent.in_(ids))
 
 
 @prepared.rows(tuple[str, int, str, str, int | None])
-def _list_extents(ids: Sequence[str], limit: int) -> Any:
+def _list_extents(ids: Sequence[str], limit: int) -> ModelSelect[Extent]:
     return _select_extents().where(Version.entry.in_(ids)).limit(limit)
 
 
 @prepared.rows(str)
-def _list_version_ids(ids: Sequence[str], limit: int) -> Any:
+def _list_version_ids(ids: Sequence[str], limit: int) -> ModelSelect[Version]:
     return Version.select(Version.version_id).where(Version.entry.in_(ids)).limit(limit)
 
 
 @prepared.rows(str)
-def _lock_chunks(ids: Sequence[str]) -> Any:
+def _lock_chunks(ids: Sequence[str]) -> Select:
     return locked(Chunk.select(Chunk.chunk_id).where(Chunk.chunk_id.in_(ids)).order_by(Chunk.chunk_id))
 
 
 @prepared.change
-def _mark_released(moment: int, owner_id: str | None, ids: Sequence[str]) -> Any:
+def _mark_released(moment: int, owner_id: str | None, ids: Sequence[str]) -> ModelUpdate:
     """Start the grace period of the chunks that are now unused, and record `moment` for the others.
 
     A kept item may be the last user of a chunk that a copy of the file needed long after the item was deleted.
@@ -223,30 +223,30 @@ def _mark_released(moment: int, owner_id: str | None, ids: Sequence[str]) -> Any
 
 # The next two queries read the chunk IDs of extents that are about to be deleted.
 @prepared.rows(str)
-def _get_extent_chunk(version_id: str, position: int) -> Any:
+def _get_extent_chunk(version_id: str, position: int) -> Select:
     return locked(Extent.select(Extent.chunk).where(_is_extent_at(version_id, position)))
 
 
 @prepared.rows(str)
-def _list_file_chunks(ids: Sequence[str]) -> Any:
+def _list_file_chunks(ids: Sequence[str]) -> Select:
     return locked(Extent.select(Extent.chunk).where(_is_extent_of_files(ids)))
 
 
 @prepared.change
-def _delete_extent(version_id: str, position: int) -> Any:
+def _delete_extent(version_id: str, position: int) -> ModelDelete:
     return Extent.delete().where(_is_extent_at(version_id, position))
 
 
 @prepared.change
-def _delete_file_extents(ids: Sequence[str]) -> Any:
+def _delete_file_extents(ids: Sequence[str]) -> ModelDelete:
     return Extent.delete().where(_is_extent_of_files(ids))
 
 
 @prepared.change
-def _delete_versions(ids: Sequence[str]) -> Any:
+def _delete_versions(ids: Sequence[str]) -> ModelDelete:
     return Version.delete().where(Version.version_id.in_(ids))
 
 
 @prepared.change
-def _delete_entries(ids: Sequence[str]) -> Any:
+def _delete_entries(ids: Sequence[str]) -> ModelDelete:
     return Entry.delete().where(Entry.entry_id.in_(ids))

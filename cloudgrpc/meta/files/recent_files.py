@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections import defaultdict
 from contextlib import suppress
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, cast
 
-from peewee import SQL
+from peewee import SQL, ModelSelect
 
 from cloudgrpc.core.paging import count_fitting
 from cloudgrpc.core.sharing.consent import ACCEPTED
@@ -113,5 +113,5 @@ def _load_shared(principal: Principal, shared_rows: list[tuple[int, str, str]]) 
 
 
 @prepared.rows(str)
-def _filter_not_hidden(owner_id: str, ids: Sequence[str]) -> Any:
+def _filter_not_hidden(owner_id: str, ids: Sequence[str]) -> ModelSelect[Entry]:
     return Entry.select(Entry.entry_id).where(Entry.entry_id.in_(ids), file_search.is_not_hidden(owner_id))

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from functools import cached_property
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import fn
+from peewee import ModelSelect, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core import field_errors, jobs
@@ -436,7 +436,7 @@ def _apply_step(job: RewindJob, step: RewindStep, limits: DriveLimits) -> None:
 
 
 @prepared.exists
-def _has_changed_contents(entry_id: str, moment: int) -> Any:
+def _has_changed_contents(entry_id: str, moment: int) -> ModelSelect[Entry]:
     """Return whether anything but a rewind has added or changed a descendant of the entry since `moment`."""
     contents = tree.subtree_cte(Entry.parent == entry_id)
     is_changed = undo_log.is_changed_since(moment, counts_rewinds=False)
@@ -444,12 +444,12 @@ def _has_changed_contents(entry_id: str, moment: int) -> Any:
 
 
 @prepared.row(tuple[str | None, str, str | None])
-def _get_current_state(entry_id: str) -> Any:
+def _get_current_state(entry_id: str) -> ModelSelect[Entry]:
     return Entry.select(Entry.parent, Entry.name, Entry.version_id).where(Entry.entry_id == entry_id)
 
 
 @prepared.rows(str)
-def _list_new_photo_ids(account_id: str, moment: int) -> Any:
+def _list_new_photo_ids(account_id: str, moment: int) -> ModelSelect[Entry]:
     return (
         Entry.select(Entry.entry_id)
         .join(Media, on=(Media.version == Entry.version_id))
@@ -458,13 +458,13 @@ def _list_new_photo_ids(account_id: str, moment: int) -> Any:
 
 
 @prepared.rows(tuple[str, str])
-def _list_created_by_backup_keys(account_id: str, moment: int) -> Any:
+def _list_created_by_backup_keys(account_id: str, moment: int) -> ModelSelect[Entry]:
     query = Entry.select(Entry.entry_id, Entry.backup_folder_id)
     return query.where(Entry.account == account_id, Entry.created_at >= moment, Entry.backup_folder_id != "")
 
 
 @prepared.rows(tuple[str, int, prepared.Sum])
-def _sum_unchanged_files(account_id: str, moment: int) -> Any:
+def _sum_unchanged_files(account_id: str, moment: int) -> ModelSelect[Entry]:
     """Return, for each folder, the count and total size of its direct files unchanged since `moment`."""
     return (
         Entry.select(Entry.parent, fn.COUNT(Entry.entry_id), fn.SUM(Version.size_bytes))

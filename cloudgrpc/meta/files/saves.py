@@ -11,7 +11,7 @@ because a user of the web app or the shell takes each action on purpose.
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.files import saves as rules
@@ -46,6 +46,8 @@ from cloudgrpc.meta.webdav import properties
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+
+    from peewee import ModelSelect
 
     from cloudgrpc.meta.files.tree import AccessibleEntry, DriveLimits, Principal
 
@@ -409,5 +411,5 @@ def _list_newest_versions(file_id: str) -> list[Version]:
 
 
 @prepared.rows(int)
-def _list_newest_sizes(entry_id: str) -> Any:
+def _list_newest_sizes(entry_id: str) -> ModelSelect[Version]:
     return Version.select(Version.size_bytes).where(Version.entry == entry_id).order_by(Version.number.desc()).limit(2)

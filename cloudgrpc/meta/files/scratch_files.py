@@ -6,7 +6,7 @@ can skip the trash when it's deleted.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.core.files.saves import MAX_SAVE_DURATION_US, SaveLeftover, classify_leftover
@@ -22,6 +22,8 @@ from cloudgrpc.meta.sharing.models import Share
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from peewee import ModelDelete, ModelInsert, ModelSelect
+
     from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
 
 # The maximum number of versions to compare with one deleted file.
@@ -36,7 +38,7 @@ def mark(principal: Principal, file_id: str, name: str, placeholder_id: str = ""
 
 
 @prepared.change
-def unmark(file_id: str) -> Any:
+def unmark(file_id: str) -> ModelDelete:
     return ScratchFile.delete().where(ScratchFile.entry == file_id)
 
 
@@ -98,10 +100,10 @@ def _is_shared(file_id: str) -> bool:
 
 
 @prepared.row(tuple[str, str])
-def _find(entry_id: str) -> Any:
+def _find(entry_id: str) -> ModelSelect[ScratchFile]:
     return ScratchFile.select(ScratchFile.key_id, ScratchFile.placeholder_id).where(ScratchFile.entry == entry_id)
 
 
 @prepared.change
-def _insert(entry_id: str, key_id: str, placeholder_id: str) -> Any:
+def _insert(entry_id: str, key_id: str, placeholder_id: str) -> ModelInsert:
     return ScratchFile.insert(entry=entry_id, key_id=key_id, placeholder_id=placeholder_id)

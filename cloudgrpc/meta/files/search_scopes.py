@@ -7,9 +7,9 @@ from __future__ import annotations
 
 import json
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
-from peewee import SQL, NodeList
+from peewee import SQL, ColumnBase, NodeList
 
 from cloudgrpc.core.sharing.consent import ACCEPTED
 from cloudgrpc.meta.db import is_postgres
@@ -110,7 +110,7 @@ def load_hits(principal: Principal, matches: Sequence[FoundPath]) -> list[Search
     ]
 
 
-def is_one_of(column: Any, ids: Collection[str]) -> Any:
+def is_one_of(column: ColumnBase, ids: Collection[str]) -> ColumnBase:
     """Return `column IN ids` with a single parameter, because peewee is slow to compile thousands of them."""
     if is_postgres():
         return NodeList([column, SQL("= ANY(CAST(%s AS text[]))", ["{" + ",".join(ids) + "}"])])

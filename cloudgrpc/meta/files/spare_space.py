@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import Any
 
-from peewee import JOIN, fn
+from peewee import JOIN, ModelSelect, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts import eviction
@@ -90,28 +90,28 @@ def free(owner_id: str, limit: int, min_bytes: int | None = None) -> bool:
     return bool(chosen) and sum(item.size_bytes for item in chosen) < needed_bytes
 
 
-def _select_extra(*columns: Any) -> Any:
+def _select_extra(*columns: Any) -> ModelSelect[Version]:
     # CROSS JOIN makes SQLite start with the index on extra versions.
     return Version.select(*columns).join(Entry, JOIN.CROSS).where(Version.is_extra, Version.entry == Entry.entry_id)
 
 
-def _select_oldest_extra() -> Any:
+def _select_oldest_extra() -> ModelSelect[Version]:
     columns = Version.created_at.alias("ended_at"), Entry.entry_id, Version.version_id, Version.size_bytes
     return _select_extra(*columns, Entry.account.alias("owner_id")).order_by(Version.created_at, Version.number)
 
 
 @prepared.rows(FreeableItem)
-def _list_extra(owner_id: str) -> Any:
+def _list_extra(owner_id: str) -> ModelSelect[Version]:
     return _select_oldest_extra().where(Entry.account == owner_id)
 
 
 @prepared.rows(FreeableItem)
-def _list_all_extra(limit: int) -> Any:
+def _list_all_extra(limit: int) -> ModelSelect[Version]:
     return _select_oldest_extra().where(Version.size_bytes > 0).limit(limit)
 
 
 @prepared.rows(tuple[str, prepared.Sum])
-def _list_extra_excess() -> Any:
+def _list_extra_excess() -> ModelSelect[Version]:
     """Select by how much each account's extra versions exceed its unused quota, which is negative if they fit."""
     excess_bytes = fn.SUM(Version.size_bytes) + Account.used_bytes - Account.quota_bytes
     query = _select_extra(Account.account_id, excess_bytes).join(Account, JOIN.CROSS)

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import fn
+from peewee import ModelSelect, fn
 
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import quota
@@ -96,6 +96,6 @@ def get_breakdown(principal: Principal) -> StorageBreakdown:
 
 
 @prepared.number
-def _get_live_bytes(folder_id: str) -> Any:
+def _get_live_bytes(folder_id: str) -> ModelSelect[Entry]:
     """Return the size of the newest versions under a folder, excluding the current transaction's changes."""
     return Entry.select(fn.MAX(Entry.total_bytes)).where(Entry.entry_id == folder_id)

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from datetime import date, timedelta
 from typing import TYPE_CHECKING, Any
 
-from peewee import EXCLUDED, JOIN, fn
+from peewee import EXCLUDED, JOIN, ColumnBase, ModelDelete, ModelInsert, ModelSelect, Select, fn
 
 from cloudgrpc.core import jobs
 from cloudgrpc.core.clock import DAY_US
@@ -151,7 +151,7 @@ def _apply_delta(account_id: str, delta: DriveSums, sign: int) -> None:
     _drop_empty(account_id)
 
 
-def _group_entries(entries: Any, join: str) -> Any:
+def _group_entries(entries: Select, join: str) -> Select:
     """Extend a query that selects entry kinds so that it returns `_TotalsGroup` rows for the entries and versions."""
     is_newest = (Version.version_id == Entry.version_id).alias("is_newest")
     day = DAY.alias("day")
@@ -164,7 +164,7 @@ def _group_entries(entries: Any, join: str) -> Any:
     )
 
 
-def _group_descendants(roots: Any) -> Any:
+def _group_descendants(roots: ColumnBase) -> Select:
     return _group_entries(tree.select_entries(tree.subtree_cte(roots), Entry.kind), JOIN.LEFT_OUTER)
 
 
@@ -188,23 +188,23 @@ def _sum_detached(account_id: str) -> Any:
 
 
 @prepared.rows(_TotalsGroup)
-def _list_version_groups(ids: Sequence[str]) -> Any:
+def _list_version_groups(ids: Sequence[str]) -> Select:
     return _group_entries(Entry.select(Entry.kind), JOIN.INNER).where(Version.version_id.in_(ids))
 
 
 @prepared.rows(tuple[str, str, int, int])
-def _list_stored(account_id: str) -> Any:
+def _list_stored(account_id: str) -> ModelSelect[DriveTotal]:
     query = DriveTotal.select(DriveTotal.kind, DriveTotal.name, DriveTotal.item_count, DriveTotal.size_bytes)
     return query.where(DriveTotal.account == account_id, DriveTotal.item_count > 0)
 
 
 @prepared.change
-def _drop_empty(account_id: str) -> Any:
+def _drop_empty(account_id: str) -> ModelDelete:
     return DriveTotal.delete().where(DriveTotal.account == account_id, DriveTotal.item_count == 0)
 
 
 @prepared.change
-def _increment(account_id: str, kind: str, name: str, count: int, size: int) -> Any:
+def _increment(account_id: str, kind: str, name: str, count: int, size: int) -> ModelInsert:
     return DriveTotal.insert(account=account_id, kind=kind, name=name, item_count=count, size_bytes=size).on_conflict(
         conflict_target=[DriveTotal.account, DriveTotal.kind, DriveTotal.name],
         update={

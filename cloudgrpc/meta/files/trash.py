@@ -7,7 +7,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from peewee import JOIN, Value, fn
+from peewee import JOIN, ModelSelect, Value, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.files import paths
@@ -515,6 +515,6 @@ def _choose_name(entry: Entry, folder: AccessibleEntry, target: RestoreTarget) -
 
 
 @prepared.rows(tuple[str, str])
-def _list_trashed_before(before: int, limit: int) -> Any:
+def _list_trashed_before(before: int, limit: int) -> ModelSelect[Entry]:
     query = Entry.select(Entry.entry_id, Entry.account)
     return query.where(Entry.trashed_at < before).order_by(Entry.trashed_at).limit(limit)

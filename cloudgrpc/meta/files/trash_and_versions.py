@@ -8,7 +8,7 @@ from functools import lru_cache
 from itertools import accumulate, chain, islice
 from typing import TYPE_CHECKING, Any
 
-from peewee import SQL, Tuple, fn
+from peewee import SQL, Expression, ModelSelect, Tuple, fn
 
 from cloudgrpc.core.accounts import eviction
 from cloudgrpc.core.accounts.eviction import ContentKind, FileVersion, FreeableItem, Shortage
@@ -51,13 +51,13 @@ class _UsageCache:
     usage: TrashAndVersionUsage | None = None
 
 
-def is_freeable() -> Any:
+def is_freeable() -> Expression:
     """Return the SQL condition for versions that may be deleted automatically to free storage."""
     return ~Version.is_extra & ~covers_version()
 
 
 @prepared.rows(FileVersion)
-def list_freeable_versions(file_id: str) -> Any:
+def list_freeable_versions(file_id: str) -> ModelSelect[Version]:
     """Return a file's versions that may be deleted to free storage, oldest first."""
     later = Version.alias()
     later_count = later.select(fn.COUNT(later.number)).where(
@@ -141,7 +141,7 @@ def _get_cache_for_state(_owner_id: str, *_state: int) -> _UsageCache:
     return _UsageCache()
 
 
-def _is_freeable_trash(owner_id: str) -> Any:
+def _is_freeable_trash(owner_id: str) -> Expression:
     return (Entry.account == owner_id) & Entry.trashed_at.is_null(False) & ~covers_trash()
 
 
@@ -179,12 +179,12 @@ def _iter_previous_versions(owner_id: str) -> Iterator[FreeableItem]:
         count = 8 * count
 
 
-def _is_previous_version() -> Any:
+def _is_previous_version() -> Expression:
     return WAS_REPLACED & (Version.entry == Entry.entry_id) & (Version.version_id != Entry.version_id) & is_freeable()
 
 
 @prepared.number
-def _sum_version_bytes(owner_id: str) -> Any:
+def _sum_version_bytes(owner_id: str) -> ModelSelect[Entry]:
     return (
         Entry.select(fn.SUM(Version.size_bytes))
         .join(Version, on=_is_previous_version())
@@ -192,13 +192,13 @@ def _sum_version_bytes(owner_id: str) -> Any:
     )
 
 
-def _sum_version_bytes_below(deleted_at: Any, owner_id: str) -> Any:
+def _sum_version_bytes_below(deleted_at: Any, owner_id: str) -> ModelSelect[Entry]:
     deleted = tree.subtree_cte((Entry.account == owner_id) & deleted_at.is_null(False))
     return tree.select_entries(deleted, fn.SUM(Version.size_bytes)).join(Version, on=_is_previous_version())
 
 
 @prepared.rows(tuple[int, str, str, int])
-def _list_oldest_versions(owner_id: str, limit: int) -> Any:
+def _list_oldest_versions(owner_id: str, limit: int) -> ModelSelect[Entry]:
     """Return `FreeableItem` rows for previous versions that may be deleted to free storage, earliest replaced first."""
     later = Version.alias()
     is_later = (later.entry == Version.entry) & (later.number > Version.number)
@@ -215,17 +215,17 @@ def _list_oldest_versions(owner_id: str, limit: int) -> Any:
 # Every change to a drive records an event. The event's timestamp is needed too, because SQLite reuses IDs after a
 # rollback.
 @prepared.row(tuple[int, int, int])
-def _get_drive_state(owner_id: str) -> Any:
+def _get_drive_state(owner_id: str) -> ModelSelect[Event]:
     query = Event.select(Event.event_id, Event.at, Account.used_bytes)
     query = query.join(Account, on=(Account.account_id == Event.account_id))
     return query.where(Event.account_id == owner_id).order_by(Event.event_id.desc()).limit(1)
 
 
 @prepared.number
-def _sum_trashed_versions(owner_id: str) -> Any:
+def _sum_trashed_versions(owner_id: str) -> ModelSelect[Entry]:
     return _sum_version_bytes_below(Entry.trashed_at, owner_id)
 
 
 @prepared.number
-def _sum_purged_versions(owner_id: str) -> Any:
+def _sum_purged_versions(owner_id: str) -> ModelSelect[Entry]:
     return _sum_version_bytes_below(Entry.purged_at, owner_id)

@@ -10,7 +10,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Protocol
 
-from peewee import JOIN, Join, Value, fn
+from peewee import CTE, JOIN, ColumnBase, Join, ModelSelect, Select, Value, fn
 
 from cloudgrpc.core.files import paths
 from cloudgrpc.errors import (
@@ -263,14 +263,14 @@ class _AncestorRow:
     offer_id: str | None
 
 
-def select_entries(cte: Any, *columns: Any, by: Any = Entry.entry_id) -> Any:
+def select_entries(cte: Any, *columns: Any, by: Any = Entry.entry_id) -> ModelSelect[Entry]:
     """Select `columns` from the entries whose `by` column matches an `entry_id` in the recursive CTE `cte`."""
     # CROSS JOIN makes SQLite start with the CTE. Without it, SQLite 3.54 would scan the whole entry table.
     joined = Join(cte, Entry, JOIN.CROSS)
     return Entry.select(*columns).from_(joined).where(by == cte.c.entry_id).with_cte(cte)
 
 
-def _ancestors_cte(entry_id: str) -> Any:
+def _ancestors_cte(entry_id: str) -> CTE:
     """Return a recursive CTE of the entry and all its ancestors. `step` is 0 for the entry itself."""
     first = Entry.select(Entry.entry_id, Entry.parent, Value(0)).where(Entry.entry_id == entry_id)
     chain = first.cte("chain", recursive=True, columns=("entry_id", "parent_id", "step"))
@@ -284,7 +284,7 @@ def _ancestors_cte(entry_id: str) -> Any:
 
 
 @prepared.rows(_AncestorRow)
-def _list_ancestors(entry_id: str, email: str, moment: int) -> Any:
+def _list_ancestors(entry_id: str, email: str, moment: int) -> ModelSelect[Entry]:
     """Return an entry followed by its ancestors, with the data needed to check access.
 
     Each row includes its share with `email` and its ownership transfer, if they're active at `moment`. Callers that
@@ -327,26 +327,26 @@ def _list_ancestors(entry_id: str, email: str, moment: int) -> Any:
 
 
 @prepared.row(tuple[int | None])
-def _get_top_purged_at(entry_id: str) -> Any:
+def _get_top_purged_at(entry_id: str) -> ModelSelect[Entry]:
     """Return when the topmost entry in this entry's ancestor chain was permanently deleted."""
     chain = _ancestors_cte(entry_id)
     return select_entries(chain, Entry.purged_at).order_by(chain.c.step.desc()).limit(1)
 
 
 @prepared.deferred
-def _lock(account_id: str) -> Any:
+def _lock(account_id: str) -> Select:
     return locked(Account.select(Account.account_id).where(Account.account_id == account_id))
 
 
 @prepared.exists
-def _is_transferring(folder_id: str, moment: int) -> Any:
+def _is_transferring(folder_id: str, moment: int) -> ModelSelect[FolderOffer]:
     """Check whether the folder is being transferred to a new owner at the given time."""
     query = FolderOffer.select(FolderOffer.offer_id)
     return query.where(FolderOffer.entry == folder_id, FolderOffer.running_until_at > moment)
 
 
 @prepared.row(ChildEntry)
-def _find_child(parent_id: str, name_key: str) -> Any:
+def _find_child(parent_id: str, name_key: str) -> ModelSelect[Entry]:
     # The `trashed_at` condition is redundant, because it's only set on entries without a parent. However, it makes
     # SQLite use the index on live names instead of scanning the whole folder.
     is_match = (Entry.parent == parent_id) & (Entry.name_key == name_key) & Entry.trashed_at.is_null()
@@ -528,7 +528,7 @@ def path_bytes(name: str) -> int:
     return len(name.encode()) + 1
 
 
-def subtree_cte(roots: Any) -> Any:
+def subtree_cte(roots: ColumnBase) -> CTE:
     """Return a recursive CTE of the entries that match the condition `roots`, and all their descendants.
 
     The columns are entry_id, top_id (the entry that matched `roots`), kind and step (the depth below that entry).
@@ -555,7 +555,7 @@ def has_more_descendants_than(entry_ids: Sequence[str], limit: int) -> bool:
 
 
 @prepared.rows(int)
-def _count_descendants_per_batch(ids: Sequence[str], limit: int) -> Any:
+def _count_descendants_per_batch(ids: Sequence[str], limit: int) -> ModelSelect[Entry]:
     """Count up to `limit` descendants of these folders. Each batch of IDs produces one count."""
     descendants = subtree_cte(Entry.parent.in_(ids))
     limited = descendants.select(descendants.c.entry_id).limit(limit).cte("first_entries", columns=("entry_id",))
@@ -572,7 +572,7 @@ def measure_subtree(entry_id: str) -> tuple[int, int]:
     return int(height or 0), int(longest or 0)
 
 
-def sum_subtree_bytes(roots: Any) -> dict[str, int]:
+def sum_subtree_bytes(roots: ColumnBase) -> dict[str, int]:
     """Return the quota used by the file versions in each entry that matches the condition `roots`.
 
     The result is keyed by entry ID. Entries that contain no files may be omitted. Data replicated on several nodes is
@@ -590,7 +590,7 @@ def sum_subtree_bytes(roots: Any) -> dict[str, int]:
     return {top_id: int(total) for top_id, total in [*rows(own_bytes), *rows(descendant_bytes)]}
 
 
-def subfolders_cte(roots: Any) -> Any:
+def subfolders_cte(roots: ColumnBase) -> CTE:
     """Return a recursive CTE of the folders that match the condition `roots`, and all their subfolders.
 
     This is faster than `subtree_cte`, because there are few folders. The columns are entry_id, top_id (the folder that
@@ -608,7 +608,7 @@ def subfolders_cte(roots: Any) -> Any:
     return cte.union_all(recursive_term)
 
 
-def filter_live(query: Any, owner_id: str, root_id: str) -> Any:
+def filter_live(query: Select, owner_id: str, root_id: str) -> Select:
     """Exclude trashed and permanently deleted entries, and their descendants, from a query on one drive.
 
     Deleting an entry clears its parent, so this only has to walk the deleted folders rather than the whole drive. The
@@ -621,7 +621,7 @@ def filter_live(query: Any, owner_id: str, root_id: str) -> Any:
     return query.where(parent.is_null(False), parent.not_in(folders.select(folders.c.entry_id))).with_cte(folders)
 
 
-def text_bytes(text: Any) -> Any:
+def text_bytes(text: Any) -> ColumnBase:
     """Return the SQL expression for a string's length in UTF-8 bytes rather than characters."""
     return fn.OCTET_LENGTH(text) if is_postgres() else fn.LENGTH(text.cast("BLOB"))
 

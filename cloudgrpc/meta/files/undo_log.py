@@ -4,9 +4,9 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import JOIN, Case, Cast, Tuple, Value, fn
+from peewee import JOIN, Case, Cast, Expression, ModelDelete, ModelInsert, ModelSelect, ModelUpdate, Tuple, Value, fn
 
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files.rewind_planner import REWIND_DAYS
@@ -55,7 +55,7 @@ def load_timeline(account_id: str, root_id: str, start_at: int) -> DriveTimeline
     )
 
 
-def is_changed_since(moment: int, *, counts_rewinds: bool = True) -> Any:
+def is_changed_since(moment: int, *, counts_rewinds: bool = True) -> Expression:
     """Return a condition that is true if an `Entry` was created or changed at or after the given time.
 
     If `counts_rewinds` is False, changes made by a rewind are ignored.
@@ -95,7 +95,7 @@ def sweep(limit: int) -> int:
 @prepared.deferred
 def _insert_state(
     entry_id: str, key_id: str, moment: int, actor_id: str, backup_folder_id: str, *, is_loss: bool
-) -> Any:
+) -> ModelInsert:
     """Copy an entry's current parent, name and version to the undo log, as its state until the given time.
 
     `key_id` identifies the device making the change. `is_loss` is True if the change deletes or replaces content, which
@@ -127,13 +127,13 @@ def _insert_state(
 
 
 @prepared.change
-def _mark_as_rewind(account_id: str, moment: int) -> Any:
+def _mark_as_rewind(account_id: str, moment: int) -> ModelUpdate:
     query = FormerState.update(is_by_rewind=True)
     return query.where(FormerState.account == account_id, FormerState.ended_at >= moment)
 
 
 @prepared.rows(PreviousEntryState)
-def _select_previous_states(account_id: str, moment: int) -> Any:
+def _select_previous_states(account_id: str, moment: int) -> ModelSelect[FormerState]:
     """Return the states of a drive's entries that ended at or after the given time, oldest first.
 
     A state whose version no longer exists gets DELETED_VERSION, so that a rewind can list what it can't bring back.
@@ -167,7 +167,7 @@ def _select_previous_states(account_id: str, moment: int) -> Any:
 
 
 @prepared.rows(EntryState)
-def _select_current_states(account_id: str, moment: int) -> Any:
+def _select_current_states(account_id: str, moment: int) -> ModelSelect[Entry]:
     """Return the current state of all a drive's folders, and of files created or changed since a given time."""
     size_bytes = fn.COALESCE(Version.size_bytes, 0).alias("size_bytes")
     return (
@@ -183,26 +183,26 @@ def _select_current_states(account_id: str, moment: int) -> Any:
 
 
 @prepared.rows(str)
-def _select_changed(ids: Sequence[str], moment: int) -> Any:
+def _select_changed(ids: Sequence[str], moment: int) -> ModelSelect[FormerState]:
     return FormerState.select(FormerState.entry_id).where(
         FormerState.entry_id.in_(ids), FormerState.ended_at >= moment, ~FormerState.is_by_rewind
     )
 
 
 @prepared.row(tuple[str | None])
-def _get_previous_parent(entry_id: str, moment: int) -> Any:
+def _get_previous_parent(entry_id: str, moment: int) -> ModelSelect[FormerState]:
     query = FormerState.select(FormerState.parent_id)
     query = query.where(FormerState.entry_id == entry_id, FormerState.ended_at >= moment)
     return query.order_by(FormerState.ended_at).limit(1)
 
 
 @prepared.row(tuple[str | None])
-def _get_current_parent(entry_id: str) -> Any:
+def _get_current_parent(entry_id: str) -> ModelSelect[Entry]:
     return Entry.select(Entry.parent).where(Entry.entry_id == entry_id)
 
 
 @prepared.change
-def _sweep(before: int, limit: int) -> Any:
+def _sweep(before: int, limit: int) -> ModelDelete:
     key = (FormerState.entry_id, FormerState.ended_at)
     oldest = FormerState.select(*key).where(FormerState.ended_at < before).order_by(FormerState.ended_at).limit(limit)
     return FormerState.delete().where(Tuple(*key).in_(oldest))

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from itertools import pairwise
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import fn
+from peewee import ModelSelect, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts import eviction, item_limits
@@ -82,7 +82,7 @@ class VersionDeletionResult:
 
 
 @prepared.number
-def get_newest_number(file_id: str) -> Any:
+def get_newest_number(file_id: str) -> ModelSelect[Version]:
     """Return the number of the file's newest version."""
     query = Version.select(Version.number).join(Entry, on=(Entry.version_id == Version.version_id))
     return query.where(Entry.entry_id == file_id)
@@ -357,7 +357,7 @@ def prune_after_write(principal: Principal, owner_id: str, file_id: str, path: s
 
 
 @prepared.rows(StoredVersion)
-def _list_newest_first(owner_id: str, file_id: str) -> Any:
+def _list_newest_first(owner_id: str, file_id: str) -> ModelSelect[Version]:
     email = Account.select(Account.email).where(Account.account_id == owner_id)
     # `made_by` is "" for old versions, which date from when only owners could write.
     is_by_owner = ((Version.made_by == "") | Version.made_by.in_(email)).alias("is_by_owner")
@@ -438,13 +438,13 @@ def _get_visible_version(principal: Principal, file: AccessibleEntry, number: in
 
 
 @prepared.row(tuple[int, int, bool])
-def _find_version(file_id: str, version_id: str) -> Any:
+def _find_version(file_id: str, version_id: str) -> ModelSelect[Version]:
     query = Version.select(Version.number, Version.size_bytes, Version.is_extra)
     return query.where(Version.version_id == version_id, Version.entry == file_id)
 
 
 @prepared.rows(tuple[str, str | None])
-def _list_over_limit(after: str, last: str, keep: int) -> Any:
+def _list_over_limit(after: str, last: str, keep: int) -> ModelSelect[Version]:
     """Return the files in an ID range with more than `keep` versions. The owner ID is None for purged files."""
     # Use a subquery, because with a join PostgreSQL might scan all entries.
     owner = Entry.select(Entry.account).where(Entry.entry_id == Version.entry, Entry.purged_at.is_null())
@@ -458,5 +458,5 @@ def _list_over_limit(after: str, last: str, keep: int) -> Any:
 
 
 @prepared.rows(str)
-def _list_next_file_ids(after: str, limit: int) -> Any:
+def _list_next_file_ids(after: str, limit: int) -> ModelSelect[Version]:
     return Version.select(Version.entry).where(Version.entry > after).order_by(Version.entry).limit(limit)

@@ -12,7 +12,7 @@ from functools import reduce
 from operator import or_
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from peewee import JOIN, SQL, NodeList, Tuple
+from peewee import JOIN, SQL, ModelSelect, NodeList, Select, Tuple
 
 from cloudgrpc.core.files.search_words import MAX_WORDS
 from cloudgrpc.core.paging import count_fitting
@@ -128,7 +128,7 @@ def _find_folders_with_dates(owner_id: str, folder_ids: list[str], search_filter
     if search_filter.newer_than is None and search_filter.older_than is None:
         return None
 
-    def find_parents(query: Any) -> set[str] | None:
+    def find_parents(query: Select) -> set[str] | None:
         found = rows(query.limit(MAX_DATED_ENTRIES + 1))
         return {parent_id for (parent_id,) in found} if len(found) <= MAX_DATED_ENTRIES else None
 
@@ -216,7 +216,7 @@ def _check_candidates(
     return matches
 
 
-def _select_matching(search_filter: SearchFilter, *columns: Any) -> Any:
+def _select_matching(search_filter: SearchFilter, *columns: Any) -> ModelSelect[Entry]:
     # Both databases skip the join unless a criterion needs it.
     query = Entry.select(*columns).join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
     return query.where(file_search.build_condition(search_filter))

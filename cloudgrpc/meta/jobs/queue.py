@@ -14,7 +14,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from peewee import SQL, Value, fn
+from peewee import SQL, ColumnBase, Expression, ModelDelete, ModelInsert, ModelSelect, ModelUpdate, Select, Value, fn
 
 from cloudgrpc.core import jobs
 from cloudgrpc.meta import prepared
@@ -94,14 +94,16 @@ def schedule(kind: JobKind, subject: str, due_at: int, *, account_id: str) -> No
 
 
 @prepared.change
-def insert(kind: str, subject: str, *, account_id: str, version_id: str | None, priority: int, moment: int) -> Any:
+def insert(
+    kind: str, subject: str, *, account_id: str, version_id: str | None, priority: int, moment: int
+) -> ModelInsert:
     """Add a job that is known not to exist. Unlike `add`, this works with `prepared.batch_inserts`."""
     return _build_insert(kind, subject, account_id=account_id, version_id=version_id, priority=priority, moment=moment)
 
 
 def build_insert_for_rows(
     kind: JobKind, query: Any, moment: Any, *, subject: Any, priority: Any, account_id: Any = "", version_id: Any = None
-) -> Any:
+) -> ModelInsert:
     """Return a statement that adds a job for each row of `query`, skipping jobs that already exist.
 
     The arguments after `moment` are expressions over the query's tables. The query must have a WHERE clause.
@@ -162,7 +164,7 @@ def find_next_due_for_account(kind: JobKind, account_id: str) -> DueJob | None:
     return _find_first_due_for_account(kind.name, account_id, now())
 
 
-def select_first_due(kind_name: str, moment: int) -> Any:
+def select_first_due(kind_name: str, moment: int) -> ModelSelect[Job]:
     """Return a query for the first due job, with the columns of `DueJob`. Callers may add conditions."""
     # Adding 0 stops the database from using the `due_at` index, which would make it sort all due jobs.
     is_due = Job.due_at + SQL("0") <= moment
@@ -274,7 +276,7 @@ def copy_schedule(kind: JobKind, leader: str, subjects: Any) -> None:
 
 
 @prepared.rows(FailureCount)
-def count_failing() -> Any:
+def count_failing() -> ModelSelect[Job]:
     """Count the jobs that download a file and are still being retried after days of failures.
 
     The most frequent reason comes first.
@@ -328,7 +330,7 @@ def delete_outdated() -> None:
     Job.delete().where(limit_condition(Job, is_outdated)).execute()
 
 
-def is_given_up() -> Any:
+def is_given_up() -> Expression:
     """Return the SQL condition for given-up jobs. It lists every kind so that the `due_at` index is used."""
     return Job.kind.in_(list(jobs.KINDS)) & Job.due_at.is_null()
 
@@ -346,13 +348,13 @@ def _reschedule(attempt: JobAttempt, delay_us: int, failed_attempts: int, faults
     )
 
 
-def _matches_job(kind: str, subject: str) -> Any:
+def _matches_job(kind: str, subject: str) -> Expression:
     return (Job.kind == kind) & (Job.subject == subject)
 
 
 def _build_insert(
     kind: str, subject: str, *, account_id: str, version_id: str | None, priority: int, moment: int
-) -> Any:
+) -> ModelInsert:
     return Job.insert(
         kind=kind,
         subject=subject,
@@ -364,7 +366,7 @@ def _build_insert(
     )
 
 
-def _select_state(kind: str, subject: str) -> Any:
+def _select_state(kind: str, subject: str) -> ModelSelect[Job]:
     query = Job.select(
         Job.priority,
         Job.created_at,
@@ -381,14 +383,14 @@ def _select_state(kind: str, subject: str) -> Any:
 @prepared.change
 def _insert_unless_present(
     kind: str, subject: str, *, account_id: str, version_id: str | None, priority: int, moment: int
-) -> Any:
+) -> ModelInsert:
     return _build_insert(
         kind, subject, account_id=account_id, version_id=version_id, priority=priority, moment=moment
     ).on_conflict_ignore()
 
 
 @prepared.deferred
-def _schedule(kind: str, subject: str, *, account_id: str, moment: int, due_at: int) -> Any:
+def _schedule(kind: str, subject: str, *, account_id: str, moment: int, due_at: int) -> ModelInsert:
     """Insert a job that is due at `due_at`. If it already exists, restart it and clear its lease and failures."""
     insertion = Job.insert(kind=kind, subject=subject, account_id=account_id, created_at=moment, due_at=due_at)
     restarted = {
@@ -403,49 +405,49 @@ def _schedule(kind: str, subject: str, *, account_id: str, moment: int, due_at: 
 
 
 @prepared.change
-def _delete(kind: str, subject: str) -> Any:
+def _delete(kind: str, subject: str) -> ModelDelete:
     return Job.delete().where(_matches_job(kind, subject))
 
 
 @prepared.change
-def _delete_given_up(kind: str, subject: str, until_at: int) -> Any:
+def _delete_given_up(kind: str, subject: str, until_at: int) -> ModelDelete:
     return Job.delete().where(_matches_job(kind, subject), Job.given_up_at <= until_at)
 
 
 @prepared.row(JobState)
-def _get_state(kind: str, subject: str) -> Any:
+def _get_state(kind: str, subject: str) -> ModelSelect[Job]:
     return _select_state(kind, subject)
 
 
 @prepared.row(JobState)
-def _get_state_for_update(kind: str, subject: str) -> Any:
+def _get_state_for_update(kind: str, subject: str) -> Select:
     return locked(_select_state(kind, subject))
 
 
 @prepared.exists
-def _is_any_due(kind: str, moment: int) -> Any:
+def _is_any_due(kind: str, moment: int) -> ModelSelect[Job]:
     return Job.select(Job.due_at).where(Job.kind == kind, Job.due_at <= moment).order_by(Job.due_at).limit(1)
 
 
 @prepared.row(DueJob)
-def _find_first_due(kind: str, moment: int) -> Any:
+def _find_first_due(kind: str, moment: int) -> ModelSelect[Job]:
     return select_first_due(kind, moment)
 
 
 @prepared.row(DueJob)
-def _find_first_due_after_account(kind: str, account_id: str, moment: int) -> Any:
+def _find_first_due_after_account(kind: str, account_id: str, moment: int) -> ModelSelect[Job]:
     return select_first_due(kind, moment).where(Job.account_id > account_id)
 
 
 @prepared.row(DueJob)
-def _find_first_due_for_account(kind: str, account_id: str, moment: int) -> Any:
+def _find_first_due_for_account(kind: str, account_id: str, moment: int) -> ModelSelect[Job]:
     return select_first_due(kind, moment).where(Job.account_id == account_id)
 
 
 @prepared.change
 def _lease(
     kind: str, subject: str, lease_id: str, *, until_at: int, failed_attempts: int, faults: int, reason: str
-) -> Any:
+) -> ModelUpdate:
     query = Job.update(
         lease_id=lease_id, due_at=until_at, failed_attempts=failed_attempts, faults=faults, reason=reason
     )
@@ -453,29 +455,29 @@ def _lease(
 
 
 @prepared.change
-def _renew(kind: str, subject: str, lease_id: str, until_at: int) -> Any:
+def _renew(kind: str, subject: str, lease_id: str, until_at: int) -> ModelUpdate:
     return Job.update(due_at=until_at).where(_matches_job(kind, subject), Job.lease_id == lease_id)
 
 
 @prepared.change
 def _release(
     kind: str, subject: str, lease_id: str, *, due_at: int, failed_attempts: int, faults: int, reason: str
-) -> Any:
+) -> ModelUpdate:
     query = Job.update(lease_id=None, due_at=due_at, failed_attempts=failed_attempts, faults=faults, reason=reason)
     return query.where(_matches_job(kind, subject), Job.lease_id == lease_id)
 
 
 @prepared.rows(FailureCount)
-def _count_given_up(since_at: int) -> Any:
+def _count_given_up(since_at: int) -> ModelSelect[Job]:
     return _select_failure_counts(is_given_up() & (Job.given_up_at > since_at) & (Job.reason != ""))
 
 
-def _select_failure_counts(condition: Any) -> Any:
+def _select_failure_counts(condition: ColumnBase) -> ModelSelect[Job]:
     count = fn.COUNT(SQL("*"))
     query = Job.select(Job.kind, Job.reason, count.alias("count")).where(condition)
     return query.group_by(Job.kind, Job.reason).order_by(count.desc(), Job.reason)
 
 
 @prepared.exists
-def _has_given_up_until(until_at: int) -> Any:
+def _has_given_up_until(until_at: int) -> ModelSelect[Job]:
     return Job.select(Job.kind).where(is_given_up(), Job.given_up_at <= until_at).limit(1)

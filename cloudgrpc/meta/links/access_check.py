@@ -18,7 +18,7 @@ guest.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import ContentTakenDown, InvitationStopped, LinksSuspended
 from cloudgrpc.meta import prepared
@@ -33,6 +33,8 @@ from cloudgrpc.meta.sharing.models import Share, is_unexpired
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+
+    from peewee import ModelSelect
 
     from cloudgrpc.core.accounts.access_keys import KeyScope
     from cloudgrpc.meta.files.descriptions import File
@@ -196,24 +198,24 @@ def _get_streaming_payer(player: PlayerPrincipal, file: File) -> TrafficPayer:
 
 
 @prepared.exists
-def _has_joined_by_link(email: str) -> Any:
+def _has_joined_by_link(email: str) -> ModelSelect[Share]:
     return Share.select(Share.share_id).where(Share.email == email, Share.link_id != "")
 
 
 @prepared.rows(_HeldShare)
-def _list_current_shares(email: str, moment: int, entry_ids: Sequence[str]) -> Any:
+def _list_current_shares(email: str, moment: int, entry_ids: Sequence[str]) -> ModelSelect[Share]:
     is_active = ~Share.is_suspended & is_unexpired(Share.until_at, moment)
     query = Share.select(Share.account, Share.link_id)
     return query.where(Share.entry.in_(entry_ids), Share.email == email, is_active)
 
 
 @prepared.exists
-def _are_links_suspended(account_id: str) -> Any:
+def _are_links_suspended(account_id: str) -> ModelSelect[Account]:
     return Account.select(Account.account_id).where(Account.account_id == account_id, Account.are_links_suspended)
 
 
 @prepared.exists
-def _is_taken_down(link_id: str) -> Any:
+def _is_taken_down(link_id: str) -> ModelSelect[Report]:
     """Return whether an admin has taken a link down.
 
     This checks the report rather than the link, because the owner can delete the link, while the shares that it granted

@@ -10,7 +10,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from peewee import JOIN, Case, fn
+from peewee import JOIN, Case, ModelSelect, fn
 
 from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.core.backups.revocations import RevocationKind
@@ -295,7 +295,7 @@ def _add(principal: Principal, album_id: str, entry_ids: Sequence[str]) -> None:
         AlbumMember.insert_many(added[start : start + tree.IDS_PER_STATEMENT], columns).execute()
 
 
-def _select_members(*columns: Any) -> Any:
+def _select_members(*columns: Any) -> ModelSelect[AlbumMember]:
     query = AlbumMember.select(*columns).join(Entry)
     return query.join(Media, JOIN.LEFT_OUTER, on=(Media.version == Entry.version_id))
 

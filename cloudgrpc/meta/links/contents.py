@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import Missing
 from cloudgrpc.meta import prepared
@@ -16,6 +16,8 @@ from cloudgrpc.text.collation import sort_key
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+
+    from peewee import ModelSelect
 
     from cloudgrpc.meta.links.visits import VisitorPrincipal
 
@@ -63,7 +65,7 @@ def choose_cover(visitor: VisitorPrincipal, items: Sequence[LinkItem]) -> LinkIt
 
 
 @prepared.rows(str)
-def _filter_visible(owner_id: str, ids: Sequence[str]) -> Any:
+def _filter_visible(owner_id: str, ids: Sequence[str]) -> ModelSelect[Entry]:
     return Entry.select(Entry.entry_id).where(Entry.entry_id.in_(ids), hidden_filter.is_shown(owner_id))
 
 

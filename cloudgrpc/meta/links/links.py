@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import asdict, dataclass, fields, replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Unpack
 
-from peewee import JOIN
+from peewee import JOIN, ColumnBase, Expression, ModelSelect
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts import item_limits
@@ -31,7 +31,7 @@ from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.photos import video_copies
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
     from cloudgrpc.core.files.link_policy import LinkPolicy
     from cloudgrpc.core.nodes.peers import PeerInfo
@@ -180,7 +180,7 @@ def disable(principal: Principal, link_id: str) -> None:
     disable_row(Link.get_by_id(_get_owned(principal, link_id).link_id))
 
 
-def disable_for_key(account_id: str, key_id: str, **cause: Any) -> None:
+def disable_for_key(account_id: str, key_id: str, **cause: Unpack[events.EventCause]) -> None:
     """Disable the links that were created with an access key. The drive must be locked."""
     if _end_some((Link.account == account_id) & (Link.key_id == key_id), **cause) == ITEMS_PER_STEP:
         continuations.add(Step.DISABLE_KEY_LINKS, account_id, key_id, cause.get("operator", ""))
@@ -235,7 +235,7 @@ def list_all(link_filter: LinkFilter, after: Cursor | None, limit: int) -> tuple
     return _list_page(_build_condition(link_filter), after, limit)
 
 
-def select_with_owners() -> Any:
+def select_with_owners() -> ModelSelect[Link]:
     """Return a query for links with their `entry`, `account` and `album`."""
     query = Link.select(Link, Entry, Account, Album).join(Entry).switch(Link).join(Account)
     return query.switch(Link).join(Album, JOIN.LEFT_OUTER)
@@ -289,7 +289,7 @@ def _get_owned(principal: Principal, link_id: str) -> ListedLink:
     return links[0]
 
 
-def _build_condition(link_filter: LinkFilter) -> Any:
+def _build_condition(link_filter: LinkFilter) -> Expression:
     condition = (
         Link.account == users.find(link_filter.user).account_id if link_filter.user else Link.link_id.is_null(False)
     )
@@ -315,7 +315,7 @@ def _list_page(wanted: Any, after: Cursor | None, limit: int) -> tuple[list[List
     return listed[:count], (last.created_at, last.link_id) if last else None
 
 
-def _to_listed_links(link_rows: Sequence[Link]) -> list[ListedLink]:
+def _to_listed_links(link_rows: Collection[Link] | ModelSelect[Link]) -> list[ListedLink]:
     ancestry = Ancestry()
     moment = now()
     ancestry.load(link.entry_id for link in link_rows)
@@ -366,7 +366,7 @@ def _record_event(kind: type[kinds.LinkCreated], principal: Principal, link_id: 
     return link
 
 
-def _end_some(condition: Any, **cause: Any) -> int:
+def _end_some(condition: ColumnBase, **cause: Unpack[events.EventCause]) -> int:
     """Disable up to `ITEMS_PER_STEP` of the matching links, and return how many."""
     links = list(Link.select().where(condition).limit(ITEMS_PER_STEP))
     for link in links:
@@ -374,7 +374,7 @@ def _end_some(condition: Any, **cause: Any) -> int:
     return len(links)
 
 
-def disable_row(link: Link, peer: PeerInfo | None = None, operator: str = "") -> None:
+def disable_row(link: Link, **cause: Unpack[events.EventCause]) -> None:
     """Delete a link, and record an event and a revocation so that restoring a backup won't bring it back.
 
     If an admin disabled the link, `operator` and `peer` say who it was and where the request came from.
@@ -384,7 +384,7 @@ def disable_row(link: Link, peer: PeerInfo | None = None, operator: str = "") ->
     event = kinds.LinkDisabled(
         path=describe_target(link), link_id=link.link_id, entry_id=entry_id, is_invitation=is_invitation
     )
-    events.record(event, account_id=link.account_id, peer=peer, operator=operator)
+    events.record(event, account_id=link.account_id, **cause)
     link.delete_instance()
     revocations.record(RevocationKind.LINK, link.link_id)
     if link.album_id:

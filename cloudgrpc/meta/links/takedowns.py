@@ -8,9 +8,9 @@ are matched by size alone.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import Value
+from peewee import ModelInsert, ModelSelect, Value
 
 from cloudgrpc.errors import ContentTakenDown
 from cloudgrpc.meta import prepared
@@ -166,16 +166,16 @@ def matches(digest: str, blocked_digests: Sequence[str]) -> bool:
 
 
 @prepared.change
-def _block(account_id: str, link_id: str, size_bytes: int, digest: str) -> Any:
+def _block(account_id: str, link_id: str, size_bytes: int, digest: str) -> ModelInsert:
     insertion = TakenDown.insert(account=account_id, link_id=link_id, size_bytes=size_bytes, digest=digest)
     return insertion.on_conflict_ignore()
 
 
 @prepared.exists
-def _has_blocklist(account_id: str) -> Any:
+def _has_blocklist(account_id: str) -> ModelSelect[TakenDown]:
     return TakenDown.select(TakenDown.link_id).where(TakenDown.account == account_id)
 
 
 @prepared.rows(str)
-def _list_digests_by_size(account_id: str, size_bytes: int) -> Any:
+def _list_digests_by_size(account_id: str, size_bytes: int) -> ModelSelect[TakenDown]:
     return TakenDown.select(TakenDown.digest).where(TakenDown.account == account_id, TakenDown.size_bytes == size_bytes)

@@ -7,9 +7,9 @@ midnight: the row stores which day it belongs to, and a count from an earlier da
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import Case
+from peewee import Case, ColumnBase, ModelSelect
 
 from cloudgrpc.core.accounts.notifications import LinksPaused
 from cloudgrpc.core.clock import DAY_US
@@ -88,12 +88,12 @@ def list_busiest(user: str) -> list[AccountTraffic]:
     return [AccountTraffic(*row) for row in rows(query)]
 
 
-def _bytes_sent_on(day: int) -> Any:
+def _bytes_sent_on(day: int) -> ColumnBase:
     """Return the SQL expression for the bytes that an account has sent on `day`."""
     return Case(Account.link_day, [(day, Account.link_day_bytes)], 0)
 
 
 @prepared.row(tuple[int, int, int])
-def _get_counters(account_id: str) -> Any:
+def _get_counters(account_id: str) -> ModelSelect[Account]:
     query = Account.select(Account.quota_bytes, Account.link_day, Account.link_day_bytes)
     return query.where(Account.account_id == account_id)

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field, fields, replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import fn
+from peewee import ModelDelete, ModelInsert, ModelSelect, ModelUpdate, Select, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.rate_limit import per_hour
@@ -258,7 +258,7 @@ def _open(link: _LinkRow | None, *, is_operator: bool = False) -> OpenLink:
     )
 
 
-def _select_rows() -> Any:
+def _select_rows() -> ModelSelect[Link]:
     return select_with_owners().select(
         *(getattr(Link, term.name) for term in fields(LinkOptions)),
         *(Link.link_id, Link.account, Link.entry, Link.album),
@@ -270,38 +270,38 @@ def _select_rows() -> Any:
 
 
 @prepared.row(_LinkRow)
-def _get_by_digest(digest: str) -> Any:
+def _get_by_digest(digest: str) -> ModelSelect[Link]:
     return _select_rows().where(Link.digest == digest)
 
 
 @prepared.row(_LinkRow)
-def _get_by_id(link_id: str) -> Any:
+def _get_by_id(link_id: str) -> ModelSelect[Link]:
     return _select_rows().where(Link.link_id == link_id)
 
 
 @prepared.row(VisitorDownloadCount)
-def _find_download(link_id: str, visitor: str, since: int) -> Any:
+def _find_download(link_id: str, visitor: str, since: int) -> ModelSelect[LinkDownload]:
     query = LinkDownload.select(LinkDownload.downloads, LinkDownload.sent_bytes)
     return query.where(LinkDownload.link == link_id, LinkDownload.visitor == visitor, LinkDownload.began_at > since)
 
 
 @prepared.change
-def _count_visit(link_id: str, moment: int) -> Any:
+def _count_visit(link_id: str, moment: int) -> ModelUpdate:
     return Link.update(visits=Link.visits + 1, last_used_at=moment).where(Link.link_id == link_id)
 
 
 @prepared.change
-def _count_download(link_id: str, moment: int) -> Any:
+def _count_download(link_id: str, moment: int) -> ModelUpdate:
     return Link.update(downloads=Link.downloads + 1, last_used_at=moment).where(Link.link_id == link_id)
 
 
 @prepared.change
-def _delete_old_downloads(link_id: str, before: int) -> Any:
+def _delete_old_downloads(link_id: str, before: int) -> ModelDelete:
     return LinkDownload.delete().where(LinkDownload.link == link_id, LinkDownload.began_at < before)
 
 
 @prepared.exists
-def _lock(link_id: str) -> Any:
+def _lock(link_id: str) -> Select:
     return locked(Link.select(Link.link_id).where(Link.link_id == link_id))
 
 
@@ -328,7 +328,7 @@ def _find_resumable(link_id: str, fingerprint: VisitorFingerprint) -> dict[str, 
 
 
 @prepared.change
-def _record_download(link_id: str, visitor: str, content: str, sent_bytes: int, moment: int) -> Any:
+def _record_download(link_id: str, visitor: str, content: str, sent_bytes: int, moment: int) -> ModelInsert:
     """Create a visitor's row, or add a download and its bytes to the existing row and update its timestamp."""
     increments = {
         LinkDownload.downloads: LinkDownload.downloads + 1,

@@ -27,6 +27,8 @@ from cloudgrpc.meta.sharing.models import Share
 if TYPE_CHECKING:
     from collections.abc import Sequence, Set
 
+    from peewee import ModelSelect, SelectBase
+
     from cloudgrpc.meta.files.tree import AccessibleEntry
 
 # Recorded in place of a non-empty folder's ID. A backup may lack the folder but still have its contents in the link or
@@ -115,7 +117,7 @@ def _find_links_showing(entry_id: str) -> set[str]:
     return set(_list_links_to(path_ids)) if path_ids else set()
 
 
-def _select_links_to(entry_ids: Any) -> Any:
+def _select_links_to(entry_ids: Any) -> SelectBase:
     """Return a query for the links that show these entries, directly or as members of an album."""
     shows_files = Link.access != "drop"
     direct = Link.select(Link.link_id).where(Link.entry.in_(entry_ids), Link.album.is_null(), shows_files)
@@ -124,23 +126,23 @@ def _select_links_to(entry_ids: Any) -> Any:
 
 
 @prepared.rows(str)
-def _list_links_to(entry_ids: Sequence[str]) -> Any:
+def _list_links_to(entry_ids: Sequence[str]) -> SelectBase:
     return _select_links_to(entry_ids)
 
 
 @prepared.rows(str)
-def _list_links_inside(folder_id: str) -> Any:
+def _list_links_inside(folder_id: str) -> SelectBase:
     folders = tree.subfolders_cte(Entry.entry_id == folder_id)
     return _select_links_to(tree.select_entries(folders, Entry.entry_id, by=Entry.parent))
 
 
 @prepared.rows(str)
-def _filter_shared(entry_ids: Sequence[str]) -> Any:
+def _filter_shared(entry_ids: Sequence[str]) -> ModelSelect[Share]:
     return Share.select(Share.entry).where(Share.entry.in_(entry_ids))
 
 
 @prepared.rows(str)
-def _list_shared_inside(folder_id: str) -> Any:
+def _list_shared_inside(folder_id: str) -> ModelSelect[Share]:
     folders = tree.subfolders_cte(Entry.entry_id == folder_id)
     return Share.select(Share.entry).where(
         Share.entry.in_(tree.select_entries(folders, Entry.entry_id, by=Entry.parent))
@@ -148,15 +150,15 @@ def _list_shared_inside(folder_id: str) -> Any:
 
 
 @prepared.exists
-def _has_shares(account_id: str) -> Any:
+def _has_shares(account_id: str) -> ModelSelect[Share]:
     return Share.select(Share.share_id).where(Share.account == account_id)
 
 
 @prepared.exists
-def _has_links(account_id: str) -> Any:
+def _has_links(account_id: str) -> ModelSelect[Link]:
     return Link.select(Link.link_id).where(Link.account == account_id)
 
 
 @prepared.exists
-def _has_children(folder_id: str) -> Any:
+def _has_children(folder_id: str) -> ModelSelect[Entry]:
     return Entry.select(Entry.entry_id).where(Entry.parent == folder_id)

@@ -34,7 +34,7 @@ def take_sample() -> ActivitySample:
 
 
 @prepared.rows(tuple[Any, *tuple[Any, ...]])
-def _select_activity() -> Any:
+def _select_activity() -> Select:
     first_due_times = [Job.select(fn.MIN(Job.due_at)).where(Job.kind == kind) for kind in KINDS]
     fingerprint = [
         Event.select(fn.MAX(Event.event_id)),

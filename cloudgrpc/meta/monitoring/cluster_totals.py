@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import dataclass
-from typing import Any
 
-from peewee import fn
+from peewee import ModelSelect, fn
 
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.core.replication.placement import count_target_copies
@@ -98,7 +97,7 @@ def _compute_payment_totals() -> tuple[dict[str, int], dict[str, int]]:
 
 
 @prepared.rows(tuple[str, str, int, prepared.Sum])
-def _sum_by_state_and_currency() -> Any:
+def _sum_by_state_and_currency() -> ModelSelect[Payment]:
     real_amount = fn.SUM(Payment.amount_xaf).filter(IS_REAL_MONEY)
     query = Payment.select(Payment.state, Payment.currency, fn.COUNT(Payment.payment_id), real_amount)
     return query.group_by(Payment.state, Payment.currency)

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.monitoring.models import OverloadWarning
+
+if TYPE_CHECKING:
+    from peewee import ModelInsert, ModelSelect
 
 # All gateways share one row, because the alert doesn't say which gateway is overloaded.
 SINGLETON_ID = 1
@@ -23,12 +26,12 @@ def is_active() -> bool:
 
 
 @prepared.change
-def _warn_until(until_at: int) -> Any:
+def _warn_until(until_at: int) -> ModelInsert:
     return OverloadWarning.insert(warning_id=SINGLETON_ID, until_at=until_at).on_conflict(
         conflict_target=[OverloadWarning.warning_id], update={OverloadWarning.until_at: until_at}
     )
 
 
 @prepared.exists
-def _is_active(moment: int) -> Any:
+def _is_active(moment: int) -> ModelSelect[OverloadWarning]:
     return OverloadWarning.select(OverloadWarning.warning_id).where(OverloadWarning.until_at >= moment)

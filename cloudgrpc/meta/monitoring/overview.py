@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import SQL, Case, fn
+from peewee import SQL, Case, ColumnBase, ModelSelect, fn
 
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.meta.accounts import overcommit
@@ -130,7 +130,7 @@ def list_node_records() -> list[NodeRecord]:
     ]
 
 
-def _select_account_totals() -> Any:
+def _select_account_totals() -> ModelSelect[Account]:
     disabled = fn.COALESCE(fn.SUM(Case(None, [(Account.disabled_at.is_null(False), 1)], 0)), 0)
     return Account.select(
         fn.COUNT(Account.account_id),
@@ -150,7 +150,7 @@ def _count_payments_since(moment: int) -> dict[str, int]:
     return dict(rows(query.group_by(Payment.state)))
 
 
-def _sum_sales_since(moment: int, condition: Any) -> dict[str, int]:
+def _sum_sales_since(moment: int, condition: ColumnBase) -> dict[str, int]:
     completed = (Payment.state == PaymentState.COMPLETED) & (Payment.completed_at >= moment) & condition
     query = Payment.select(Payment.currency, fn.SUM(Payment.amount_xaf)).where(completed).group_by(Payment.currency)
     return {currency: int(amount) for currency, amount in rows(query)}

@@ -6,7 +6,7 @@ row is stored as an expired lease, because an active one would mean that a gatew
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 import msgspec
 from msgspec.structs import replace
@@ -15,6 +15,9 @@ from cloudgrpc.core.monitoring.task_errors import TaskError, TaskErrors
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.models import Lease
+
+if TYPE_CHECKING:
+    from peewee import ModelSelect
 
 PREFIX = "task errors: "
 
@@ -80,5 +83,5 @@ def _write(key: str, record: TaskErrors) -> None:
 
 
 @prepared.rows(tuple[str, str])
-def _select_records() -> Any:
+def _select_records() -> ModelSelect[Lease]:
     return Lease.select(Lease.name, Lease.holder).where(Lease.name.startswith(PREFIX))

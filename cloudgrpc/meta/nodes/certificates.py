@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
-from peewee import fn
+from peewee import ColumnBase, ModelDelete, ModelSelect, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.backups.revocations import RevocationKind
@@ -135,7 +135,7 @@ def is_last_used(serial: str) -> bool:
     return Certificate.select().where(Certificate.serial == serial, ~is_replaced).exists()
 
 
-def _has_successor() -> Any:
+def _has_successor() -> ColumnBase:
     later = Certificate.alias()
     return fn.EXISTS(
         later.select().where(later.node_id == Certificate.node_id, later.issued_at > Certificate.issued_at)
@@ -274,7 +274,7 @@ def list_revoked_serials() -> list[str]:
 
 
 @prepared.rows(str)
-def _list_revoked_serials(expires_after: int) -> Any:
+def _list_revoked_serials(expires_after: int) -> ModelSelect[Certificate]:
     is_listed = Certificate.revoked_at.is_null(False) & (Certificate.expires_at > expires_after)
     return Certificate.select(Certificate.serial).where(is_listed).order_by(Certificate.expires_at)
 
@@ -344,7 +344,7 @@ def delete_expired() -> None:
 
 
 @prepared.change
-def _delete_expired_certificates(before: int, rejoins_after: int) -> Any:
+def _delete_expired_certificates(before: int, rejoins_after: int) -> ModelDelete:
     is_outdated = (Certificate.expires_at < rejoins_after) & _has_successor()
     return Certificate.delete().where(
         Certificate.expires_at < before, Certificate.revoked_at.is_null(False) | is_outdated
@@ -352,5 +352,5 @@ def _delete_expired_certificates(before: int, rejoins_after: int) -> Any:
 
 
 @prepared.change
-def _delete_expired_invites(before: int) -> Any:
+def _delete_expired_invites(before: int) -> ModelDelete:
     return Invite.delete().where(Invite.expires_at < before)

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import SQL, fn
+from peewee import SQL, ColumnBase, ModelSelect, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.replication.placement import count_target_copies
@@ -266,7 +266,7 @@ def request_repair(operator: str, *, is_immediate: bool) -> None:
     events.record(kinds.RepairRequested(now=is_immediate), operator=operator)
 
 
-def _lock_node(node_id: str) -> Any:
+def _lock_node(node_id: str) -> Node:
     """Lock and return a node's row. Raises: NodeUnknown."""
     node = locked(Node.select().where(Node.node_id == tree.replace_nul(node_id))).first()
     if node is None:
@@ -322,7 +322,7 @@ def _calculate_loss(node_id: str) -> NodeRemovalLoss:
     )
 
 
-def _select_last_copies(node_id: str) -> Any:
+def _select_last_copies(node_id: str) -> ModelSelect[Copy]:
     """Return a query for the node's copies of needed chunks that have no good copy on another node.
 
     This includes bad copies, which may still be readable.
@@ -331,7 +331,7 @@ def _select_last_copies(node_id: str) -> Any:
     return Copy.select().join(Chunk).where((Copy.node == node_id) & is_needed & ~_is_good_elsewhere(node_id))
 
 
-def _is_good_elsewhere(node_id: str, *node_conditions: Any) -> Any:
+def _is_good_elsewhere(node_id: str, *node_conditions: ColumnBase) -> ColumnBase:
     other = Copy.alias()
     trusted = Node.select(Node.node_id).where(Node.node_id != node_id, Node.distrusted_at.is_null(), *node_conditions)
     # The concatenation stops SQLite from running a separate search for each node.
@@ -339,7 +339,7 @@ def _is_good_elsewhere(node_id: str, *node_conditions: Any) -> Any:
     return fn.EXISTS(other.select().where(other.chunk == Copy.chunk, other.state == "good", is_trusted))
 
 
-def _select_lost_files(node_id: str) -> Any:
+def _select_lost_files(node_id: str) -> ModelSelect[Copy]:
     extents = (
         _select_last_copies(node_id).select(Version.entry).join(Extent, on=(Extent.chunk == Copy.chunk) & IS_CONTENT)
     )
@@ -354,5 +354,5 @@ def _exclude_purged(entry_ids: list[str]) -> list[str]:
 
 
 def _describe_file(entry_id: str) -> str:
-    entry = Entry.select(Account.email).join(Account).where(Entry.entry_id == entry_id).tuples().first()
-    return f"{entry[0]}: {tree.get_owner_path(entry_id)}"
+    email = Entry.select(Account.email).join(Account).where(Entry.entry_id == entry_id).scalar()
+    return f"{email}: {tree.get_owner_path(entry_id)}"

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import Cast, fn
+from peewee import Cast, ModelInsert, ModelSelect, ModelUpdate, Select, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.nodes import absences, problems
@@ -343,7 +343,7 @@ def list_nodes() -> list[NodeState]:
 
 
 @prepared.number
-def get_pool_capacity() -> Any:
+def get_pool_capacity() -> ModelSelect[Node]:
     return Node.select(fn.COALESCE(fn.SUM(Node.capacity_bytes), 0))
 
 
@@ -388,7 +388,7 @@ def has_other_staying_node(node_id: str) -> bool:
 
 
 @prepared.exists
-def is_readmitted(instance_id: str) -> Any:
+def is_readmitted(instance_id: str) -> ModelSelect[RemovedNode]:
     return RemovedNode.select().where(RemovedNode.instance_id == instance_id, RemovedNode.is_readmitted)
 
 
@@ -530,7 +530,7 @@ _ONLINE: Columns = {Node.is_online: True, Node.is_unreachable: False, Node.offli
 
 
 @prepared.change
-def _update_answered_at(node_id: str, instance_id: str, moment: int) -> Any:
+def _update_answered_at(node_id: str, instance_id: str, moment: int) -> ModelUpdate:
     query = Node.update(answered_at=moment)
     return query.where((Node.node_id == node_id) & (Node.instance_id == instance_id) & ~Node.is_unreachable)
 
@@ -539,7 +539,7 @@ def _update_answered_at(node_id: str, instance_id: str, moment: int) -> Any:
 @prepared.change
 def _save_routine_heartbeat(
     node_id: str, instance_id: str, moment: int, used_bytes: int, chunk_count: int, *, machine: str, offered_bytes: int
-) -> Any:
+) -> ModelUpdate:
     return Node.update(used_bytes=used_bytes, chunk_count=chunk_count, last_heartbeat_at=moment).where(
         (Node.node_id == node_id) & (Node.instance_id == instance_id) & Node.is_online & ~Node.is_read_only,
         Node.machine == machine,
@@ -548,45 +548,45 @@ def _save_routine_heartbeat(
 
 
 @prepared.rows(tuple[str, int])
-def _list_unexpired_leases(moment: int) -> Any:
+def _list_unexpired_leases(moment: int) -> ModelSelect[Lease]:
     return Lease.select(Lease.name, Lease.until_at).where(Lease.until_at >= moment)
 
 
 @prepared.rows(tuple[str, str])
-def _list_lease_holders() -> Any:
+def _list_lease_holders() -> ModelSelect[Lease]:
     return Lease.select(Lease.name, Lease.holder)
 
 
 @prepared.change
-def _create_lease(name: str, holder: str) -> Any:
+def _create_lease(name: str, holder: str) -> ModelInsert:
     return Lease.insert(name=name, holder=holder, until_at=0).on_conflict_ignore()
 
 
 @prepared.change
-def _take_lease(name: str, holder: str, moment: int, until_at: int) -> Any:
+def _take_lease(name: str, holder: str, moment: int, until_at: int) -> ModelUpdate:
     query = Lease.update(holder=holder, until_at=until_at)
     return query.where((Lease.name == name) & ((Lease.holder == holder) | (Lease.until_at < moment)))
 
 
 @prepared.row(Node)
-def _lock_node(node_id: str) -> Any:
+def _lock_node(node_id: str) -> Select:
     return locked(Node.select().where(Node.node_id == node_id))
 
 
 @prepared.exists
-def _is_removed(instance_id: str) -> Any:
+def _is_removed(instance_id: str) -> ModelSelect[RemovedNode]:
     return RemovedNode.select().where(RemovedNode.instance_id == instance_id, ~RemovedNode.is_readmitted)
 
 
 @prepared.rows(tuple[str, int])
-def _lock_silent_nodes(before: int) -> Any:
+def _lock_silent_nodes(before: int) -> Select:
     return locked(
         Node.select(Node.node_id, Node.last_heartbeat_at).where(Node.is_online, Node.last_heartbeat_at < before)
     )
 
 
 @prepared.rows(NodeState)
-def _list_node_rows(moment: int) -> Any:
+def _list_node_rows(moment: int) -> ModelSelect[Node]:
     other = Node.alias()
     machine = fn.NULLIF(Node.machine, "")
     named = other.select(fn.MIN(other.zone)).where(other.machine == machine, other.zone != "")
@@ -596,11 +596,11 @@ def _list_node_rows(moment: int) -> Any:
 
 
 @prepared.rows(str)
-def _list_inventoried_before(before: int) -> Any:
+def _list_inventoried_before(before: int) -> ModelSelect[Node]:
     is_due = Node.inventory_at.is_null() | (Node.inventory_at < before) | Node.inventory_asked_at.is_null(False)
     return Node.select(Node.node_id).where(Node.is_online, is_due)
 
 
 @prepared.row(tuple[int, str])
-def _lock_inventory(node_id: str) -> Any:
+def _lock_inventory(node_id: str) -> Select:
     return locked(Node.select(Node.is_collecting, Node.instance_id).where(Node.node_id == node_id))

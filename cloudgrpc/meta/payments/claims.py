@@ -12,10 +12,10 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from decimal import Decimal
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
-from peewee import SQL, fn
+from peewee import SQL, Expression, ModelSelect, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.notifications import ClaimRejected
@@ -378,7 +378,7 @@ def list_stale_orders(currency: str, limit: int) -> list[str]:
 
 
 @prepared.rows(str)
-def _list_stale_orders(created_before: int, currency: str, limit: int) -> Any:
+def _list_stale_orders(created_before: int, currency: str, limit: int) -> ModelSelect[Payment]:
     has_expired = Payment.created_at < created_before
     is_stale = (Payment.state == PaymentState.PENDING) & (has_expired | (Payment.currency != currency))
     return Payment.select(Payment.payment_id).where(IS_OPEN_TRANSFER & is_stale).limit(limit)
@@ -442,7 +442,7 @@ def _cancel_other_order(payment: Payment) -> None:
         cancel_order(other.payment_id)
 
 
-def _is_sibling_payment(payment: Payment) -> Any:
+def _is_sibling_payment(payment: Payment) -> Expression:
     return (Payment.account_id == payment.account_id) & (Payment.payment_id != payment.payment_id)
 
 

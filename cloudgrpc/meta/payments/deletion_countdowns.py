@@ -8,9 +8,9 @@ nothing until its owner has read a warning in the web app or another app.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import SQL, fn
+from peewee import SQL, Expression, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts import eviction
@@ -123,7 +123,7 @@ def _is_unused(account_id: str) -> bool:
     return Account.select().where(Account.account_id == account_id, overcommit.is_idle(now() - IN_USE_US)).exists()
 
 
-def _build_account_condition(kind: str, days: float, free_bytes: int) -> Any:
+def _build_account_condition(kind: str, days: float, free_bytes: int) -> Expression:
     """Return the SQL condition that matches accounts subject to this kind of countdown.
 
     For IDLE, the account must be empty, have nothing shared with it, have only free storage (up to `free_bytes`), and

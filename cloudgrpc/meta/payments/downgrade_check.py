@@ -17,6 +17,8 @@ from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
 from cloudgrpc.meta.payments.models import Payment, Voucher
 
 if TYPE_CHECKING:
+    from peewee import ModelSelect
+
     from cloudgrpc.meta.models import Table
 
 # The migration that added transfers, gifts and currencies, and the columns that it added.
@@ -85,6 +87,6 @@ def count() -> IncompatibleSaleCounts:
     )
 
 
-def _select_gift_redemptions() -> Any:
+def _select_gift_redemptions() -> ModelSelect[Voucher]:
     """Return a query for the IDs of the payments that redeemed gifts."""
     return Voucher.select(Voucher.payment_id).where(Voucher.purchase_id != "")

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from peewee import (
     BigIntegerField,
     BooleanField,
     CompositeKey,
+    Expression,
     ForeignKeyField,
     IntegerField,
     TextField,
@@ -112,7 +111,7 @@ class Payment(Table):
 IS_REAL_MONEY = Payment.mode.in_(REAL_MODES)
 
 
-def is_test_sale(campay_mode: str) -> Any:
+def is_test_sale(campay_mode: str) -> Expression:
     """Match the test payments that reports show beside the revenue. There are none once Campay leaves test mode."""
     return (Payment.mode == campay_mode) & ~IS_REAL_MONEY
 

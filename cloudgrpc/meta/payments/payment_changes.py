@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import json
-from typing import TYPE_CHECKING, Any, TypedDict, Unpack
+from typing import TYPE_CHECKING, TypedDict, Unpack
 
 from cloudgrpc.catalogue import Entry
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.payments.models import Payment
 
 if TYPE_CHECKING:
+    from peewee import ColumnBase
+
     from cloudgrpc.core.event_kinds import PaymentEvent
     from cloudgrpc.core.nodes.peers import PeerInfo
 
@@ -43,7 +45,7 @@ class PaymentUpdate(TypedDict, total=False):
 
 def change(
     payment_id: str,
-    condition: Any,
+    condition: ColumnBase,
     kind: type[PaymentEvent],
     *,
     peer: PeerInfo | None = None,

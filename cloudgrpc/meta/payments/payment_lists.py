@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import dataclass
-from typing import Any
 
-from peewee import SQL, Case, fn
+from peewee import SQL, Case, ColumnBase, Expression, fn
 
 from cloudgrpc.core.payments import transaction_ids
 from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
@@ -41,7 +40,7 @@ class PaymentListFilter:
     # A reference from either Campay or the mobile network.
     reference: str = ""
 
-    def build_condition(self) -> Any:
+    def build_condition(self) -> Expression:
         clause = Payment.payment_id != ""
         if self.account_id:
             clause &= Payment.account_id == self.account_id
@@ -152,7 +151,7 @@ def calculate_totals(payment_filter: PaymentListFilter, currency: str, campay_mo
     )
 
 
-def _compute_daily_totals(condition: Any) -> dict[int, tuple[int, int]]:
+def _compute_daily_totals(condition: ColumnBase) -> dict[int, tuple[int, int]]:
     """Return each day's revenue and number of completed payments, excluding refunded and free ones."""
     completed = condition & (Payment.state == PaymentState.COMPLETED) & (Payment.amount_xaf > 0)
     # Integer division rounds down to the start of the day. Don't use %, which peewee translates to LIKE.

@@ -7,9 +7,9 @@ Each change is a single conditional UPDATE that records its event in the same tr
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import Case
+from peewee import Case, ColumnBase, Expression, ModelSelect
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core import field_errors
@@ -535,7 +535,7 @@ def _find_open(caller: Caller, order: PaymentOrder) -> Payment | None:
     return None if payment and fail_if_unsent(payment.payment_id) else payment
 
 
-def is_same_product(tier_id: str, *, is_gift: bool) -> Any:
+def is_same_product(tier_id: str, *, is_gift: bool) -> Expression:
     """Return an SQL condition for payments that buy the same thing. A customer can only have one open per mode.
 
     It excludes gifts whose transfer the customer has reported as sent (which sets `transaction_key`), so that someone
@@ -551,12 +551,12 @@ def _is_reference_taken(reference: str) -> bool:
     return bool(rows(Payment.select(Payment.payment_id).where(Payment.reference == reference)))
 
 
-def state_unless_cancelled(state: PaymentState) -> Any:
+def state_unless_cancelled(state: PaymentState) -> ColumnBase:
     """Return an SQL expression that sets a payment to `state`, but leaves a cancelled payment cancelled."""
     return Case(None, [(Payment.state == PaymentState.CANCELLED, PaymentState.CANCELLED)], state)
 
 
 @prepared.exists
-def _is_any_due(current_time: int) -> Any:
+def _is_any_due(current_time: int) -> ModelSelect[Payment]:
     """Check whether any payment is due to be polled. This is cheap enough for every maintenance run."""
     return Payment.select(Payment.payment_id).where(Payment.look_at <= current_time).limit(1)

@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any
 
-from peewee import Case, fn
+from peewee import Case, ModelInsert, ModelSelect, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.notifications import PlanExpiredNotification, PlanExpiring
@@ -25,7 +24,7 @@ from cloudgrpc.meta.payments.models import Payment, Plan, StorageGrant
 
 
 @prepared.rows(str)
-def _select_due(moment: int, limit: int) -> Any:
+def _select_due(moment: int, limit: int) -> ModelSelect[Plan]:
     return Plan.select(Plan.account).where(Plan.check_at <= moment).limit(limit)
 
 
@@ -207,7 +206,7 @@ def qualifies_for_extension(payment: Payment) -> bool:
 
 
 @prepared.change
-def _create(account_id: str) -> Any:
+def _create(account_id: str) -> ModelInsert:
     return Plan.insert(account=account_id).on_conflict_ignore()
 
 

@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from dataclasses import dataclass
-from typing import Any
 
-from peewee import fn
+from peewee import ColumnBase, fn
 
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.units import format_rfc3339
@@ -68,7 +67,7 @@ def build(free_bytes: int, campay_mode: str = "") -> ShopReport:
     )
 
 
-def _compute_monthly_totals(condition: Any) -> dict[tuple[str, str], Counter[str]]:
+def _compute_monthly_totals(condition: ColumnBase) -> dict[tuple[str, str], Counter[str]]:
     """Total the revenue, payments, fees and refunds by UTC month and currency, e.g. ("2026-03", "KES").
 
     A refunded payment stays in its original month's revenue, and the refund counts in the month it was made.
@@ -96,6 +95,6 @@ def _count_renewals(moment: int) -> tuple[int, int]:
     return expired.count(), expired.where(fn.EXISTS(renewal.where(later.refunded_at.is_null()))).count()
 
 
-def _sum_accounts(condition: Any) -> AccountGroupTotals:
+def _sum_accounts(condition: ColumnBase) -> AccountGroupTotals:
     sums = Account.select(fn.COUNT(Account.account_id), fn.SUM(Account.quota_bytes), fn.SUM(Account.used_bytes))
     return AccountGroupTotals(*(int(value or 0) for value in rows(sums.where(Account.root_id != "", condition))[0]))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.core.payments.incoming import payer_numbers
 from cloudgrpc.core.payments.incoming.matching import MAX_PREPAYMENT_US
@@ -17,6 +17,8 @@ from cloudgrpc.meta.payments.models import IncomingTransaction, Payment
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
+
+    from peewee import ColumnBase
 
     from cloudgrpc.core.payments.incoming.transactions import ReportedTransaction
 
@@ -77,7 +79,7 @@ def _list_unclaimed(orders: list[OpenOrder], limit: int | None = None) -> list[R
     return _select_unclaimed(is_recent, limit)
 
 
-def _select_unclaimed(condition: Any, limit: int | None) -> list[ReportedTransaction]:
+def _select_unclaimed(condition: ColumnBase, limit: int | None) -> list[ReportedTransaction]:
     claimed = Payment.select(Payment.transaction_key).where(
         claims.IS_OPEN_CLAIM, Payment.transaction_key.is_null(False)
     )

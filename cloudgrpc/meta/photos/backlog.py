@@ -8,7 +8,7 @@ machine.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.core.jobs import CRASHED, PREVIEW, VIDEO_COPY
 from cloudgrpc.core.photos.media import POSITIONS
@@ -26,6 +26,8 @@ from cloudgrpc.meta.replication.models import Chunk
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+
+    from peewee import Expression, ModelSelect, ModelUpdate, Select
 
     from cloudgrpc.meta.encryption.plain_data import EncryptedChunk
 
@@ -231,36 +233,36 @@ def _stop_waiting(version_id: str, needs: str = "") -> None:
         _set_state_if_waiting(version_id, state="unsupported" if needs else "failed", needs=needs)
 
 
-def _is_waiting(version_id: str) -> Any:
+def _is_waiting(version_id: str) -> Expression:
     return (Media.version == version_id) & (Media.state == "waiting")
 
 
 @prepared.row(tuple[str, str])
-def _lock_if_waiting(version_id: str) -> Any:
+def _lock_if_waiting(version_id: str) -> Select:
     return locked(Media.select(Media.account_id, Media.kind).where(_is_waiting(version_id)))
 
 
 @prepared.rows(tuple[str, str, int])
-def _get_version_details(version_id: str) -> Any:
+def _get_version_details(version_id: str) -> ModelSelect[Version]:
     query = Version.select(Entry.entry_id, Entry.name, Version.size_bytes)
     return query.join(Entry).where(Version.version_id == version_id)
 
 
 @prepared.change
-def _set_state_if_waiting(version_id: str, state: str, needs: str) -> Any:
+def _set_state_if_waiting(version_id: str, state: str, needs: str) -> ModelUpdate:
     return Media.update(state=state, needs=needs).where(_is_waiting(version_id))
 
 
 @prepared.exists
-def _has_previews(version_id: str) -> Any:
+def _has_previews(version_id: str) -> ModelSelect[Extent]:
     return Extent.select(Extent.chunk).where(Extent.version == version_id, Extent.position == POSITIONS["thumbnail"])
 
 
 @prepared.exists
-def _is_any_unsupported(needs: str) -> Any:
+def _is_any_unsupported(needs: str) -> ModelSelect[Media]:
     return Media.select(Media.version).where(Media.state == "unsupported", Media.needs == needs).limit(1)
 
 
 @prepared.row(int | None)
-def _lock_planned(chunk_id: str) -> Any:
+def _lock_planned(chunk_id: str) -> Select:
     return locked(Chunk.select(Chunk.unreferenced_at).where(Chunk.chunk_id == chunk_id))

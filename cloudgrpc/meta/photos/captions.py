@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from peewee import JOIN
+from peewee import JOIN, ModelDelete, ModelInsert, ModelSelect
 
 from cloudgrpc.core.photos.captions import Caption
 from cloudgrpc.errors import Missing
@@ -60,7 +60,7 @@ def merge(principal: Principal, from_file_id: str, to_file_id: str) -> None:
 
 
 @prepared.rows(str)
-def filter_captioned(ids: Sequence[str]) -> Any:
+def filter_captioned(ids: Sequence[str]) -> ModelSelect[StoredCaption]:
     """Return the IDs in `ids` of files that have caption text or people's names."""
     return StoredCaption.select(StoredCaption.entry).where(StoredCaption.entry.in_(ids), StoredCaption.search_key != "")
 
@@ -72,7 +72,7 @@ def build_copy_values(entry_id: Any, account_id: Any) -> dict[Any, Any]:
 
 
 @prepared.change
-def copy_if_missing(from_entry_id: str, to_entry_id: str) -> Any:
+def copy_if_missing(from_entry_id: str, to_entry_id: str) -> ModelInsert:
     """Copy a caption to a file that doesn't have one. The caller must have locked the target drive."""
     values = build_copy_values(Entry.entry_id, Entry.account)
     original = StoredCaption.select(*values.values()).join(Entry, JOIN.CROSS)
@@ -89,21 +89,21 @@ def _is_own_photo(principal: Principal, file_id: str) -> bool:
 
 
 @prepared.exists
-def _is_photo(version_id: str) -> Any:
+def _is_photo(version_id: str) -> ModelSelect[Media]:
     return Media.select(Media.version).where(Media.version == version_id, Media.kind != "pdf")
 
 
 @prepared.row(tuple[str, str])
-def _get_caption(file_id: str) -> Any:
+def _get_caption(file_id: str) -> ModelSelect[StoredCaption]:
     return StoredCaption.select(StoredCaption.text, StoredCaption.people).where(StoredCaption.entry == file_id)
 
 
 @prepared.change
-def _insert(file_id: str, account_id: str, text: str, people: str, key: str) -> Any:
+def _insert(file_id: str, account_id: str, text: str, people: str, key: str) -> ModelInsert:
     insertion = StoredCaption.insert(entry=file_id, account_id=account_id, text=text, people=people, search_key=key)
     return insertion.on_conflict_ignore()
 
 
 @prepared.change
-def _delete(file_id: str) -> Any:
+def _delete(file_id: str) -> ModelDelete:
     return StoredCaption.delete().where(StoredCaption.entry == file_id)

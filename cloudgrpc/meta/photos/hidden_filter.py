@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from peewee import SQL, Value, fn
+from peewee import SQL, ColumnBase, Expression, ModelSelect, Select, SelectBase, Value, fn
 
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import is_postgres, rows
@@ -45,13 +45,13 @@ def is_shown(owner_id: str, despite_mark: Any = None) -> Any:
     return (is_unmarked if despite_mark is None else is_unmarked | despite_mark) & ~is_in_hidden_folder(owner_id)
 
 
-def is_in_hidden_folder(owner_id: str) -> Any:
+def is_in_hidden_folder(owner_id: str) -> Expression:
     """Return a condition that is true if `Entry` is anywhere inside a hidden folder."""
     # Concatenating turns the column into an expression, which stops the database from using an index on it.
     return Entry.parent.concat("").in_(_select_hidden_folder_ids(owner_id))
 
 
-def is_in_locked_folder(owner_id: str) -> Any:
+def is_in_locked_folder(owner_id: str) -> Expression:
     """Return a condition that is true if `Entry` is anywhere inside the hidden folder for locked photos."""
     return Entry.parent.concat("").in_(with_subfolders(_select_locked_folders([owner_id])))
 
@@ -61,7 +61,7 @@ def list_locked_folder_ids(owner_ids: Collection[str]) -> set[str]:
     return {folder_id for (folder_id,) in rows(_select_locked_folders(owner_ids))}
 
 
-def _select_locked_folders(owner_ids: Collection[str]) -> Any:
+def _select_locked_folders(owner_ids: Collection[str]) -> ModelSelect[Entry]:
     top = Entry.alias("locked_top")
     marked = top.select(top.entry_id).where(top.account.in_(list(owner_ids)), top.kind == "folder", top.is_hidden)
     return marked.where(top.name == LOCKED_FOLDER)
@@ -86,19 +86,19 @@ def keep_folders_hidden(owner_id: str, copy_ids: Mapping[str, str]) -> None:
         Entry.update(is_hidden=True).where(Entry.entry_id.in_(hidden_ids)).execute()
 
 
-def is_directly_hidden(owner_id: str, kind: str) -> Any:
+def is_directly_hidden(owner_id: str, kind: str) -> Expression:
     """Return a condition for files or folders that are hidden regardless of their parent, even if deleted."""
     return is_in(Entry.entry_id, _select_directly_hidden_ids(owner_id, kind))
 
 
-def is_hidden_file(owner_id: str) -> Any:
+def is_hidden_file(owner_id: str) -> Expression:
     """Return a condition that matches all files that `is_shown` excludes, without scanning the rest."""
     inner = Entry.alias("hidden_file")
     in_folders = inner.select(inner.entry_id).where(is_in(inner.parent, _select_hidden_folder_ids(owner_id)))
     return is_in(Entry.entry_id, _select_directly_hidden_ids(owner_id, "file") + in_folders.where(inner.kind == "file"))
 
 
-def _select_directly_hidden_ids(owner_id: str, kind: str) -> Any:
+def _select_directly_hidden_ids(owner_id: str, kind: str) -> SelectBase:
     top = Entry.alias("hidden_top")
     entries = top.select(top.entry_id).where(top.account == owner_id, top.kind == kind)
     unmarked = entries.where(top.is_hidden.is_null())
@@ -116,7 +116,7 @@ def _select_directly_hidden_ids(owner_id: str, kind: str) -> Any:
     return hidden_ids + unmarked.where(top.name_key.in_(_THUMBNAIL_FOLDERS), ~top.is_foreign) + with_marker
 
 
-def is_in(column: Any, query: Any) -> Any:
+def is_in(column: ColumnBase, query: SelectBase) -> Expression:
     """Return `column IN query` in a form that runs the query once and looks up each value by index.
 
     PostgreSQL would turn a plain IN into a join, and might then rerun the query for every entry in the drive.
@@ -124,11 +124,11 @@ def is_in(column: Any, query: Any) -> Any:
     return column == fn.ANY(fn.ARRAY(query)) if is_postgres() else column.in_(query)
 
 
-def _select_hidden_folder_ids(owner_id: str) -> Any:
+def _select_hidden_folder_ids(owner_id: str) -> Select:
     return with_subfolders(_select_directly_hidden_ids(owner_id, "folder"))
 
 
-def with_subfolders(folder_ids: Any) -> Any:
+def with_subfolders(folder_ids: SelectBase) -> Select:
     """Return a query for the folders that the query `folder_ids` selects, and all the folders inside them."""
     folder = Entry.alias("hidden_folder")
     cte = folder_ids.cte("hidden_folders", recursive=True, columns=("entry_id",))
@@ -137,11 +137,11 @@ def with_subfolders(folder_ids: Any) -> Any:
     return folders.select_from(folders.c.entry_id)
 
 
-def is_screenshot(entry: Any) -> Any:
+def is_screenshot(entry: Any) -> Expression:
     """Return a condition that is true if `Entry`, or an alias of it, is named like a screenshot."""
     return fn.SUBSTR(entry.sort_key, SQL("1"), SQL("10")).in_(_SCREENSHOT_KEYS)
 
 
-def _hides_screenshots(owner_id: str) -> Any:
+def _hides_screenshots(owner_id: str) -> ColumnBase:
     owner = Account.alias("hiding_owner")
     return fn.EXISTS(owner.select(owner.account_id).where(owner.account_id == owner_id, owner.hides_screenshots))

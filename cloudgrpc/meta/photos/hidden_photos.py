@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import JOIN
+from peewee import JOIN, ModelSelect, Select
 
 from cloudgrpc.errors import InvalidField
 from cloudgrpc.meta import prepared
@@ -85,13 +85,13 @@ def list_page(principal: Principal, after: tuple[int, str] | None, limit: int) -
 
 
 @prepared.rows(str)
-def filter_in_hidden_folders(owner_id: str, ids: Sequence[str]) -> Any:
+def filter_in_hidden_folders(owner_id: str, ids: Sequence[str]) -> ModelSelect[Entry]:
     """Return the IDs in `ids` of entries that are inside a hidden folder."""
     return Entry.select(Entry.entry_id).where(Entry.entry_id.in_(ids), hidden_filter.is_in_hidden_folder(owner_id))
 
 
 @prepared.rows(str)
-def filter_marked(ids: Sequence[str]) -> Any:
+def filter_marked(ids: Sequence[str]) -> ModelSelect[Entry]:
     """Return the IDs in `ids` of entries that are explicitly marked as hidden."""
     return Entry.select(Entry.entry_id).where(Entry.entry_id.in_(ids), Entry.is_hidden)
 
@@ -102,7 +102,7 @@ def _list_folders(principal: Principal) -> list[SearchHit]:
     return [SearchHit(files.locate(folder, principal).entry, folder.path) for folder in accessible]
 
 
-def _select_top_level_hidden(principal: Principal, kind: str) -> Any:
+def _select_top_level_hidden(principal: Principal, kind: str) -> Select:
     owner_id = principal.account_id
     query = Entry.select(Entry.entry_id).where(hidden_filter.is_directly_hidden(owner_id, kind))
     return tree.filter_live(query.where(~hidden_filter.is_in_hidden_folder(owner_id)), owner_id, principal.root_id)

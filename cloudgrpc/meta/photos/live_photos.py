@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from peewee import JOIN, fn
+from peewee import JOIN, Expression, ModelSelect, fn
 
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.files.models import Entry
@@ -32,7 +32,7 @@ _Rival = Entry.alias("rival")
 _RivalMedia = Media.alias("rival_media")
 
 
-def has_still() -> Any:
+def has_still() -> Expression:
     """Return a condition that is true if `Entry` and its `Media` are a Live Photo video whose still exists."""
     is_its_still = _is_sibling(_Partner, _PartnerMedia, own_endings=VIDEO_EXTENSIONS, its_endings=STILL_EXTENSIONS)
     stills = _Partner.select(_Partner.entry_id).join(_PartnerMedia, JOIN.CROSS).where(is_its_still)
@@ -40,7 +40,7 @@ def has_still() -> Any:
 
 
 @prepared.rows(tuple[str, str])
-def find_videos(ids: Sequence[str]) -> Any:
+def find_videos(ids: Sequence[str]) -> ModelSelect[Entry]:
     """Return (still ID, video ID) pairs for the Live Photos among these images.
 
     If several images match a video, it belongs to the first in alphabetical order. This prefers a HEIC over its JPEG
@@ -62,7 +62,7 @@ def find_videos(ids: Sequence[str]) -> Any:
 
 
 @prepared.rows(str)
-def filter_paired_videos(ids: Sequence[str]) -> Any:
+def filter_paired_videos(ids: Sequence[str]) -> ModelSelect[Entry]:
     """Return the IDs in `ids` of Live Photo videos whose still image exists."""
     query = Entry.select(Entry.entry_id).join(Media, JOIN.CROSS)
     return query.where(Entry.entry_id.in_(ids), Media.version == Entry.version_id, has_still())

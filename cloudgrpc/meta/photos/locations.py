@@ -9,7 +9,7 @@ from __future__ import annotations
 import secrets
 import struct
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import KeyDamaged
 from cloudgrpc.meta import prepared
@@ -21,6 +21,8 @@ from cloudgrpc.meta.photos.models import Media
 from cloudgrpc.meta.prepared import update_row
 
 if TYPE_CHECKING:
+    from peewee import ModelSelect
+
     from cloudgrpc.core.encryption.sealing import ContentCipher
 
 # The cipher is deterministic, so without a salt, the spare key would show which photos were taken at the same spot.
@@ -63,11 +65,11 @@ def read(version_id: str) -> tuple[bool, tuple[float, float] | None]:
 
 
 @prepared.row(tuple[str, str | None])
-def _get_row(version_id: str) -> Any:
+def _get_row(version_id: str) -> ModelSelect[Media]:
     return Media.select(Media.account_id, Media.location).where(Media.version == version_id)
 
 
 @prepared.exists
-def _is_locked(owner_id: str, version_id: str) -> Any:
+def _is_locked(owner_id: str, version_id: str) -> ModelSelect[Version]:
     query = Version.select(Version.version_id).join(Entry)
     return query.where(Version.version_id == version_id, hidden_filter.is_in_locked_folder(owner_id))

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from datetime import timedelta, timezone, tzinfo
 from typing import TYPE_CHECKING, Any, Protocol, TypedDict
 
-from peewee import JOIN, Value, fn
+from peewee import JOIN, ColumnBase, ModelInsert, ModelSelect, Value, fn
 
 from cloudgrpc.core.jobs import PREVIEW, SIDECAR, JobKind
 from cloudgrpc.core.photos import anniversaries, dates, takeout
@@ -118,7 +118,7 @@ def queue_waiting(condition: Any = True) -> None:
 
 
 @prepared.change
-def queue_new(version_ids: Sequence[str], moment: int) -> Any:
+def queue_new(version_ids: Sequence[str], moment: int) -> ModelInsert:
     """Queue jobs like `queue_waiting`, but for new versions, which can't have a job yet."""
     return _insert_jobs_query(Media.version.in_(version_ids), moment)
 
@@ -210,7 +210,7 @@ def _priority(taken_at: Any) -> Any:
     return 0 - taken_at
 
 
-def _insert_jobs_query(condition: Any, moment: int) -> Any:
+def _insert_jobs_query(condition: ColumnBase, moment: int) -> ModelInsert:
     return queue.build_insert_for_rows(
         PREVIEW,
         Media.select().where(Media.state == "waiting", condition),
@@ -222,7 +222,7 @@ def _insert_jobs_query(condition: Any, moment: int) -> Any:
     )
 
 
-def _select_named_versions() -> Any:
+def _select_named_versions() -> ModelSelect[Version]:
     return (
         Version.select(
             Version.version_id,
@@ -243,39 +243,39 @@ def _select_named_versions() -> Any:
 
 
 @prepared.change
-def insert(version_id: str, account_id: str, kind: str, taken_at: int, changed_at: int) -> Any:
+def insert(version_id: str, account_id: str, kind: str, taken_at: int, changed_at: int) -> ModelInsert:
     return Media.insert(version=version_id, account_id=account_id, kind=kind, taken_at=taken_at, changed_at=changed_at)
 
 
 @prepared.change
-def insert_sidecar(version_id: str) -> Any:
+def insert_sidecar(version_id: str) -> ModelInsert:
     return SideFile.insert(version=version_id)
 
 
 @prepared.row(tuple[str, int])
-def _get_time_zone(account_id: str) -> Any:
+def _get_time_zone(account_id: str) -> ModelSelect[Account]:
     query = Account.select(Account.time_zone, Cluster.utc_offset_s).join(Cluster, JOIN.CROSS)
     return query.where(Account.account_id == account_id)
 
 
 # MIN and MAX are separate queries because SQLite only reads them from the end of an index when they're selected alone.
 @prepared.number
-def _get_first_taken_at(account_id: str) -> Any:
+def _get_first_taken_at(account_id: str) -> ModelSelect[Media]:
     return Media.select(fn.MIN(Media.taken_at)).where(Media.account_id == account_id)
 
 
 @prepared.number
-def _get_last_taken_at(account_id: str) -> Any:
+def _get_last_taken_at(account_id: str) -> ModelSelect[Media]:
     return Media.select(fn.MAX(Media.taken_at)).where(Media.account_id == account_id)
 
 
 @prepared.row(_NamedVersion)
-def _get_named_version(version_id: str) -> Any:
+def _get_named_version(version_id: str) -> ModelSelect[Version]:
     return _select_named_versions().where(Version.version_id == version_id)
 
 
 @prepared.rows(_NamedVersion)
-def _list_versions_without_media(after: str) -> Any:
+def _list_versions_without_media(after: str) -> ModelSelect[Version]:
     query = _select_named_versions().where(
         Version.version_id > after, Media.version.is_null(), SideFile.version.is_null()
     )

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from datetime import date
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.core.photos import anniversaries
 from cloudgrpc.errors import TooManyHiddenDays
@@ -20,6 +20,8 @@ from cloudgrpc.meta.photos.models import HiddenDay, Media
 from cloudgrpc.meta.photos.timeline import PhotoFilter
 
 if TYPE_CHECKING:
+    from peewee import ModelSelect
+
     from cloudgrpc.meta.files.file_search import SearchHit
     from cloudgrpc.meta.files.tree import Principal
 
@@ -109,16 +111,16 @@ def update_preferences(account_id: str, change: OnThisDayPreferencesUpdate) -> O
 
 
 @prepared.exists
-def _is_enabled(account_id: str) -> Any:
+def _is_enabled(account_id: str) -> ModelSelect[Account]:
     return Account.select(Account.account_id).where(Account.account_id == account_id, Account.shows_on_this_day)
 
 
 @prepared.rows(str)
-def _list_hidden_days(account_id: str) -> Any:
+def _list_hidden_days(account_id: str) -> ModelSelect[HiddenDay]:
     return HiddenDay.select(HiddenDay.day).where(HiddenDay.account == account_id)
 
 
 @prepared.exists
-def _has_media(account_id: str, since: int, before: int) -> Any:
+def _has_media(account_id: str, since: int, before: int) -> ModelSelect[Media]:
     is_in_range = (Media.taken_at >= since) & (Media.taken_at < before)
     return Media.select(Media.taken_at).where(Media.account_id == account_id, is_in_range).limit(1)

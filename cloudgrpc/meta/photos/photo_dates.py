@@ -8,7 +8,7 @@ recalculated each time one arrives.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core import field_errors
@@ -31,6 +31,8 @@ from cloudgrpc.meta.photos.models import Media, SideFile
 if TYPE_CHECKING:
     from collections.abc import Sequence
     from datetime import tzinfo
+
+    from peewee import ModelSelect, ModelUpdate
 
     from cloudgrpc.core.photos.takeout import SidecarMetadata
     from cloudgrpc.meta.files.tree import Principal
@@ -200,7 +202,7 @@ def _get_sidecar_date(photo: _Photo, utc_at: int | None, zone: tzinfo) -> int | 
 
 
 @prepared.row(_Photo)
-def _get_photo(version_id: str) -> Any:
+def _get_photo(version_id: str) -> ModelSelect[Media]:
     query = Media.select(
         Media.taken_at,
         Media.is_dated,
@@ -217,14 +219,14 @@ def _get_photo(version_id: str) -> Any:
 
 
 @prepared.row(int)
-def _get_corrected_at(entry_id: str) -> Any:
+def _get_corrected_at(entry_id: str) -> ModelSelect[Version]:
     """Return the date that the owner set on any version of a file, or None."""
     query = Version.select(Media.taken_at).join(Media).where(Version.entry == entry_id, Media.dated_by == "owner")
     return query.order_by(Version.number.desc()).limit(1)
 
 
 @prepared.row(tuple[str, str])
-def _find_current_location(version_id: str) -> Any:
+def _find_current_location(version_id: str) -> ModelSelect[Version]:
     """Return the folder and name of the file that has this as its newest version.
 
     Return nothing if the file came from someone other than the owner.
@@ -235,5 +237,5 @@ def _find_current_location(version_id: str) -> Any:
 
 
 @prepared.change
-def _hide_if_unmarked(entry_id: str) -> Any:
+def _hide_if_unmarked(entry_id: str) -> ModelUpdate:
     return Entry.update(is_hidden=True).where(Entry.entry_id == entry_id, Entry.is_hidden.is_null())

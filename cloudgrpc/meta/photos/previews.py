@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
-from peewee import SQL, fn
+from peewee import SQL, ModelSelect, fn
 
 from cloudgrpc.core.photos.media import POSITIONS
 from cloudgrpc.errors import CloudError, Missing
@@ -115,7 +115,7 @@ def _find_file(principal: Principal, requested: RequestedVersion) -> File:
 
 
 @prepared.rows(tuple[str, str, int])
-def _list_preview_page(after: str) -> Any:
+def _list_preview_page(after: str) -> ModelSelect[Extent]:
     good = Copy.select(Copy.chunk).where(Copy.chunk == Extent.chunk, Copy.state == "good")
     query = Extent.select(Extent.chunk, Extent.version, fn.EXISTS(good))
     # SQLite only uses the partial index if the condition has no bound parameters.
@@ -123,5 +123,5 @@ def _list_preview_page(after: str) -> Any:
 
 
 @prepared.row(tuple[str, str])
-def _get_state(version_id: str) -> Any:
+def _get_state(version_id: str) -> ModelSelect[Media]:
     return Media.select(Media.account_id, Media.state).where(Media.version == version_id)

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from peewee import SQL, fn
+from peewee import SQL, Expression, fn
 
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.photos.models import Media
@@ -30,7 +30,7 @@ def record_owners_choice(entry_ids: Sequence[str]) -> None:
     Version.update(is_foreign=False).where(Version.entry.in_(entry_ids), is_flagged).execute()
 
 
-def is_hidden_on_arrival() -> Any:
+def is_hidden_on_arrival() -> Expression:
     """Return the condition that `Entry` was hidden by a file request, rather than by its owner."""
     version = Version.alias("received")
     flagged = version.select(version.is_foreign).where(version.version_id == Entry.version_id, _can_be_flagged(version))

@@ -6,9 +6,9 @@ and tokenise differently.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import SQL, NodeList
+from peewee import SQL, ColumnBase, NodeList, Select
 
 from cloudgrpc.core.photos.search import build_key_parts
 from cloudgrpc.meta.files.models import Entry
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 _NOTHING = SQL("1 = 0")
 
 
-def apply_search(photos: Any, owner_id: str, search: PhotoSearch) -> Any:
+def apply_search(photos: Select, owner_id: str, search: PhotoSearch) -> Select:
     """Add a search's conditions to a query on `Entry` and `Media`."""
     if search.words:
         # With a join, PostgreSQL might rescan all captions for each photo.
@@ -36,13 +36,13 @@ def apply_search(photos: Any, owner_id: str, search: PhotoSearch) -> Any:
     return photos
 
 
-def _has_words(words: str) -> Any:
+def _has_words(words: str) -> ColumnBase:
     # Spell out LIKE, because peewee's `like` becomes GLOB on SQLite.
     conditions = [NodeList([StoredCaption.search_key, SQL("LIKE"), f"%{part}%"]) for part in build_key_parts(words)]
     return NodeList(conditions or [_NOTHING], glue=" AND ", parens=True)
 
 
-def _is_on_date(owner_id: str, search: PhotoSearch) -> Any:
+def _is_on_date(owner_id: str, search: PhotoSearch) -> ColumnBase:
     first_year, last_year = (search.year, search.year) if search.year else media.get_year_range(owner_id)
     spans = filter(None, map(search.get_period_in_year, range(first_year, last_year + 1)))
     conditions = [Media.taken_at.between(start_at, end_at - 1) for start_at, end_at in spans]

@@ -7,7 +7,7 @@ files, whoever they came from.
 from __future__ import annotations
 
 from collections import Counter
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.core.photos.sidecar_files import has_sidecar_name
 from cloudgrpc.core.photos.takeout import MAX_BYTES
@@ -20,6 +20,8 @@ from cloudgrpc.meta.photos.models import SideFile
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
+
+    from peewee import ModelSelect
 
     from cloudgrpc.meta.files.descriptions import File
 
@@ -56,7 +58,7 @@ def count_per_folder(folder_ids: Sequence[str]) -> Counter[str]:
 
 
 @prepared.rows(tuple[str, str, str])
-def _list_candidates_in(folder_ids: Sequence[str]) -> Any:
+def _list_candidates_in(folder_ids: Sequence[str]) -> ModelSelect[Entry]:
     files = Entry.select(Entry.entry_id, Entry.name, Entry.parent).where(Entry.parent.in_(folder_ids))
     return files.where(
         Entry.kind == "file", Entry.name.endswith(".json") | Entry.name.endswith(".xmp"), is_owners_own(Entry)
@@ -64,7 +66,7 @@ def _list_candidates_in(folder_ids: Sequence[str]) -> Any:
 
 
 @prepared.rows(str)
-def _list_owned_ids(ids: Sequence[str]) -> Any:
+def _list_owned_ids(ids: Sequence[str]) -> ModelSelect[Entry]:
     return Entry.select(Entry.entry_id).where(Entry.entry_id.in_(ids), is_owners_own(Entry))
 
 
@@ -75,6 +77,6 @@ def _find_sidecar_ids(names_by_id: Mapping[str, str]) -> set[str]:
 
 
 @prepared.rows(str)
-def _filter_dated(ids: Sequence[str]) -> Any:
+def _filter_dated(ids: Sequence[str]) -> ModelSelect[Entry]:
     query = Entry.select(Entry.entry_id).join(SideFile, on=(SideFile.version == Entry.version_id))
     return query.where(Entry.entry_id.in_(ids), SideFile.taken_at.is_null(False))

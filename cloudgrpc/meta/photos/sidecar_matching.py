@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import JOIN
+from peewee import JOIN, Expression, ModelSelect
 
 from cloudgrpc.core.photos import takeout
 from cloudgrpc.core.photos.takeout import SidecarMetadata
@@ -104,12 +104,12 @@ def _is_ambiguous(folder_id: str, sidecar_name: str, photo_name: str) -> bool:
     )
 
 
-def _is_in_folder(folder_id: str) -> Any:
+def _is_in_folder(folder_id: str) -> Expression:
     return (Entry.parent == folder_id) & (Entry.kind == "file") & Entry.trashed_at.is_null()
 
 
 @prepared.rows(Candidate)
-def _list_candidates(folder_id: str, names: Sequence[str]) -> Any:
+def _list_candidates(folder_id: str, names: Sequence[str]) -> ModelSelect[Entry]:
     query = Entry.select(
         Version.version_id,
         Entry.name_key,
@@ -125,7 +125,7 @@ def _list_candidates(folder_id: str, names: Sequence[str]) -> Any:
 
 
 @prepared.rows(_Neighbour)
-def _list_neighbours(folder_id: str, first: str, end: str) -> Any:
+def _list_neighbours(folder_id: str, first: str, end: str) -> ModelSelect[Entry]:
     query = Entry.select(Entry.name_key, Media.version.alias("version_id"), Media.is_motion)
     query = query.join(Media, JOIN.LEFT_OUTER, on=(Media.version == Entry.version_id))
     query = query.where(_is_in_folder(folder_id), Entry.name_key >= first, Entry.name_key < end)

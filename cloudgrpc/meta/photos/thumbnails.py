@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import base64
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import InvalidField
 from cloudgrpc.meta import prepared
@@ -11,6 +11,8 @@ from cloudgrpc.meta.files import checksums, files, tree
 from cloudgrpc.meta.photos.models import Thumbnail
 
 if TYPE_CHECKING:
+    from peewee import ModelSelect
+
     from cloudgrpc.meta.files.tree import Principal
 
 # How many times smaller than its file a thumbnail must be. Thumbnails don't count against any quota, so this limits how
@@ -41,5 +43,5 @@ def read(version_id: str) -> bytes | None:
 
 
 @prepared.rows(str)
-def _get_content(version_id: str) -> Any:
+def _get_content(version_id: str) -> ModelSelect[Thumbnail]:
     return Thumbnail.select(Thumbnail.content).where(Thumbnail.version == version_id)

@@ -7,7 +7,7 @@ from collections import Counter, defaultdict
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
-from peewee import JOIN, fn
+from peewee import JOIN, ColumnBase, Select, fn
 
 from cloudgrpc.core.photos.search import PhotoSearch
 from cloudgrpc.meta import prepared
@@ -50,7 +50,7 @@ class PhotoFilter:
         return not self.only_favourites and not self.search.words
 
     @property
-    def moment(self) -> Any:
+    def moment(self) -> ColumnBase:
         return Media.changed_at if self.is_by_change else Media.taken_at
 
 
@@ -139,7 +139,7 @@ def _build_page_query(
 ) -> prepared.PreparedQuery[..., list[file_search.DatedRow]]:
     """Prepare the query for all filters that set the same bounds as `shape`, whatever their values."""
 
-    def build(*values: Any) -> Any:
+    def build(*values: Any) -> Select:
         account_id, owner_id, folder_id, since, before, moment, entry_id, count = values
         filters = replace(shape, since=shape.since and since, before=shape.before and before)
         query = select_page_rows(account_id, _TimelineFolder(owner_id, folder_id, depth), filters)
@@ -165,7 +165,7 @@ def _count_drive_by_month(root: AccessibleEntry) -> Counter[str]:
     )
 
 
-def _count_by_month(photos: Any) -> Counter[str]:
+def _count_by_month(photos: Select) -> Counter[str]:
     day = totals.DAY.alias("day")
     counts: Counter[str] = Counter()
     for days, count in rows(photos.select(day, fn.COUNT(Entry.entry_id)).group_by(day)):
@@ -173,7 +173,7 @@ def _count_by_month(photos: Any) -> Counter[str]:
     return counts
 
 
-def _select_photos(account_id: str, folder: AccessibleEntry | _TimelineFolder, photo_filter: PhotoFilter) -> Any:
+def _select_photos(account_id: str, folder: AccessibleEntry | _TimelineFolder, photo_filter: PhotoFilter) -> Select:
     """Return a query for the latest versions of the photos and videos under a folder that match the filter.
 
     `account_id` is the user whose favourites are used. They don't have to own the folder.
@@ -201,7 +201,7 @@ def _select_photos(account_id: str, folder: AccessibleEntry | _TimelineFolder, p
     return _filter_by_time(apply_search(query, folder.owner_id, photo_filter.search), photo_filter.moment, photo_filter)
 
 
-def _select_undecoded(folder: AccessibleEntry, photo_filter: PhotoFilter) -> Any:
+def _select_undecoded(folder: AccessibleEntry, photo_filter: PhotoFilter) -> Select:
     """Return a query for files under a folder that have an image or video MIME type but no `Media` row.
 
     No index covers these files, so this scans every entry in the drive.
@@ -215,7 +215,7 @@ def _select_undecoded(folder: AccessibleEntry, photo_filter: PhotoFilter) -> Any
     return _filter_by_time(_filter_by_folder(folder, query), modified_at, photo_filter)
 
 
-def _filter_by_time(query: Any, moment: Any, photo_filter: PhotoFilter) -> Any:
+def _filter_by_time(query: Select, moment: Any, photo_filter: PhotoFilter) -> Select:
     if photo_filter.since is not None:
         query = query.where(moment >= photo_filter.since)
     return query if photo_filter.before is None else query.where(moment < photo_filter.before)
@@ -232,7 +232,7 @@ def _join_in_order(first: Any, *others: Any) -> Any:
     return query.where(Media.kind != "pdf", Version.version_id == Media.version, Entry.entry_id == Version.entry)
 
 
-def _filter_by_folder(folder: AccessibleEntry | _TimelineFolder, query: Any) -> Any:
+def _filter_by_folder(folder: AccessibleEntry | _TimelineFolder, query: Select) -> Select:
     """Restrict a query to the entries in a folder and its subfolders."""
     if folder.depth == 0:
         return tree.filter_live(query, folder.owner_id, folder.entry_id)

@@ -7,9 +7,9 @@ form a size-limited cache in which new copies evict the oldest ones.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import fn
+from peewee import Expression, ModelSelect, fn
 
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.jobs import VIDEO_COPY
@@ -61,7 +61,7 @@ class VideoCopyStatus:
 
 
 @prepared.row(tuple[str, int])
-def find_stored(version_id: str) -> Any:
+def find_stored(version_id: str) -> ModelSelect[Extent]:
     """Return the tag and size of a version's copy, or None if it has no copy."""
     query = Extent.select(fn.MIN(Extent.chunk), fn.SUM(Extent.length).cast("BIGINT"))
     return query.where(Extent.version == version_id, _IS_COPY).group_by(Extent.version)
@@ -198,12 +198,12 @@ def _list_copies_oldest_first(owner_id: str) -> list[tuple[str, int, int]]:
     )
 
 
-def _select_due_videos(moment: int) -> Any:
+def _select_due_videos(moment: int) -> ModelSelect[Job]:
     query = queue.select_first_due(VIDEO_COPY.name, moment)
     return query.join(Version, on=(Version.version_id == Job.version)).join(Media, on=(Media.version == Job.version))
 
 
-def _is_within_limits(size_bytes: int, duration_ms: int) -> Any:
+def _is_within_limits(size_bytes: int, duration_ms: int) -> Expression:
     """Return a condition that is true if a video is decodable and within the limits.
 
     A video's duration is 0 until it has been read.
@@ -213,12 +213,12 @@ def _is_within_limits(size_bytes: int, duration_ms: int) -> Any:
 
 
 @prepared.row(queue.DueJob)
-def _find_first_due(after_account_id: str, moment: int, size_bytes: int, duration_ms: int) -> Any:
+def _find_first_due(after_account_id: str, moment: int, size_bytes: int, duration_ms: int) -> ModelSelect[Job]:
     return _select_due_videos(moment).where(
         Job.account_id > after_account_id, _is_within_limits(size_bytes, duration_ms)
     )
 
 
 @prepared.exists
-def _is_any_impossible(moment: int, size_bytes: int, duration_ms: int) -> Any:
+def _is_any_impossible(moment: int, size_bytes: int, duration_ms: int) -> ModelSelect[Job]:
     return _select_due_videos(moment).where(Media.state != "waiting", ~_is_within_limits(size_bytes, duration_ms))

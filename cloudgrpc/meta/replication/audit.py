@@ -9,9 +9,20 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import EXCLUDED, chunked, fn
+from peewee import (
+    EXCLUDED,
+    ColumnBase,
+    Expression,
+    ModelDelete,
+    ModelInsert,
+    ModelSelect,
+    ModelUpdate,
+    Select,
+    chunked,
+    fn,
+)
 
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.replication.placement import count_target_copies
@@ -192,109 +203,109 @@ def _to_span(row: tuple[str, str] | None) -> IdSpan:
     return IdSpan(*row) if row else ALL
 
 
-def _starts_in_span(after_id: Any, after: str, last: str) -> Any:
+def _starts_in_span(after_id: ColumnBase, after: str, last: str) -> Expression:
     return (after_id >= after) & (after_id < last)
 
 
 @prepared.exists
-def _lock_cluster() -> Any:
+def _lock_cluster() -> Select:
     return locked(Cluster.select(Cluster.cluster_id))
 
 
-def _select_range() -> Any:
+def _select_range() -> ModelSelect[AuditRange]:
     return AuditRange.select(AuditRange.after_id, AuditRange.last_id).limit(1)
 
 
 @prepared.change
-def _add_to_total(holders: str, *change: int) -> Any:
+def _add_to_total(holders: str, *change: int) -> ModelInsert:
     sums = {getattr(TotalTally, name): getattr(TotalTally, name) + getattr(EXCLUDED, name) for name in TALLY_FIELDS}
     query = TotalTally.insert(holders=holders, **dict(zip(TALLY_FIELDS, change, strict=True)))
     return query.on_conflict(conflict_target=[TotalTally.holders], update=sums)
 
 
 @prepared.row(tuple[str, str])
-def _find_range_containing(chunk_id: str) -> Any:
+def _find_range_containing(chunk_id: str) -> ModelSelect[AuditRange]:
     return _select_range().where(AuditRange.after_id < chunk_id).order_by(AuditRange.after_id.desc())
 
 
 @prepared.row(tuple[str, str])
-def _find_range_from(after: str) -> Any:
+def _find_range_from(after: str) -> ModelSelect[AuditRange]:
     return _select_range().where(AuditRange.after_id <= after).order_by(AuditRange.after_id.desc())
 
 
 @prepared.row(tuple[str, str])
-def _find_oldest_range(before: int) -> Any:
+def _find_oldest_range(before: int) -> ModelSelect[AuditRange]:
     return _select_range().where(AuditRange.counted_at < before).order_by(AuditRange.counted_at)
 
 
 @prepared.rows(tuple[str, int])
-def _list_ranges_in(after: str, last: str) -> Any:
+def _list_ranges_in(after: str, last: str) -> ModelSelect[AuditRange]:
     query = AuditRange.select(AuditRange.after_id, AuditRange.counted_at)
     return query.where(_starts_in_span(AuditRange.after_id, after, last)).order_by(AuditRange.after_id)
 
 
 @prepared.rows(tuple[str, str, int | None, *tuple[int, ...]])
-def _list_tallies_in(after: str, last: str) -> Any:
+def _list_tallies_in(after: str, last: str) -> ModelSelect[RangeTally]:
     columns = (getattr(RangeTally, name) for name in ("after_id", "holders", "shortest_bytes", *TALLY_FIELDS))
     return RangeTally.select(*columns).where(_starts_in_span(RangeTally.after_id, after, last))
 
 
 @prepared.change
-def _insert_tally(after_id: str, holders: str, shortest_bytes: int | None, *sums: int) -> Any:
+def _insert_tally(after_id: str, holders: str, shortest_bytes: int | None, *sums: int) -> ModelInsert:
     named = dict(zip(TALLY_FIELDS, sums, strict=True))
     return RangeTally.insert(after_id=after_id, holders=holders, shortest_bytes=shortest_bytes, **named)
 
 
 @prepared.change
-def _delete_tally(after_id: str, holders: str) -> Any:
+def _delete_tally(after_id: str, holders: str) -> ModelDelete:
     return RangeTally.delete().where(RangeTally.after_id == after_id, RangeTally.holders == holders)
 
 
 @prepared.change
-def _insert_note(chunk_id: str, note_id: str) -> Any:
+def _insert_note(chunk_id: str, note_id: str) -> ModelInsert:
     return AuditNote.insert(chunk_id=chunk_id, note_id=note_id)
 
 
 @prepared.rows(tuple[str, str])
-def _list_notes_in(after: str, last: str) -> Any:
+def _list_notes_in(after: str, last: str) -> ModelSelect[AuditNote]:
     return AuditNote.select(AuditNote.note_id, AuditNote.chunk_id).where(within(AuditNote.chunk_id, after, last))
 
 
 @prepared.change
-def _delete_note_rows(note_id: str, ids: Sequence[str]) -> Any:
+def _delete_note_rows(note_id: str, ids: Sequence[str]) -> ModelDelete:
     return AuditNote.delete().where(AuditNote.chunk_id.in_(ids), AuditNote.note_id == note_id)
 
 
 @prepared.change
-def _set_expected_copies(copies: int) -> Any:
+def _set_expected_copies(copies: int) -> ModelUpdate:
     return Cluster.update(copies_expected=copies).where(Cluster.copies_expected != copies)
 
 
 @prepared.row(str | None)
-def _find_first_changed_chunk(after: str) -> Any:
+def _find_first_changed_chunk(after: str) -> ModelSelect[AuditNote]:
     return AuditNote.select(fn.MIN(AuditNote.chunk_id)).where(AuditNote.chunk_id > after)
 
 
 @prepared.rows(int)
-def _count_lost_chunks() -> Any:
+def _count_lost_chunks() -> ModelSelect[TotalTally]:
     return TotalTally.select(TotalTally.chunks).where(TotalTally.holders == NO_HOLDERS)
 
 
 @prepared.rows(tuple[int | None, int | None, int | None])
-def _select_departure_times() -> Any:
+def _select_departure_times() -> ModelSelect[Node]:
     return Node.select(Node.offline_since_at, Node.draining_at, Node.distrusted_at)
 
 
 @prepared.rows(tuple[int])
-def _repair_requested_at() -> Any:
+def _repair_requested_at() -> ModelSelect[Cluster]:
     return Cluster.select(Cluster.repair_asked_at)
 
 
 @prepared.change
-def _delete_ranges(after: str, last: str) -> Any:
+def _delete_ranges(after: str, last: str) -> ModelDelete:
     return AuditRange.delete().where(_starts_in_span(AuditRange.after_id, after, last))
 
 
 @prepared.change
-def _delete_empty_totals() -> Any:
+def _delete_empty_totals() -> ModelDelete:
     return TotalTally.delete().where(*(getattr(TotalTally, name) == 0 for name in TALLY_FIELDS))

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import fn
+from peewee import Expression, ModelSelect, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.replication.placement import count_target_copies
@@ -223,11 +223,11 @@ def delete_bad_copies(pairs: Sequence[tuple[str, str]], factor: int) -> None:
         Copy.delete().where(is_bad_copy & has_enough).execute()
 
 
-def _is_bad_in(span: IdSpan) -> Any:
+def _is_bad_in(span: IdSpan) -> Expression:
     return IS_BAD & (Copy.chunk > span.after) & (Copy.chunk <= span.last)
 
 
-def _has_enough_copies(factor: int) -> Any:
+def _has_enough_copies(factor: int) -> Expression:
     """Build the SQL condition that a copy's chunk has at least the target number of good copies."""
     good = Copy.alias()
     count = good.select(fn.COUNT(good.node)).where((good.chunk == Copy.chunk) & (good.state == "good"))
@@ -248,5 +248,5 @@ def _find_nodes_with_pending_deletion(chunk_ids: Sequence[str]) -> dict[str, fro
 
 
 @prepared.rows(str)
-def _bad_chunk_ids_after(after: str, limit: int) -> Any:
+def _bad_chunk_ids_after(after: str, limit: int) -> ModelSelect[Copy]:
     return Copy.select(Copy.chunk).where(IS_BAD, Copy.chunk > after).order_by(Copy.chunk).limit(limit)

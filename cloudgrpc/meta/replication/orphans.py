@@ -14,7 +14,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from peewee import fn
+from peewee import ColumnBase, Expression, ModelSelect, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.clock import TOLERANCE_US
@@ -140,7 +140,7 @@ def prune_chunk_rows(grace_us: int, limit: int) -> int:
     return prune_matching_chunk_rows(condition=True, age_us=age_us, limit=limit)
 
 
-def prune_matching_chunk_rows(condition: Any, age_us: int, limit: int) -> int:
+def prune_matching_chunk_rows(condition: ColumnBase | bool, age_us: int, limit: int) -> int:
     """Delete the rows for unreferenced chunks that match `condition` and have no copies. Return the number deleted.
 
     A row is kept until every node has listed its files at least `age_us` after the chunk became unreferenced, so that
@@ -328,7 +328,7 @@ def _has_orphan_older_than(age_us: int) -> bool:
     return _has_chunk_unreferenced_before(confirmed_now() - age_us)
 
 
-def _build_good_copy_condition(node_id: str, listed_at: int) -> Any:
+def _build_good_copy_condition(node_id: str, listed_at: int) -> Expression:
     """Build the SQL condition for a node's good copies that were recorded before it listed its files."""
     # A timestamp in the future comes from a clock that was ahead, so it doesn't make a copy count as newer than the
     # list.
@@ -381,50 +381,50 @@ def _iter_batches(ids: set[str]) -> Iterator[list[str]]:
 
 # These queries are executed for every node in every maintenance run.
 @prepared.rows(str)
-def _copies_in_range(node_id: str, after: str, last: str) -> Any:
+def _copies_in_range(node_id: str, after: str, last: str) -> ModelSelect[Copy]:
     return Copy.select(Copy.chunk).where(Copy.node == node_id, within(Copy.chunk, after, last))
 
 
 @prepared.row(str)
-def _chunk_id_at_offset(node_id: str, after: str, skipped: int) -> Any:
+def _chunk_id_at_offset(node_id: str, after: str, skipped: int) -> ModelSelect[Copy]:
     query = Copy.select(Copy.chunk).where(Copy.node == node_id, Copy.chunk > after)
     return query.order_by(Copy.chunk).limit(1).offset(skipped)
 
 
 @prepared.rows(tuple[str, int])
-def _strays_in_range(node_id: str, after: str, last: str) -> Any:
+def _strays_in_range(node_id: str, after: str, last: str) -> ModelSelect[Stray]:
     """Select each stray's chunk ID and whether it's marked for deletion."""
     query = Stray.select(Stray.chunk_id, Stray.doomed_at.is_null(False))
     return query.where(Stray.node == node_id, within(Stray.chunk_id, after, last))
 
 
 @prepared.exists
-def _is_collecting(node_id: str) -> Any:
+def _is_collecting(node_id: str) -> ModelSelect[Node]:
     """Check whether garbage collection is enabled on the node."""
     return Node.select(Node.node_id).where((Node.node_id == node_id) & Node.is_collecting)
 
 
 @prepared.exists
-def _has_strays(node_id: str) -> Any:
+def _has_strays(node_id: str) -> ModelSelect[Stray]:
     return Stray.select(Stray.chunk_id).where(Stray.node == node_id).limit(1)
 
 
 @prepared.rows(str)
-def _list_copies_to_delete(node_id: str, limit: int) -> Any:
+def _list_copies_to_delete(node_id: str, limit: int) -> ModelSelect[Copy]:
     # `NOT_GOOD` looks redundant, but SQLite needs it to use the partial index.
     return Copy.select(Copy.chunk).where((Copy.node == node_id) & (Copy.state == "doomed") & NOT_GOOD).limit(limit)
 
 
 @prepared.rows(str)
-def _list_strays_to_delete(node_id: str, limit: int) -> Any:
+def _list_strays_to_delete(node_id: str, limit: int) -> ModelSelect[Stray]:
     return Stray.select(Stray.chunk_id).where((Stray.node == node_id) & Stray.doomed_at.is_null(False)).limit(limit)
 
 
 @prepared.exists
-def _node_exists(node_id: str) -> Any:
+def _node_exists(node_id: str) -> ModelSelect[Node]:
     return Node.select(Node.node_id).where(Node.node_id == node_id)
 
 
 @prepared.exists
-def _has_chunk_unreferenced_before(before: int) -> Any:
+def _has_chunk_unreferenced_before(before: int) -> ModelSelect[Chunk]:
     return Chunk.select(Chunk.chunk_id).where(Chunk.unreferenced_at < before).limit(1)

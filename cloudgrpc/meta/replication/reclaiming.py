@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from peewee import SQL, Case, Expression, fn
+from peewee import SQL, Case, Expression, ModelSelect, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.replication.pool import MIN_COUNTED_CHUNK_BYTES
@@ -206,11 +206,11 @@ def sum_pending_bytes() -> int:
     return _sum_copy_bytes((Copy.state == "doomed") & NOT_GOOD & _IS_UNUSED)
 
 
-def _is_unused_in_account(account_id: str) -> Any:
+def _is_unused_in_account(account_id: str) -> Expression:
     return (Chunk.account_id == account_id) & _IS_UNUSED
 
 
-def _is_unprotected(retention_periods: ChunkRetentionPeriods, moment: int, *, is_full: bool = False) -> Any:
+def _is_unprotected(retention_periods: ChunkRetentionPeriods, moment: int, *, is_full: bool = False) -> Expression:
     """Build the SQL condition that none of the `retention_periods` covers a chunk at `moment`.
 
     Set `is_full` when freeing space on a full node. Backups that let full nodes delete their chunks
@@ -224,20 +224,20 @@ def _is_unprotected(retention_periods: ChunkRetentionPeriods, moment: int, *, is
     )
 
 
-def _list_collecting_nodes(nodes: Any) -> Any:
+def _list_collecting_nodes(nodes: Any) -> ModelSelect[Node]:
     return Node.select(Node.node_id).where(Node.is_collecting & nodes)
 
 
-def _is_unmarked_copy(nodes: Any) -> Any:
+def _is_unmarked_copy(nodes: Any) -> Expression:
     # The concatenation stops the database from reading every row for these nodes instead of just the few for one chunk.
     return (Copy.state != "doomed") & Copy.node.concat("").in_(_list_collecting_nodes(nodes))
 
 
-def _is_unmarked_stray(nodes: Any) -> Any:
+def _is_unmarked_stray(nodes: Any) -> Expression:
     return Stray.doomed_at.is_null() & Stray.node.concat("").in_(_list_collecting_nodes(nodes))
 
 
-def _has_row(column: Any, which: Any = True) -> Any:
+def _has_row(column: Any, which: Any = True) -> Expression:
     """Build the SQL condition that some row refers to the chunk.
 
     This avoids EXISTS, which might make PostgreSQL scan the whole table.
@@ -245,11 +245,11 @@ def _has_row(column: Any, which: Any = True) -> Any:
     return Expression(column.model.select(fn.COUNT(SQL("*"))).where((column == Chunk.chunk_id) & which), ">", 0)
 
 
-def _has_stray(nodes: Any) -> Any:
+def _has_stray(nodes: Any) -> Expression:
     return _HAS_ACCOUNT & _has_row(Stray.chunk_id, _is_unmarked_stray(nodes))
 
 
-def _has_file(nodes: Any) -> Any:
+def _has_file(nodes: Any) -> Expression:
     """Build the SQL condition that one of these nodes may have a chunk file that can be marked for deletion."""
     return _has_row(Copy.chunk, _is_unmarked_copy(nodes)) | _has_stray(nodes)
 

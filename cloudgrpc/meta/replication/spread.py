@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import SQL, fn
+from peewee import SQL, ModelSelect, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.nodes import absences
@@ -222,7 +222,7 @@ def _search(
 
 
 @prepared.rows(tuple[str, int, str, str | None])
-def _list_referenced_chunks_in(after: str, last: str) -> Any:
+def _list_referenced_chunks_in(after: str, last: str) -> ModelSelect[Chunk]:
     return (
         Chunk.select(Chunk.chunk_id, Chunk.length, Chunk.checksum, tallies.chunk_holders_sql())
         .where(tallies.within(Chunk.chunk_id, after, last), Chunk.unreferenced_at.is_null())
@@ -231,5 +231,5 @@ def _list_referenced_chunks_in(after: str, last: str) -> Any:
 
 
 @prepared.number
-def _repair_requested_at() -> Any:
+def _repair_requested_at() -> ModelSelect[Cluster]:
     return Cluster.select(fn.COALESCE(fn.MAX(Cluster.repair_asked_at), 0))

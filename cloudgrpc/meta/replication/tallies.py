@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from peewee import SQL, Case, fn
+from peewee import SQL, Case, ColumnBase, Expression, Field, ModelSelect, fn
 
 from cloudgrpc.core.replication.tally import EMPTY_TALLY, NO_HOLDERS, TALLY_FIELDS, ChunkTally
 from cloudgrpc.meta import prepared
@@ -130,12 +130,12 @@ def find_spans(holders: str, max_bytes: int, first: str = "") -> Iterator[IdSpan
 
 
 @prepared.number
-def count_staying_nodes() -> Any:
+def count_staying_nodes() -> ModelSelect[Node]:
     """Return the number of nodes that aren't draining, including offline nodes."""
     return Node.select(fn.COUNT(Node.node_id)).where(Node.draining_at.is_null())
 
 
-def chunk_holders_sql() -> Any:
+def chunk_holders_sql() -> ModelSelect[Copy]:
     """Build an SQL expression that joins the IDs of the nodes with a good copy of a `Chunk`, in any order."""
     joined = fn.STRING_AGG(Copy.node, SQL("','")) if is_postgres() else fn.GROUP_CONCAT(Copy.node)
     return Copy.select(fn.COALESCE(joined, NO_HOLDERS)).where(Copy.chunk == Chunk.chunk_id, Copy.state == "good")
@@ -147,7 +147,7 @@ def sort_holders(holders: str) -> str:
     return ",".join(sorted(holders.split(",")))
 
 
-def within(column: Any, after: str, last: str) -> Any:
+def within(column: ColumnBase, after: str, last: str) -> Expression:
     """Build the SQL condition that a column is in the span from `after` (exclusive) to `last` (inclusive)."""
     return (column > after) & (column <= last)
 
@@ -173,7 +173,7 @@ def _find_live_folders(folder_ids: Iterable[str | None]) -> set[str]:
 
 # These queries use a lookup per row, because with a join PostgreSQL may scan the whole of the other table.
 @prepared.rows(tuple[str, int, int, int, str | None, int | None])
-def _list_chunks_in(after: str, last: str) -> Any:
+def _list_chunks_in(after: str, last: str) -> ModelSelect[Chunk]:
     on_disk = Copy.select(fn.COUNT(SQL("*"))).where(Copy.chunk == Chunk.chunk_id, Copy.state != "bad")
     unused_copies = Case(None, [(Chunk.unreferenced_at.is_null(False), on_disk)])
     columns = Chunk.chunk_id, Chunk.length, Chunk.saved_bytes, Chunk.is_sealed, chunk_holders_sql(), unused_copies
@@ -181,7 +181,7 @@ def _list_chunks_in(after: str, last: str) -> Any:
 
 
 @prepared.rows(tuple[str, str | None])
-def _list_chunk_folders_in(after: str, last: str) -> Any:
+def _list_chunk_folders_in(after: str, last: str) -> ModelSelect[Extent]:
     """Return each extent's chunk, along with its file's folder if the extent belongs to the latest version."""
     if_newest = Case(None, [(Entry.version_id == Version.version_id, Entry.parent)])
     folder = Entry.select(if_newest).where(Entry.entry_id == Version.entry)
@@ -190,7 +190,7 @@ def _list_chunk_folders_in(after: str, last: str) -> Any:
 
 
 @prepared.rows(tuple[str, str])
-def _find_ranges_with(holders: str, max_bytes: int, first: str) -> Any:
+def _find_ranges_with(holders: str, max_bytes: int, first: str) -> ModelSelect[RangeTally]:
     last_id = AuditRange.select(AuditRange.last_id).where(AuditRange.after_id == RangeTally.after_id)
     return (
         RangeTally.select(RangeTally.after_id, last_id)
@@ -201,7 +201,7 @@ def _find_ranges_with(holders: str, max_bytes: int, first: str) -> Any:
     )
 
 
-def _prepare_rows_after(column: Any) -> prepared.PreparedQuery[[str, str, int], list[str]]:
+def _prepare_rows_after(column: Field[Any]) -> prepared.PreparedQuery[[str, str, int], list[str]]:
     @prepared.rows(str)
     def build(after: str, last: str, skipped: int) -> Any:
         return column.model.select(column).where(within(column, after, last)).order_by(column).limit(2).offset(skipped)
@@ -213,32 +213,32 @@ _ROWS_AFTER = [_prepare_rows_after(column) for column in (Chunk.chunk_id, Extent
 
 
 @prepared.rows(tuple[str, *tuple[int, ...]])
-def _list_totals() -> Any:
+def _list_totals() -> ModelSelect[TotalTally]:
     return TotalTally.select(TotalTally.holders, *(getattr(TotalTally, name) for name in TALLY_FIELDS))
 
 
 # SQLite only uses the partial index if the condition has no bound parameters.
 @prepared.rows(str)
-def _list_previews_in(after: str, last: str) -> Any:
+def _list_previews_in(after: str, last: str) -> ModelSelect[Extent]:
     return Extent.select(Extent.chunk).where(SQL("position < 0"), within(Extent.chunk, after, last))
 
 
 @prepared.rows(tuple[str | None, str])
-def _list_entries_in(after: str, last: str) -> Any:
+def _list_entries_in(after: str, last: str) -> ModelSelect[Entry]:
     return Entry.select(Entry.parent, Entry.kind).where(within(Entry.entry_id, after, last))
 
 
 @prepared.rows(tuple[str, str | None, int | None])
-def _list_parents(ids: Sequence[str]) -> Any:
+def _list_parents(ids: Sequence[str]) -> ModelSelect[Entry]:
     query = Entry.select(Entry.entry_id, Entry.parent, fn.COALESCE(Entry.trashed_at, Entry.purged_at))
     return query.where(Entry.entry_id.in_(ids))
 
 
 @prepared.row(int | None)
-def _get_oldest_counted_at() -> Any:
+def _get_oldest_counted_at() -> ModelSelect[AuditRange]:
     return AuditRange.select(fn.MIN(AuditRange.counted_at))
 
 
 @prepared.exists
-def _has_ranges() -> Any:
+def _has_ranges() -> ModelSelect[AuditRange]:
     return AuditRange.select(AuditRange.after_id).where(AuditRange.after_id == "")

@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from peewee import SQL, Case, Cast, Value, fn
+from peewee import SQL, Case, Cast, ColumnBase, Expression, ModelDelete, ModelInsert, ModelSelect, Value, fn
 
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
@@ -89,7 +89,7 @@ def delete_unsent(chunk_ids: Sequence[str]) -> None:
 
 
 @prepared.change
-def _adopt_chunks(moment: int, upload_id: str, first: int, last: int) -> Any:
+def _adopt_chunks(moment: int, upload_id: str, first: int, last: int) -> ModelInsert:
     """Insert an upload's chunks into `Chunk` as unreferenced, so that garbage collection deletes their files.
 
     An unacknowledged chunk has no length yet, so its length is estimated from the upload's size and the chunk's
@@ -114,42 +114,42 @@ def _adopt_chunks(moment: int, upload_id: str, first: int, last: int) -> Any:
     return Chunk.insert_from(query, list(columns))
 
 
-def _is_in_range(upload_id: str, first: int, last: int) -> Any:
+def _is_in_range(upload_id: str, first: int, last: int) -> Expression:
     return (UploadChunk.upload == upload_id) & UploadChunk.position.between(first, last)
 
 
-def _as_bigint(moment: int) -> Any:
+def _as_bigint(moment: int) -> ColumnBase:
     # Without a cast, PostgreSQL treats a parameter in a SELECT as text.
     return Cast(moment, "BIGINT")
 
 
-def _insert_strays(places: Any) -> Any:
+def _insert_strays(places: Any) -> ModelInsert:
     return Stray.insert_from(places, [Stray.chunk_id, Stray.node, Stray.first_seen_at]).on_conflict_ignore()
 
 
 @prepared.rows(tuple[str, str, int])
-def _list_owners(ids: Sequence[str]) -> Any:
+def _list_owners(ids: Sequence[str]) -> ModelSelect[UploadChunk]:
     query = UploadChunk.select(UploadChunk.chunk_id, Account.account_id, Account.quota_bytes)
     return query.join(Upload).join(Account).where(UploadChunk.chunk_id.in_(ids))
 
 
 @prepared.row(UploadOwner)
-def _get_owner(upload_id: str) -> Any:
+def _get_owner(upload_id: str) -> ModelSelect[Upload]:
     return Upload.select(Account.account_id, Account.quota_bytes).join(Account).where(Upload.upload_id == upload_id)
 
 
 @prepared.change
-def _record_ticket(chunk_id: str, node_id: str, moment: int) -> Any:
+def _record_ticket(chunk_id: str, node_id: str, moment: int) -> ModelInsert:
     return _insert_strays(Node.select(chunk_id, Node.node_id, _as_bigint(moment)).where(Node.node_id == node_id))
 
 
 @prepared.change
-def _delete_stray(chunk_id: str, node_id: str) -> Any:
+def _delete_stray(chunk_id: str, node_id: str) -> ModelDelete:
     return Stray.delete().where((Stray.node == node_id) & (Stray.chunk_id == chunk_id))
 
 
 @prepared.change
-def _adopt_copies(moment: int, upload_id: str, first: int, last: int) -> Any:
+def _adopt_copies(moment: int, upload_id: str, first: int, last: int) -> ModelInsert:
     query = Receipt.select(Receipt.chunk, Receipt.node_id, Value("good"), _as_bigint(moment))
     query = query.join(Node, on=(Node.node_id == Receipt.node_id))
     query = query.join(UploadChunk, on=(UploadChunk.chunk_id == Receipt.chunk)).where(
@@ -159,11 +159,11 @@ def _adopt_copies(moment: int, upload_id: str, first: int, last: int) -> Any:
 
 
 @prepared.change
-def _add_strays_on_all_nodes(moment: int, upload_id: str, first: int, last: int) -> Any:
+def _add_strays_on_all_nodes(moment: int, upload_id: str, first: int, last: int) -> ModelInsert:
     query = UploadChunk.select(UploadChunk.chunk_id, Node.node_id, _as_bigint(moment)).join(Node, on=SQL("TRUE"))
     return _insert_strays(query.where(_is_in_range(upload_id, first, last) & UploadChunk.length.is_null()))
 
 
 @prepared.change
-def _delete_upload_chunks(upload_id: str, first: int, last: int) -> Any:
+def _delete_upload_chunks(upload_id: str, first: int, last: int) -> ModelDelete:
     return UploadChunk.delete().where(_is_in_range(upload_id, first, last))

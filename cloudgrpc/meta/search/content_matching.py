@@ -7,9 +7,9 @@ from __future__ import annotations
 
 from collections import defaultdict
 from functools import cache, partial
-from typing import TYPE_CHECKING, Any, NamedTuple, cast
+from typing import TYPE_CHECKING, NamedTuple, cast
 
-from peewee import Case, fn
+from peewee import Case, ModelSelect, fn
 
 from cloudgrpc.core.search import snippets
 from cloudgrpc.core.search.places import match_place
@@ -115,12 +115,12 @@ class ContentMatcher:
 
 
 @prepared.rows(tuple[str, str, bytes | None])
-def _list_rows(version_ids: Sequence[str]) -> Any:
+def _list_rows(version_ids: Sequence[str]) -> ModelSelect[SearchRow]:
     content = Case(None, [(fn.LENGTH(SearchRow.content) <= MAX_BATCHED_LIST_BYTES, SearchRow.content)])
     query = SearchRow.select(SearchRow.version, SearchRow.kind, content)
     return query.where(SearchRow.kind != TEXT, SearchRow.version.in_(version_ids))
 
 
 @prepared.row(tuple[bytes])
-def _get_row(version_id: str, kind: str) -> Any:
+def _get_row(version_id: str, kind: str) -> ModelSelect[SearchRow]:
     return SearchRow.select(SearchRow.content).where(SearchRow.version == version_id, SearchRow.kind == kind)

@@ -11,7 +11,7 @@ from collections import defaultdict
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from peewee import JOIN, SQL, Case
+from peewee import JOIN, SQL, Case, ModelSelect, Select
 
 from cloudgrpc.core.paging import count_fitting
 from cloudgrpc.core.photos.media import KINDS_BY_EXTENSION
@@ -209,7 +209,7 @@ def _scan_drive(
     return documents
 
 
-def _select_documents(scope: Scope, query: WordQuery, stage: int) -> Any:
+def _select_documents(scope: Scope, query: WordQuery, stage: int) -> ModelSelect[Entry]:
     owner_id = scope.top.owner_id
     extensions = _PHOTO_EXTENSIONS if stage == _PHOTOS else [*MAX_BYTES_BY_EXTENSION, *UNSUPPORTED_EXTENSIONS]
     files = (
@@ -285,6 +285,6 @@ def _get_path(document: _Document) -> FoundPath:
     return FoundPath(document.entry_id, document.scope, path)
 
 
-def _fetch(query: Any) -> list[Any]:
+def _fetch(query: Select) -> list[Any]:
     # Skip peewee's row conversion, which would take longer than the query.
     return list(DATABASE.execute(query).fetchall())

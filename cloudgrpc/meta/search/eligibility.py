@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections import defaultdict
 from functools import reduce
 from operator import or_
-from typing import Any
 
-from peewee import SQL, fn
+from peewee import SQL, ColumnBase, Expression, fn
 
 from cloudgrpc.core.search.readable_files import MAX_BYTES_BY_EXTENSION, TIFF_EXTENSIONS
 from cloudgrpc.meta.db import is_postgres
@@ -19,7 +18,7 @@ from cloudgrpc.meta.photos.models import Media
 _COMPANION_PREFIXES = ("~$", "._", ".#")
 
 
-def is_eligible(owner_id: str) -> Any:
+def is_eligible(owner_id: str) -> Expression:
     """Return a condition on `Entry`, joined to its newest `Version`, for the files in this drive that are read.
 
     Sidecar files and most temporary files are left out by their extensions.
@@ -27,7 +26,7 @@ def is_eligible(owner_id: str) -> Any:
     return is_readable() & is_searched(owner_id)
 
 
-def is_readable() -> Any:
+def is_readable() -> Expression:
     """Return the condition that a file's type and size allow reading it."""
     # One comparison for each length and size limit, because this runs for every file in a drive.
     groups = defaultdict(list)
@@ -44,7 +43,7 @@ def is_readable() -> Any:
     return has_readable_type | is_photo()
 
 
-def is_searched(owner_id: str) -> Any:
+def is_searched(owner_id: str) -> Expression:
     """Return the condition that a file would be read if it were readable."""
     is_companion = fn.SUBSTR(Entry.name, 1, 2).in_(_COMPANION_PREFIXES)
     has_content = (Version.size_bytes > 0) & (Version.link_target == "")
@@ -53,20 +52,20 @@ def is_searched(owner_id: str) -> Any:
     return has_content & ~is_companion & ~is_locked
 
 
-def is_photo() -> Any:
+def is_photo() -> ColumnBase:
     """Return a condition that is true if `Version` is a photo with a preview, which is read instead of the original."""
     photo = Media.alias("photo")
     has_preview = (photo.kind == "picture") & (photo.state == "ready")
     return fn.EXISTS(photo.select(SQL("1")).where(photo.version == Version.version_id, has_preview))
 
 
-def is_tiff() -> Any:
+def is_tiff() -> ColumnBase:
     """Return the condition that `Version` is a TIFF, whose original is fetched to count its pages."""
     named = Entry.alias("named")
     has_extension = reduce(or_, (named.name.endswith(f".{extension}") for extension in TIFF_EXTENSIONS))
     return fn.EXISTS(named.select(SQL("1")).where(named.entry_id == Version.entry, has_extension))
 
 
-def _get_ending(length: int) -> Any:
+def _get_ending(length: int) -> ColumnBase:
     count = SQL(str(length))
     return fn.RIGHT(Entry.name, count) if is_postgres() else fn.SUBSTR(Entry.name, 0 - count)

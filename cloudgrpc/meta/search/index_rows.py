@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import secrets
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, NamedTuple, cast
+from typing import TYPE_CHECKING, NamedTuple, cast
 
-from peewee import SQL, fn
+from peewee import SQL, ColumnBase, ModelDelete, ModelSelect, fn
 
 from cloudgrpc.core.jobs import OCR
 from cloudgrpc.core.search.index_cipher import NONCE_BYTES, IndexCipher
@@ -40,7 +40,7 @@ class VersionRows(NamedTuple):
 
 
 @prepared.exists
-def is_enabled() -> Any:
+def is_enabled() -> ModelSelect[SearchIndex]:
     """Return whether content search is turned on."""
     return SearchIndex.select(SearchIndex.index_id)
 
@@ -115,7 +115,7 @@ def save(version_id: str, loaded: VersionRows) -> None:
     store(version_id, words, text, reader_version, place=place, scanned_pages=scanned_pages, gap=gap)
 
 
-def has_gap() -> Any:
+def has_gap() -> ColumnBase:
     """Return the condition that the version of `SearchRow` wasn't fully read."""
     gap = SearchRow.alias("gap")
     return fn.EXISTS(gap.select(SQL("1")).where(gap.version == SearchRow.version, gap.kind == GAP))
@@ -134,7 +134,7 @@ def copy_all(pairs: Sequence[tuple[str, str]]) -> set[str]:
 
 
 @prepared.change
-def delete(version_ids: Sequence[str]) -> Any:
+def delete(version_ids: Sequence[str]) -> ModelDelete:
     return SearchRow.delete().where(SearchRow.version.in_(version_ids))
 
 
@@ -167,17 +167,17 @@ def _get_or_create_cipher(owner_id: str) -> IndexCipher | None:
 
 
 @prepared.row(str)
-def get_wrapped_key(owner_id: str) -> Any:
+def get_wrapped_key(owner_id: str) -> ModelSelect[SearchKey]:
     return SearchKey.select(SearchKey.wrapped_key).where(SearchKey.account == owner_id)
 
 
 @prepared.row(str)
-def _find_owner(version_id: str) -> Any:
+def _find_owner(version_id: str) -> ModelSelect[Version]:
     query = Version.select(Version.owner_id).join(Account, on=(Account.account_id == Version.owner_id))
     return query.where(Version.version_id == version_id, Account.root_id != "")
 
 
 @prepared.rows(tuple[str, bytes, int])
-def _read_rows(version_id: str) -> Any:
+def _read_rows(version_id: str) -> ModelSelect[SearchRow]:
     query = SearchRow.select(SearchRow.kind, SearchRow.content, SearchRow.reader_version)
     return query.where(SearchRow.version == version_id)

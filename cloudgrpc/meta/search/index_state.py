@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.jobs import SEARCH_KIND_NAMES
@@ -19,6 +19,8 @@ from cloudgrpc.meta.search.models import SearchIndex, SearchKey, SearchLocalNode
 if TYPE_CHECKING:
     from collections.abc import Collection
 
+    from peewee import ModelSelect
+
 
 @dataclass(frozen=True)
 class IndexState:
@@ -32,7 +34,7 @@ class IndexState:
 
 
 @prepared.row(IndexState)
-def get_state() -> Any:
+def get_state() -> ModelSelect[SearchIndex]:
     """Return the index's state, or None if content search is off."""
     return SearchIndex.select(
         SearchIndex.created_at,
@@ -83,7 +85,7 @@ def set_has_ocr(*, has_ocr: bool) -> None:
 
 
 @prepared.rows(str)
-def list_local_nodes() -> Any:
+def list_local_nodes() -> ModelSelect[SearchLocalNode]:
     return SearchLocalNode.select(SearchLocalNode.node_id)
 
 
@@ -111,10 +113,10 @@ def delete_leftovers() -> None:
 
 
 @prepared.exists
-def _has_jobs() -> Any:
+def _has_jobs() -> ModelSelect[Job]:
     return Job.select(Job.subject).where(Job.kind.in_(SEARCH_KIND_NAMES)).limit(1)
 
 
 @prepared.exists
-def _has_keys() -> Any:
+def _has_keys() -> ModelSelect[SearchKey]:
     return SearchKey.select(SearchKey.account).limit(1)

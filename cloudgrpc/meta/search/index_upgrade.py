@@ -6,7 +6,7 @@ The rows stay searchable throughout, and an older release can still use them aft
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.core.search import rereading
 from cloudgrpc.core.search.readable_files import READER_VERSION
@@ -16,6 +16,9 @@ from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.search import eligibility, index_rows
 from cloudgrpc.meta.search.models import NOT_READ, WORDS, SearchRow
+
+if TYPE_CHECKING:
+    from peewee import ModelSelect
 
 
 @dataclass(frozen=True)
@@ -46,7 +49,7 @@ def review(file: OldFile) -> None:
 
 
 @prepared.rows(OldFile)
-def _list_old_files(after_id: str, limit: int) -> Any:
+def _list_old_files(after_id: str, limit: int) -> ModelSelect[SearchRow]:
     query = SearchRow.select(Version.version_id, Version.owner_id, Entry.name, Version.size_bytes)
     query = query.join(Version).join(Entry, on=(Entry.entry_id == Version.entry))
     is_old = (SearchRow.reader_version > NOT_READ) & (SearchRow.reader_version < READER_VERSION)

@@ -6,9 +6,8 @@ A file has one job, and each attempt reads one page, so a restart loses at most 
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from typing import Any
 
-from peewee import SQL, Case, fn
+from peewee import SQL, Case, ModelSelect, fn
 
 from cloudgrpc.core.accounts.rate_limit import RateLimit, per_day
 from cloudgrpc.core.accounts.site import OPEN, SiteSettings
@@ -117,7 +116,7 @@ def _postpone_due_jobs(owner_id: str, wait_us: int) -> None:
 
 
 @prepared.rows(str)
-def _list_unread(owner_id: str) -> Any:
+def _list_unread(owner_id: str) -> ModelSelect[Job]:
     has_ocr = fn.EXISTS(SearchIndex.select(SQL("1")).where(SearchIndex.has_ocr))
     query = Job.select(Job.subject).where(has_ocr, Job.kind == OCR.name, Job.account_id == owner_id)
     query = query.where(Job.given_up_at.is_null(), Job.reason != DataLost.code)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from peewee import SQL, Case, fn
+from peewee import SQL, Case, ColumnBase, Expression, ModelInsert, ModelSelect, Select, fn
 
 from cloudgrpc.core.jobs import INDEXING, OCR, PREVIEW
 from cloudgrpc.core.photos.media import POSITIONS
@@ -90,7 +90,7 @@ class IndexProgress:
 
 
 @prepared.rows(tuple[str, int, int])
-def list_change_tokens() -> Any:
+def list_change_tokens() -> ModelSelect[Account]:
     """Return each account's ID, the counter that increases whenever its drive changes, and its number of entries."""
     query = Account.select(Account.account_id, Entry.stamp, Account.entry_count)
     return query.join(Entry, on=(Entry.entry_id == Account.root_id))
@@ -112,14 +112,14 @@ def find_unread(owner_id: str, version_id: str) -> UnreadFile | None:
 
 
 @prepared.row(UnreadFile)
-def find_scan(owner_id: str, version_id: str) -> Any:
+def find_scan(owner_id: str, version_id: str) -> ModelSelect[Entry]:
     """Return a version if it's still eligible. Its source, if any, has been through OCR."""
     query = _select_files(owner_id, _select_source(is_complete=True))
     return query.where(Version.version_id == version_id, Entry.entry_id == Version.entry)
 
 
 @prepared.number
-def count_previews_to_come(owner_id: str) -> Any:
+def count_previews_to_come(owner_id: str) -> ModelSelect[Job]:
     """Count the preview jobs. When one finishes, a photo becomes eligible without a change to the drive."""
     return Job.select(fn.COUNT(SQL("*"))).where(Job.kind == PREVIEW.name, Job.account_id == owner_id)
 
@@ -169,18 +169,18 @@ def measure_progress() -> IndexProgress:
     )
 
 
-def _has_current_rows(version_id: Any) -> Any:
+def _has_current_rows(version_id: Any) -> ColumnBase:
     """An older reader's rows stay current unless `index_upgrade` marks them."""
     is_complete = (SearchRow.reader_version > NOT_READ) & ~index_rows.has_gap()
     return _has_row(version_id, WORDS, (SearchRow.reader_version >= READER_VERSION) | is_complete)
 
 
-def _has_row(version_id: Any, kind: str, *conditions: Any) -> Any:
+def _has_row(version_id: Any, kind: str, *conditions: ColumnBase) -> ColumnBase:
     query = SearchRow.select(SQL("1")).where(SearchRow.version == version_id, SearchRow.kind == kind, *conditions)
     return fn.EXISTS(query)
 
 
-def _select_source(*, is_complete: bool = False) -> Any:
+def _select_source(*, is_complete: bool = False) -> ModelSelect[Version]:
     """Select an indexed version that has the same content as `Version`. Copies share all of their chunks."""
     own = Extent.alias("own_extent")
     shared = Extent.alias("shared_extent")
@@ -199,7 +199,7 @@ def _select_source(*, is_complete: bool = False) -> Any:
     return query.where(~_has_row(source.version_id, SCAN)) if is_complete else query
 
 
-def _may_download() -> Any:
+def _may_download() -> Expression:
     """Return whether `Version` may be read from any node.
 
     A copy of an existing file is a new version with old chunks, and a file that was encrypted later is the opposite.
@@ -210,7 +210,7 @@ def _may_download() -> Any:
     return has_agreed | ((Version.created_at >= since_at) & fn.EXISTS(new_chunks))
 
 
-def _is_local() -> Any:
+def _is_local() -> ColumnBase:
     local_ids = SearchLocalNode.select(SearchLocalNode.node_id)
     # Concatenating stops the database from looking up the node's copies instead of the chunk's.
     is_local_copy = (Copy.chunk == Extent.chunk) & (Copy.state == "good") & Copy.node.concat("").in_(local_ids)
@@ -220,7 +220,7 @@ def _is_local() -> Any:
     return Case(None, [(is_photo(), has_preview & (~(_needs_location() | is_tiff()) | has_content))], has_content)
 
 
-def _get_download_bytes() -> Any:
+def _get_download_bytes() -> ColumnBase:
     """Return the most that is fetched for `Version`. OCR fetches a PDF or a photo's preview a second time."""
     size = Version.size_bytes
     location_bytes = Case(None, [(~_needs_location(), SQL("0")), (size < MAX_LOCATION_BYTES, size)], MAX_LOCATION_BYTES)
@@ -229,37 +229,37 @@ def _get_download_bytes() -> Any:
     return Case(None, [(is_photo(), photo_bytes), (_has_media(Media.kind == "pdf"), size * SQL("2"))], size)
 
 
-def _needs_location() -> Any:
+def _needs_location() -> ColumnBase:
     return _has_media(Media.location.is_null())
 
 
-def _has_media(condition: Any) -> Any:
+def _has_media(condition: ColumnBase) -> ColumnBase:
     return fn.EXISTS(Media.select(SQL("1")).where(Media.version == Version.version_id, condition))
 
 
-def _select_preview() -> Any:
+def _select_preview() -> ModelSelect[Extent]:
     is_preview = Extent.position == POSITIONS["preview"]
     return Extent.select(Extent.length).where(Extent.version == Version.version_id, is_preview)
 
 
-def _select_content() -> Any:
+def _select_content() -> ModelSelect[Extent]:
     return Extent.select(SQL("1")).where(Extent.version == Version.version_id, Extent.position >= 0)
 
 
-def _needs_admin() -> Any:
+def _needs_admin() -> ColumnBase:
     """Return `UnreadFile.needs_admin` as a condition."""
     return ~(_may_download() | _is_local() | fn.EXISTS(_select_source()))
 
 
-def _select_job() -> Any:
+def _select_job() -> ModelSelect[Job]:
     return Job.select(SQL("1")).where(Job.kind == INDEXING.name, Job.subject == Version.version_id)
 
 
-def _select_unread(owner_id: str) -> Any:
+def _select_unread(owner_id: str) -> ModelSelect[Entry]:
     return _select_files(owner_id, _select_source(), ~_has_current_rows(Entry.version_id))
 
 
-def _select_files(owner_id: str, source: Any, *conditions: Any) -> Any:
+def _select_files(owner_id: str, source: Any, *conditions: ColumnBase) -> ModelSelect[Entry]:
     query = Entry.select(
         Version.version_id,
         Entry.entry_id,
@@ -276,7 +276,7 @@ def _select_files(owner_id: str, source: Any, *conditions: Any) -> Any:
     return query.where(*conditions, is_eligible(owner_id))
 
 
-def _select_unread_in_drive(owner_id: str) -> Any:
+def _select_unread_in_drive(owner_id: str) -> ModelSelect[Entry]:
     """Select the unread files that aren't in the trash."""
     root_id = Account.select(Account.root_id).where(Account.account_id == owner_id)
     is_live = Entry.parent.concat("").in_(hidden_filter.with_subfolders(root_id))
@@ -284,7 +284,7 @@ def _select_unread_in_drive(owner_id: str) -> Any:
 
 
 @prepared.rows(UnreadFile)
-def _list_unread(owner_id: str, moment: int, limit: int) -> Any:
+def _list_unread(owner_id: str, moment: int, limit: int) -> ModelSelect[Entry]:
     # Files on an offline node would otherwise fill the list, and keep the older ones waiting.
     is_postponed = fn.EXISTS(_select_job().where(Job.due_at + SQL("0") > moment))
     query = _select_unread_in_drive(owner_id).where(~is_postponed, ~_needs_admin())
@@ -292,18 +292,18 @@ def _list_unread(owner_id: str, moment: int, limit: int) -> Any:
 
 
 @prepared.number
-def _count_due_jobs(owner_id: str, moment: int) -> Any:
+def _count_due_jobs(owner_id: str, moment: int) -> ModelSelect[Job]:
     is_due = Job.due_at + SQL("0") <= moment
     return Job.select(fn.COUNT(SQL("*"))).where(Job.kind == INDEXING.name, Job.account_id == owner_id, is_due)
 
 
 @prepared.rows(str)
-def _find_waiting(version_ids: Sequence[str]) -> Any:
+def _find_waiting(version_ids: Sequence[str]) -> ModelSelect[Version]:
     return Version.select(Version.version_id).where(Version.version_id.in_(version_ids), _needs_admin()).limit(1)
 
 
 @prepared.row(UnreadFile)
-def _find_unread(owner_id: str, version_id: str) -> Any:
+def _find_unread(owner_id: str, version_id: str) -> ModelSelect[Entry]:
     return _select_unread(owner_id).where(Version.version_id == version_id, Entry.entry_id == Version.entry)
 
 
@@ -314,49 +314,49 @@ def _count_unread(owner_id: str) -> tuple[int, int, int]:
 
 
 @prepared.rows(tuple[int, int, int])
-def _select_unread_counts(owner_id: str) -> Any:
+def _select_unread_counts(owner_id: str) -> Select:
     is_lost = _has_row(Version.version_id, WORDS, SearchRow.reader_version == NOT_READ) & fn.EXISTS(_select_job())
     return _select_counts(_select_unread_in_drive(owner_id).where(~is_lost), _needs_admin())
 
 
 @prepared.rows(tuple[int, int, int])
-def _count_scans() -> Any:
+def _count_scans() -> Select:
     """Count like `_count_unread`. A scan needs the admin if it has left the server's own disks while waiting."""
     query = Job.select().join(Version).where(Job.kind == OCR.name, Job.due_at.is_null(False))
     return _select_counts(query.where(_has_row(Version.version_id, SCAN)), ~(_may_download() | _is_local()))
 
 
-def _select_counts(versions: Any, needs_admin: Any) -> Any:
+def _select_counts(versions: Select, needs_admin: ColumnBase) -> Select:
     waiting_bytes = Case(None, [(needs_admin, _get_download_bytes())])
     # The offset stops the database from merging the two queries, and evaluating the condition for each total.
     sizes = versions.select(waiting_bytes.alias("size")).offset(SQL("0"))
     return sizes.select_from(fn.COUNT(SQL("*")), fn.COUNT(sizes.c.size), fn.COALESCE(fn.SUM(sizes.c.size), SQL("0")))
 
 
-def _select_indexed(owner_id: str) -> Any:
+def _select_indexed(owner_id: str) -> ModelSelect[Version]:
     has_rows = fn.EXISTS(SearchRow.select(SQL("1")).where(SearchRow.version == Version.version_id))
     return Version.select(Version.version_id).where(Version.owner_id == owner_id, has_rows)
 
 
 @prepared.rows(str)
-def _list_indexed(owner_id: str, limit: int) -> Any:
+def _list_indexed(owner_id: str, limit: int) -> ModelSelect[Version]:
     return _select_indexed(owner_id).limit(limit)
 
 
 @prepared.rows(str)
-def _list_stale(owner_id: str, limit: int) -> Any:
+def _list_stale(owner_id: str, limit: int) -> ModelSelect[Version]:
     """Return the indexed versions that have been replaced, or whose files are no longer eligible."""
     is_wanted = (Entry.version_id == Version.version_id) & is_eligible(owner_id)
     return _select_indexed(owner_id).join(Entry).where(~is_wanted).limit(limit)
 
 
 @prepared.number
-def _count_read() -> Any:
+def _count_read() -> ModelSelect[SearchRow]:
     return SearchRow.select(fn.COUNT(SQL("*"))).where(SearchRow.kind == WORDS)
 
 
 @prepared.change
-def _add_jobs(owner_id: str, moment: int, version_ids: Sequence[str]) -> Any:
+def _add_jobs(owner_id: str, moment: int, version_ids: Sequence[str]) -> ModelInsert:
     return queue.build_insert_for_rows(
         INDEXING,
         Version.select().where(Version.version_id.in_(version_ids)),

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import fn
+from peewee import ModelSelect, fn
 
 from cloudgrpc.core.sharing.audience import PEOPLE, Grant, GrantKind, ReaderCounts, count_readers, subtract
 from cloudgrpc.meta import prepared
@@ -246,7 +246,7 @@ def _describe(principal: Principal, grants: Iterable[Grant], limit: int = MAX_EX
     )
 
 
-def _select_deleted(owner_id: str) -> Any:
+def _select_deleted(owner_id: str) -> ModelSelect[Entry]:
     deleted_at = fn.COALESCE(Entry.trashed_at, Entry.kept_at)
     return Entry.select(Entry.entry_id, fn.COALESCE(Entry.trashed_from_id, ""), deleted_at).where(
         Entry.account == owner_id
@@ -254,30 +254,30 @@ def _select_deleted(owner_id: str) -> Any:
 
 
 @prepared.rows(tuple[str, str, int])
-def _list_all_trashed(owner_id: str) -> Any:
+def _list_all_trashed(owner_id: str) -> ModelSelect[Entry]:
     return _select_deleted(owner_id).where(Entry.trashed_at.is_null(False))
 
 
 @prepared.rows(tuple[str, str, int])
-def _list_trashed_among(ids: Sequence[str], owner_id: str) -> Any:
+def _list_trashed_among(ids: Sequence[str], owner_id: str) -> ModelSelect[Entry]:
     return _select_deleted(owner_id).where(Entry.entry_id.in_(ids), Entry.trashed_at.is_null(False) | IS_KEPT)
 
 
 @prepared.rows(str)
-def _filter_existing(ids: Sequence[str]) -> Any:
+def _filter_existing(ids: Sequence[str]) -> ModelSelect[Entry]:
     return Entry.select(Entry.entry_id).where(Entry.entry_id.in_(ids))
 
 
 @prepared.rows(tuple[str, str | None, str])
-def _list_entry_parents(ids: Sequence[str]) -> Any:
+def _list_entry_parents(ids: Sequence[str]) -> ModelSelect[Entry]:
     return Entry.select(Entry.entry_id, Entry.parent, Entry.kind).where(Entry.entry_id.in_(ids))
 
 
 @prepared.rows(tuple[str, str, str])
-def _list_entry_names(ids: Sequence[str]) -> Any:
+def _list_entry_names(ids: Sequence[str]) -> ModelSelect[Entry]:
     return Entry.select(Entry.entry_id, Entry.name, Entry.kind).where(Entry.entry_id.in_(ids))
 
 
 @prepared.rows(str)
-def _list_album_members(album_id: str) -> Any:
+def _list_album_members(album_id: str) -> ModelSelect[AlbumMember]:
     return AlbumMember.select(AlbumMember.entry).where(AlbumMember.album == album_id)

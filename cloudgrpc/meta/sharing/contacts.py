@@ -7,7 +7,7 @@ need a join.
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.core.sharing.consent import ACCEPTED, BLOCKED, WAITING
 from cloudgrpc.meta import prepared
@@ -15,6 +15,9 @@ from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.sharing import share_tombstones
 from cloudgrpc.meta.sharing.models import Contact, Share
+
+if TYPE_CHECKING:
+    from peewee import Expression, ModelSelect
 
 
 def get_consent(email: str, owner_email: str) -> str:
@@ -28,7 +31,7 @@ def list_blocked(email: str) -> list[str]:
     return sorted(address for (address,) in rows(query))
 
 
-def shares_from(email: str, owner_email: str) -> Any:
+def shares_from(email: str, owner_email: str) -> Expression:
     """Return the SQL condition for the shares that the person at `email` has received from this owner."""
     owner = Account.select(Account.account_id).where(Account.email == owner_email)
     return (Share.email == email) & Share.account.in_(owner)
@@ -83,10 +86,10 @@ def delete_for_account(email: str) -> None:
     Contact.delete().where(is_own_response | accepts_account).execute()
 
 
-def _is_contact(email: str, owner_email: str) -> Any:
+def _is_contact(email: str, owner_email: str) -> Expression:
     return (Contact.email == email) & (Contact.other_email == owner_email)
 
 
 @prepared.row(str)
-def _select_consent(email: str, owner_email: str) -> Any:
+def _select_consent(email: str, owner_email: str) -> ModelSelect[Contact]:
     return Contact.select(Contact.consent).where(_is_contact(email, owner_email))

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import dataclass
-from typing import Any, Literal, get_args
+from typing import Literal, get_args
 
-from peewee import JOIN
+from peewee import JOIN, ModelSelect
 
 from cloudgrpc.core.sharing.consent import BLOCKED
 from cloudgrpc.meta.accounts.models import Account
@@ -134,7 +134,7 @@ def _list_albums(owner_id: str) -> list[DependentItem]:
     return [DependentItem("album", "" if album.is_selection else album.name) for album in albums]
 
 
-def _select_links(owner_id: str) -> Any:
+def _select_links(owner_id: str) -> ModelSelect[Link]:
     is_usable = is_unexpired(Link.until_at, now()) & ~Link.is_taken_down
     return Link.select().where(Link.account == owner_id, Link.access.in_(list(_LINK_KINDS)), is_usable)
 

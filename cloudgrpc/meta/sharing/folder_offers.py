@@ -8,7 +8,7 @@ that it can't come back.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Unpack
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.notifications import FolderOfferDeclined, FolderOfferReceived
@@ -30,6 +30,8 @@ from cloudgrpc.meta.sharing.models import FolderOffer, Share
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+
+    from peewee import Expression, ModelSelect
 
     from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
 
@@ -173,12 +175,12 @@ def end_if_over(offer_id: str) -> None:
         _end(offer, kinds.FolderOfferExpired if offer.until_at <= now() else kinds.FolderOfferLapsed, by="")
 
 
-def is_editing_share(moment: int) -> Any:
+def is_editing_share(moment: int) -> Expression:
     """Return the condition that a `Share` makes its recipient someone who can be offered the entry."""
     return (Share.permission == "write") & is_member_share(moment)
 
 
-def is_member_share(moment: int) -> Any:
+def is_member_share(moment: int) -> Expression:
     """Return the condition that a `Share` was accepted, and is neither suspended nor expired."""
     return (Share.consent == ACCEPTED) & ~Share.is_suspended & audiences.share_has_audience(moment)
 
@@ -223,7 +225,7 @@ def _is_over(offer: FolderOffer) -> bool:
     return offer.until_at <= now() if offer.new_entry_id else _resolve(offer) is None
 
 
-def _end(offer: FolderOffer, kind: type[kinds.FolderOfferEvent], **cause: Any) -> None:
+def _end(offer: FolderOffer, kind: type[kinds.FolderOfferEvent], **cause: Unpack[events.EventCause]) -> None:
     """Delete an offer, and record why unless it had been accepted."""
     offer.delete_instance()
     if offer.new_entry_id:
@@ -235,11 +237,11 @@ def _end(offer: FolderOffer, kind: type[kinds.FolderOfferEvent], **cause: Any) -
 
 
 @prepared.rows(str)
-def _select_editing_shares(email: str, moment: int, ids: Sequence[str]) -> Any:
+def _select_editing_shares(email: str, moment: int, ids: Sequence[str]) -> ModelSelect[Share]:
     return Share.select(Share.share_id).where(Share.entry.in_(ids), Share.email == email, is_editing_share(moment))
 
 
 @prepared.rows(str)
-def _select_offer_ids(owner_id: str, recipient_email: str) -> Any:
+def _select_offer_ids(owner_id: str, recipient_email: str) -> ModelSelect[FolderOffer]:
     query = FolderOffer.select(FolderOffer.offer_id).join(Account, on=(Account.account_id == FolderOffer.recipient))
     return query.where(FolderOffer.account == owner_id, Account.email == recipient_email)

@@ -7,9 +7,9 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import JOIN, fn
+from peewee import JOIN, ModelSelect, fn
 
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
@@ -100,13 +100,13 @@ def is_large_for_folder(loss: SharedFolderLoss, fraction: float) -> bool:
 
 
 @prepared.row(str)
-def _find_member_id(owner_id: str, device_id: str, since_at: int) -> Any:
+def _find_member_id(owner_id: str, device_id: str, since_at: int) -> ModelSelect[Entry]:
     """Return the account that the device belongs to, or "" if that is the owner."""
     return Entry.select(Entry.deleted_by).where(moved_originals.is_trashed_by(owner_id, device_id, since_at)).limit(1)
 
 
 @prepared.rows(_Deletion)
-def _list_file_deletions(owner_id: str, device_id: str, since_at: int, limit: int) -> Any:
+def _list_file_deletions(owner_id: str, device_id: str, since_at: int, limit: int) -> ModelSelect[Entry]:
     count = fn.COUNT(Entry.entry_id)
     query = Entry.select(
         Entry.trashed_from_id.alias("origin_id"),
@@ -119,7 +119,7 @@ def _list_file_deletions(owner_id: str, device_id: str, since_at: int, limit: in
 
 
 @prepared.rows(tuple[str, str])
-def _list_folder_origins(owner_id: str, device_id: str, since_at: int, limit: int) -> Any:
+def _list_folder_origins(owner_id: str, device_id: str, since_at: int, limit: int) -> ModelSelect[Entry]:
     query = Entry.select(Entry.entry_id, Entry.trashed_from_id)
     return query.where(moved_originals.is_trashed_by(owner_id, device_id, since_at), Entry.kind == "folder").limit(
         limit
@@ -127,11 +127,11 @@ def _list_folder_origins(owner_id: str, device_id: str, since_at: int, limit: in
 
 
 @prepared.rows(str)
-def _list_shared_ids(owner_id: str, member_id: str) -> Any:
+def _list_shared_ids(owner_id: str, member_id: str) -> ModelSelect[Share]:
     email = Account.select(Account.email).where(Account.account_id == member_id)
     return Share.select(Share.entry).where(Share.account == owner_id, Share.email.in_(email))
 
 
 @prepared.rows(tuple[str, str | None])
-def _select_former_parents(ids: Sequence[str]) -> Any:
+def _select_former_parents(ids: Sequence[str]) -> ModelSelect[Entry]:
     return Entry.select(Entry.entry_id, fn.COALESCE(Entry.parent, Entry.trashed_from_id)).where(Entry.entry_id.in_(ids))

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.core.sharing.consent import ACCEPTED
 from cloudgrpc.core.sharing.removal import RemovalScope, ShareFate, decide_fate
@@ -24,6 +24,8 @@ from cloudgrpc.meta.sharing.models import Share
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+
+    from peewee import ModelSelect
 
     from cloudgrpc.meta.files.tree import Principal
     from cloudgrpc.meta.sharing.access_reports import Audience
@@ -130,7 +132,7 @@ def _load_paths(ancestry: Ancestry, entry_ids: Sequence[str]) -> dict[str, list[
 
 
 @prepared.rows(tuple[str, str])
-def _list_trash_origins(ids: Sequence[str]) -> Any:
+def _list_trash_origins(ids: Sequence[str]) -> ModelSelect[Entry]:
     """Select the trashed entries among `ids`, each with the folder that it was deleted from, if that still exists."""
     folder = Entry.alias()
     query = Entry.select(Entry.entry_id, folder.entry_id).join(folder, on=(folder.entry_id == Entry.trashed_from_id))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from peewee import BigIntegerField, BooleanField, Check, CompositeKey, Field, ForeignKeyField, TextField
+from peewee import BigIntegerField, BooleanField, Check, CompositeKey, Expression, Field, ForeignKeyField, TextField
 
 from cloudgrpc.core.sharing.consent import ACCEPTED
 from cloudgrpc.meta.accounts.models import Account
@@ -142,6 +142,6 @@ class FolderOffer(Table):
         table_name = "folder_offer"
 
 
-def is_unexpired(until_at: Field[Any], moment: int) -> Any:
+def is_unexpired(until_at: Field[Any], moment: int) -> Expression:
     """Match the shares or links that haven't expired at `moment`. `until_at` is their table's expiry column."""
     return until_at.is_null() | (until_at > moment)

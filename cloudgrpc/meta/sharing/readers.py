@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
-from peewee import JOIN
+from peewee import JOIN, ColumnBase, ModelSelect
 
 from cloudgrpc.core.files.link_policy import INVITATION_PERMISSIONS
 from cloudgrpc.core.sharing.audience import Grant, GrantKind
@@ -112,7 +112,7 @@ def list_album_grants(owner_id: str, album_id: str) -> list[Grant]:
 
 
 @prepared.exists
-def has_album_request(album_id: str) -> Any:
+def has_album_request(album_id: str) -> ModelSelect[Link]:
     """Return whether an album has an upload-only link, even an expired one."""
     return Link.select(Link.link_id).where(Link.album == album_id, Link.access == "drop")
 
@@ -172,7 +172,7 @@ def get_link_kind(access: str, album_id: str | None) -> GrantKind:
     return GrantKind.ALBUM_LINK if album_id else GrantKind.PUBLIC_LINK
 
 
-def _select_shares(condition: Any, moment: int) -> Any:
+def _select_shares(condition: ColumnBase, moment: int) -> ModelSelect[Share]:
     query = Share.select(Share.entry, Entry.parent, Share.email, Share.permission, Share.consent, Share.is_suspended)
     return query.join(Entry).where(condition, audiences.share_has_audience(moment))
 
@@ -185,63 +185,63 @@ def _link_columns() -> tuple[Any, ...]:
     )
 
 
-def _select_links(entry_id: Any, parent_id: Any) -> Any:
+def _select_links(entry_id: Any, parent_id: Any) -> ModelSelect[Link]:
     query = Link.select(entry_id.alias("entry_id"), parent_id.alias("parent_id"), *_link_columns())
     return query.join(Account).switch(Link).join(Album, JOIN.LEFT_OUTER).switch(Link)
 
 
-def _select_entry_links(condition: Any, moment: int) -> Any:
+def _select_entry_links(condition: ColumnBase, moment: int) -> ModelSelect[Link]:
     is_relevant = audiences.link_has_audience(moment) | (Link.access == "drop")
     return _select_links(Link.entry, Entry.parent).join(Entry).where(condition, Link.album.is_null(), is_relevant)
 
 
-def _select_album_links(entry_id: Any, condition: Any, moment: int) -> Any:
+def _select_album_links(entry_id: Any, condition: ColumnBase, moment: int) -> ModelSelect[Link]:
     query = _select_links(entry_id, Entry.parent).join(AlbumMember, on=(AlbumMember.album == Link.album)).join(Entry)
     return query.where(condition, audiences.link_has_audience(moment))
 
 
 @prepared.rows(_ShareRow)
-def _list_shares_on(ids: Sequence[str], moment: int) -> Any:
+def _list_shares_on(ids: Sequence[str], moment: int) -> ModelSelect[Share]:
     return _select_shares(Share.entry.in_(ids), moment)
 
 
 @prepared.rows(_ShareRow)
-def _list_shares_in_drive(owner_id: str, moment: int) -> Any:
+def _list_shares_in_drive(owner_id: str, moment: int) -> ModelSelect[Share]:
     return _select_shares(Share.account == owner_id, moment)
 
 
 @prepared.rows(_LinkRow)
-def _list_links_on(ids: Sequence[str], moment: int) -> Any:
+def _list_links_on(ids: Sequence[str], moment: int) -> ModelSelect[Link]:
     return _select_entry_links(Link.entry.in_(ids), moment)
 
 
 @prepared.rows(_LinkRow)
-def _list_links_in_drive(owner_id: str, moment: int) -> Any:
+def _list_links_in_drive(owner_id: str, moment: int) -> ModelSelect[Link]:
     return _select_entry_links(Link.account == owner_id, moment)
 
 
 @prepared.rows(_LinkRow)
-def _list_album_links_on(ids: Sequence[str], moment: int) -> Any:
+def _list_album_links_on(ids: Sequence[str], moment: int) -> ModelSelect[Link]:
     return _select_album_links(AlbumMember.entry, AlbumMember.entry.in_(ids), moment)
 
 
 @prepared.rows(_LinkRow)
-def _list_album_links_in_drive(owner_id: str, moment: int) -> Any:
+def _list_album_links_in_drive(owner_id: str, moment: int) -> ModelSelect[Link]:
     is_in_folder = (Link.account == owner_id) & Entry.parent.is_null(False)
     return _select_album_links(Entry.parent, is_in_folder, moment).distinct()
 
 
 @prepared.rows(_LinkRow)
-def _list_links_to_album(album_id: str, moment: int) -> Any:
+def _list_links_to_album(album_id: str, moment: int) -> ModelSelect[Link]:
     return _select_links(Link.entry, Link.entry).where(Link.album == album_id, audiences.link_has_audience(moment))
 
 
 @prepared.rows(str)
-def _list_album_members_among(ids: Sequence[str]) -> Any:
+def _list_album_members_among(ids: Sequence[str]) -> ModelSelect[AlbumMember]:
     return AlbumMember.select(AlbumMember.entry).join(Album).where(AlbumMember.entry.in_(ids), ~Album.is_selection)
 
 
 @prepared.rows(str)
-def _list_album_member_folders(owner_id: str) -> Any:
+def _list_album_member_folders(owner_id: str) -> ModelSelect[Album]:
     query = Album.select(Entry.parent).join(AlbumMember).join(Entry).distinct()
     return query.where(Album.account == owner_id, ~Album.is_selection, Entry.parent.is_null(False))

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from peewee import fn
+from peewee import Expression, ModelInsert, ModelSelect, fn
 
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files.paths import find_free_name, make_loose_key, name_key, replace_control_chars
@@ -190,32 +190,32 @@ def _insert(email: str, owner: str, entry_id: str, name: str) -> None:
 
 
 @prepared.change
-def _insert_row(email: str, owner: str, entry_id: str, name: str, key: str, *, check_at: int) -> Any:
+def _insert_row(email: str, owner: str, entry_id: str, name: str, key: str, *, check_at: int) -> ModelInsert:
     row = ShareName.insert(email=email, owner=owner, entry_id=entry_id, name=name, loose_key=key, check_at=check_at)
     return row.on_conflict_ignore()
 
 
-def _matches(email: str, owner: str, entry_id: str) -> Any:
+def _matches(email: str, owner: str, entry_id: str) -> Expression:
     return (ShareName.email == email) & (ShareName.owner == owner) & (ShareName.entry_id == entry_id)
 
 
-def _with_owners(*columns: Any) -> Any:
+def _with_owners(*columns: Any) -> ModelSelect[Share]:
     query = Share.select(Share.share_id, Share.email, Account.email, Share.entry, *columns).join(Account)
     return query.order_by(Share.created_at, Share.share_id)
 
 
 @prepared.row(tuple[str, int])
-def _get_name(email: str, owner: str, entry_id: str) -> Any:
+def _get_name(email: str, owner: str, entry_id: str) -> ModelSelect[ShareName]:
     return ShareName.select(ShareName.name, ShareName.is_unused).where(_matches(email, owner, entry_id))
 
 
 @prepared.exists
-def _is_taken(email: str, owner: str, key: str) -> Any:
+def _is_taken(email: str, owner: str, key: str) -> ModelSelect[ShareName]:
     query = ShareName.select(ShareName.name)
     return query.where(ShareName.email == email, ShareName.owner == owner, ShareName.loose_key == key)
 
 
 @prepared.rows(tuple[str, str, str])
-def _list_due_names(moment: int, limit: int) -> Any:
+def _list_due_names(moment: int, limit: int) -> ModelSelect[ShareName]:
     query = ShareName.select(ShareName.email, ShareName.owner, ShareName.entry_id)
     return query.where(ShareName.check_at <= moment).order_by(ShareName.check_at).limit(limit)

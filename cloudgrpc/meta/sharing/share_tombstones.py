@@ -20,7 +20,7 @@ from __future__ import annotations
 from dataclasses import dataclass, fields
 from typing import TYPE_CHECKING, Any
 
-from peewee import fn
+from peewee import Expression, ModelSelect, ModelUpdate, fn
 
 from cloudgrpc.core.accounts.notifications import SharingStoppedNotification
 from cloudgrpc.core.clock import DAY_US
@@ -186,7 +186,7 @@ def _with_liveness(email: str, live: Iterable[ReceivedShareState]) -> list[tuple
     return [(tombstone, (tombstone.owner, tombstone.entry_id) in live_keys) for tombstone in _list_watched_names(email)]
 
 
-def _matches_owner(email: str, owner: str) -> Any:
+def _matches_owner(email: str, owner: str) -> Expression:
     return (ShareName.email == email) & (ShareName.owner == owner)
 
 
@@ -200,7 +200,7 @@ def _watch_name(
     entry_number: int,
     owner_number: int,
     is_folder: bool,
-) -> Any:
+) -> ModelUpdate:
     change = ShareName.update(
         ended_at=ended_at, entry_number=entry_number, owner_number=owner_number, is_folder=is_folder
     )
@@ -208,7 +208,7 @@ def _watch_name(
 
 
 @prepared.change
-def _end_live_name(email: str, owner: str, entry_id: str, moment: int) -> Any:
+def _end_live_name(email: str, owner: str, entry_id: str, moment: int) -> ModelUpdate:
     is_live = _IS_WATCHED & ShareName.ended_at.is_null()
     return ShareName.update(ended_at=moment).where(
         _matches_owner(email, owner), ShareName.entry_id == entry_id, is_live
@@ -216,12 +216,12 @@ def _end_live_name(email: str, owner: str, entry_id: str, moment: int) -> Any:
 
 
 @prepared.rows(ShareTombstone)
-def _list_watched_names(email: str) -> Any:
+def _list_watched_names(email: str) -> ModelSelect[ShareName]:
     columns = [getattr(ShareName, field.name) for field in fields(ShareTombstone)]
     return ShareName.select(*columns).where(ShareName.email == email, _IS_WATCHED).order_by(ShareName.entry_number)
 
 
 @prepared.rows(str)
-def _list_recipients(after: str, limit: int) -> Any:
+def _list_recipients(after: str, limit: int) -> ModelSelect[ShareName]:
     query = ShareName.select(ShareName.email).distinct().where(ShareName.email > after, _IS_WATCHED)
     return query.order_by(ShareName.email).limit(limit)

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import SQL
+from peewee import SQL, Expression
 
 from cloudgrpc.errors import Missing
 from cloudgrpc.meta.db import rows
@@ -28,7 +28,7 @@ class TrashOrigin:
         return "/".join([self.nearest.seen_path, *self.names])
 
 
-def deleted_by(principal: Principal) -> Any:
+def deleted_by(principal: Principal) -> Expression:
     """Return the SQL condition for entries that the person moved to other people's trash."""
     # The last two conditions must be written exactly as in the partial index.
     return (Entry.deleted_by == principal.account_id) & SQL("deleted_by <> ''") & Entry.trashed_at.is_null(False)

@@ -9,9 +9,9 @@ For a given share, a file counts as shared from the later of two times: when the
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import Case
+from peewee import Case, ModelSelect
 
 from cloudgrpc.core.files.retention import find_first_current_since
 from cloudgrpc.meta import prepared
@@ -81,12 +81,12 @@ def hide_previous(file_id: str) -> None:
 
 
 @prepared.rows(tuple[str, int])
-def _select_entry_times(ids: Sequence[str]) -> Any:
+def _select_entry_times(ids: Sequence[str]) -> ModelSelect[Entry]:
     return Entry.select(Entry.entry_id, Entry.entered_at).where(Entry.entry_id.in_(ids))
 
 
 @prepared.rows(tuple[str, int])
-def _list_share_start_times(email: str, moment: int, ids: Sequence[str]) -> Any:
+def _list_share_start_times(email: str, moment: int, ids: Sequence[str]) -> ModelSelect[Share]:
     """Select the entries in `ids` that are shared with `email`, each with the time its share counts from."""
     is_active = ~Share.is_suspended & is_unexpired(Share.until_at, moment)
     since_at = Case(None, [(Share.versions_since_at > Share.created_at, Share.versions_since_at)], Share.created_at)
@@ -94,11 +94,11 @@ def _list_share_start_times(email: str, moment: int, ids: Sequence[str]) -> Any:
 
 
 @prepared.rows(str)
-def _list_shared_ids(ids: Sequence[str]) -> Any:
+def _list_shared_ids(ids: Sequence[str]) -> ModelSelect[Share]:
     """Select the entries in `ids` that are shared with anyone."""
     return Share.select(Share.entry).where(Share.entry.in_(ids)).distinct()
 
 
 @prepared.rows(tuple[int, int])
-def _list_versions(file_id: str) -> Any:
+def _list_versions(file_id: str) -> ModelSelect[Version]:
     return Version.select(Version.number, Version.created_at).where(Version.entry == file_id)

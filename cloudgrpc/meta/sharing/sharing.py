@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
-from peewee import JOIN, fn
+from peewee import JOIN, Expression, ModelSelect, Select, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core import field_errors
@@ -413,11 +413,11 @@ def _notify(principal: Principal, entry: AccessibleEntry, email: str) -> bool:
     return True
 
 
-def _is_active() -> Any:
+def _is_active() -> Expression:
     return is_unexpired(Share.until_at, now())
 
 
-def _select_shares() -> Any:
+def _select_shares() -> ModelSelect[Share]:
     """Return a query for the fields of `_ShareRow`."""
     return (
         Share.select(
@@ -444,14 +444,14 @@ def _select_shares() -> Any:
     )
 
 
-def _select_received(principal: Principal, consent: str = "") -> Any:
+def _select_received(principal: Principal, consent: str = "") -> ModelSelect[Share]:
     """Return a query for the active shares that the person received from open, enabled accounts."""
     is_open = Account.closes_at.is_null() & Account.disabled_at.is_null()
     is_wanted = Share.consent == consent if consent else Share.consent != BLOCKED
     return _select_shares().where(Share.email == principal.email, is_wanted, _is_active(), ~Share.is_suspended, is_open)
 
 
-def _paginate(query: Any, after: Cursor | None, limit: int) -> Any:
+def _paginate(query: Select, after: Cursor | None, limit: int) -> Select:
     """Sort and paginate a query. Fetch one row more than `limit`, to detect whether there's another page."""
     if after is not None:
         cursor_at, share_id = after
@@ -533,5 +533,5 @@ def _expire(row: _ShareRow) -> bool:
 
 
 @prepared.rows(_ShareRow)
-def _list_expired_shares(moment: int, limit: int) -> Any:
+def _list_expired_shares(moment: int, limit: int) -> ModelSelect[Share]:
     return _select_shares().where(Share.until_at <= moment).order_by(Share.until_at).limit(limit)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import Missing, UploadEnded
 from cloudgrpc.meta import prepared
@@ -14,6 +14,8 @@ from cloudgrpc.meta.links import access_check, visits
 from cloudgrpc.meta.links.visits import VisitorPrincipal
 
 if TYPE_CHECKING:
+    from peewee import ModelSelect
+
     from cloudgrpc.meta.files.descriptions import File
     from cloudgrpc.meta.files.tree import Principal
 
@@ -62,5 +64,5 @@ def check_upload(principal: Principal, parent_id: str) -> None:
 
 
 @prepared.row(str)
-def _get_owner_id(entry_id: str) -> Any:
+def _get_owner_id(entry_id: str) -> ModelSelect[Entry]:
     return Entry.select(Entry.account).where(Entry.entry_id == entry_id)

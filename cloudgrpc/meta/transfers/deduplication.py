@@ -6,7 +6,7 @@ The upload begins and commits like any other, but its version shares the chunks 
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.encryption import sealing
@@ -21,6 +21,8 @@ from cloudgrpc.meta.transfers.uploads import StoredChunk, UploadResult, unwrap_s
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
+
+    from peewee import ModelSelect
 
     from cloudgrpc.meta.files.contents import CandidateVersion
     from cloudgrpc.meta.files.tree import DriveLimits, Principal
@@ -115,6 +117,6 @@ def _load_chunks(version_id: str) -> list[StoredChunk]:
 
 
 @prepared.rows(tuple[str, int])
-def _list_extents(version_id: str) -> Any:
+def _list_extents(version_id: str) -> ModelSelect[Extent]:
     query = Extent.select(Extent.chunk, Extent.length)
     return query.where(Extent.version == version_id, IS_CONTENT).order_by(Extent.position)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import UploadEnded
 from cloudgrpc.meta import prepared
@@ -12,6 +12,8 @@ from cloudgrpc.meta.transfers.models import UploadChunk
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+
+    from peewee import ModelSelect
 
     from cloudgrpc.meta.transfers.uploads import StoredChunk
 
@@ -42,6 +44,6 @@ def record_acknowledgements(upload_id: str, stored: Sequence[StoredChunk], lease
 
 
 @prepared.row(tuple[str, int, int | None])
-def _get_chunk(chunk_id: str) -> Any:
+def _get_chunk(chunk_id: str) -> ModelSelect[UploadChunk]:
     query = UploadChunk.select(UploadChunk.upload, UploadChunk.position, UploadChunk.length)
     return query.where(UploadChunk.chunk_id == chunk_id)

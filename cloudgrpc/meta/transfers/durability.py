@@ -8,9 +8,9 @@ their metadata.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import fn
+from peewee import ModelSelect, fn
 
 from cloudgrpc.core.clock import MINUTE_US
 from cloudgrpc.meta.backups import node_backups
@@ -54,7 +54,7 @@ def find_durable(version_ids: Sequence[str], required: DurabilityRequirement) ->
     return set(query.scalars())
 
 
-def _select_at_risk_extents(required: DurabilityRequirement, backed_up_before: int) -> Any:
+def _select_at_risk_extents(required: DurabilityRequirement, backed_up_before: int) -> ModelSelect[Extent]:
     """Return a subquery for the outer version's extents that might not survive losing the server."""
     good_copies = (
         Copy.select(fn.COUNT(Copy.node))

@@ -12,9 +12,9 @@ Clients choose the names of their uploads, and each access key has its own names
 from __future__ import annotations
 
 from dataclasses import asdict, dataclass, field, fields, replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import JOIN, SQL, fn
+from peewee import JOIN, SQL, Expression, ModelSelect, Select, fn
 
 from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.core.transfers import multipart as rules
@@ -367,7 +367,7 @@ def _drop_parts(upload_id: str, parts: Sequence[PartAttempt]) -> None:
         UploadPart.delete().where(_is_part(upload_id, part)).execute()
 
 
-def _is_part(upload_id: str, part: PartAttempt) -> Any:
+def _is_part(upload_id: str, part: PartAttempt) -> Expression:
     return (UploadPart.upload == upload_id) & (UploadPart.first_slot == part.first_slot)
 
 
@@ -393,37 +393,37 @@ _IS_OPEN = Upload.state == SQL("'open'")
 
 
 @prepared.row(UploadRow)
-def _find_by_name(actor_id: str, request_id: str) -> Any:
+def _find_by_name(actor_id: str, request_id: str) -> ModelSelect[Upload]:
     return uploads.select_rows().where(Upload.actor_id == actor_id, Upload.request_id == request_id, _IS_MULTIPART)
 
 
 @prepared.row(UploadRow)
-def _lock_open_upload(upload_id: str, moment: int) -> Any:
+def _lock_open_upload(upload_id: str, moment: int) -> Select:
     return locked(uploads.select_rows().where(Upload.upload_id == upload_id, _IS_OPEN, Upload.lease_until_at > moment))
 
 
 @prepared.rows(PartAttempt)
-def _list_all_parts(upload_id: str) -> Any:
+def _list_all_parts(upload_id: str) -> ModelSelect[UploadPart]:
     query = UploadPart.select(*(getattr(UploadPart, part_field.name) for part_field in fields(PartAttempt)))
     return query.where(UploadPart.upload == upload_id).order_by(UploadPart.number)
 
 
 @prepared.number
-def _count_drive_parts(owner_id: str) -> Any:
+def _count_drive_parts(owner_id: str) -> ModelSelect[UploadPart]:
     return _count_parts(owner_id)
 
 
 @prepared.number
-def _count_owner_parts(owner_id: str) -> Any:
+def _count_owner_parts(owner_id: str) -> ModelSelect[UploadPart]:
     return _count_parts(owner_id).where(IS_BY_OWNER)
 
 
-def _count_parts(owner_id: str) -> Any:
+def _count_parts(owner_id: str) -> ModelSelect[UploadPart]:
     return UploadPart.select(fn.COUNT(SQL("*"))).join(Upload).where(Upload.account == owner_id, _IS_OPEN)
 
 
 @prepared.rows(tuple[int, str, int, str, str | None])
-def _list_stored_chunks(upload_id: str, first: int, stop: int) -> Any:
+def _list_stored_chunks(upload_id: str, first: int, stop: int) -> ModelSelect[UploadChunk]:
     return (
         UploadChunk.select(
             UploadChunk.position, UploadChunk.chunk_id, UploadChunk.length, UploadChunk.checksum, Node.node_id
@@ -440,5 +440,5 @@ def _list_stored_chunks(upload_id: str, first: int, stop: int) -> Any:
 
 
 @prepared.rows(int)
-def _list_compressed_slots(upload_id: str) -> Any:
+def _list_compressed_slots(upload_id: str) -> ModelSelect[UploadChunk]:
     return UploadChunk.select(UploadChunk.position).where(UploadChunk.upload == upload_id, UploadChunk.saved_bytes > 0)

@@ -11,7 +11,7 @@ import hashlib
 from collections import defaultdict
 from dataclasses import dataclass
 from enum import IntEnum
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.meta import prepared
@@ -27,6 +27,8 @@ from cloudgrpc.meta.transfers.models import Original
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+
+    from peewee import ModelDelete, ModelSelect
 
     from cloudgrpc.meta.files.contents import CandidateVersion
     from cloudgrpc.meta.files.tree import Principal
@@ -236,26 +238,26 @@ def _get_backup_state(candidate: CandidateVersion, file: DeviceFile) -> FileBack
     return FileBackupState.SAFE if candidate.size_bytes == file.size_bytes else FileBackupState.SMALLER
 
 
-def _select_for_account(account_id: str) -> Any:
+def _select_for_account(account_id: str) -> ModelSelect[Original]:
     columns = Original.mark, Original.size_bytes, Original.digest, Original.version_id
     return Original.select(*columns).where(Original.account == account_id)
 
 
 @prepared.rows(OriginalRow)
-def _find_by_marks(ids: Sequence[str], account_id: str) -> Any:
+def _find_by_marks(ids: Sequence[str], account_id: str) -> ModelSelect[Original]:
     return _select_for_account(account_id).where(Original.mark.in_(ids))
 
 
 @prepared.rows(OriginalRow)
-def _find_by_size_bytes(account_id: str, size_bytes: int) -> Any:
+def _find_by_size_bytes(account_id: str, size_bytes: int) -> ModelSelect[Original]:
     return _select_for_account(account_id).where(Original.size_bytes == size_bytes)
 
 
 @prepared.row(tuple[str])
-def _find_version_id(file_id: str, number: int) -> Any:
+def _find_version_id(file_id: str, number: int) -> ModelSelect[Version]:
     return Version.select(Version.version_id).where(Version.entry == file_id, Version.number == number)
 
 
 @prepared.change
-def _delete_by_mark(account_id: str, mark: str) -> Any:
+def _delete_by_mark(account_id: str, mark: str) -> ModelDelete:
     return Original.delete().where(Original.account == account_id, Original.mark == mark)

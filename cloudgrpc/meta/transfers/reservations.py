@@ -8,9 +8,8 @@ bytes would defeat.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any
 
-from peewee import SQL, fn
+from peewee import SQL, Expression, ModelSelect, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.meta import prepared
@@ -39,7 +38,7 @@ def list_reclaimable(owner_id: str) -> list[Reservation]:
 
 
 @prepared.number
-def count_by_others(owner_id: str) -> Any:
+def count_by_others(owner_id: str) -> ModelSelect[Upload]:
     return Upload.select(fn.COUNT(Upload.upload_id)).where(_is_open_by_others(owner_id))
 
 
@@ -62,13 +61,13 @@ def abort(upload_id: str) -> Upload | None:
     return upload
 
 
-def _is_open_by_others(owner_id: str) -> Any:
+def _is_open_by_others(owner_id: str) -> Expression:
     # The state is a literal, so that the partial index is used.
     return (Upload.account == owner_id) & (Upload.state == SQL("'open'")) & ~IS_BY_OWNER
 
 
 @prepared.rows(Reservation)
-def _list_by_others(owner_id: str) -> Any:
+def _list_by_others(owner_id: str) -> ModelSelect[Upload]:
     total = fn.COALESCE(fn.SUM(UploadChunk.length), 0).cast("BIGINT")
     sent_bytes = UploadChunk.select(total).where(UploadChunk.upload == Upload.upload_id)
     unsent_bytes = Upload.size_bytes - Upload.credit_bytes - sent_bytes

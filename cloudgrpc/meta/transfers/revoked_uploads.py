@@ -9,9 +9,9 @@ from __future__ import annotations
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import SQL
+from peewee import SQL, ModelSelect
 
 from cloudgrpc.core.webdav.locks import lock_path
 from cloudgrpc.errors import CloudError, LinkEnded, Missing
@@ -142,35 +142,35 @@ _IS_GUEST_LOCK = DavLock.holder_id != DavLock.account
 
 
 @prepared.rows(str)
-def _list_drives_with_uploads(after: str, limit: int) -> Any:
+def _list_drives_with_uploads(after: str, limit: int) -> ModelSelect[Upload]:
     query = Upload.select(Upload.account).distinct()
     return query.where(_IS_GUEST_UPLOAD & (Upload.account > after)).order_by(Upload.account).limit(limit)
 
 
 @prepared.rows(str)
-def _list_drives_with_locks(after: str, limit: int) -> Any:
+def _list_drives_with_locks(after: str, limit: int) -> ModelSelect[DavLock]:
     query = DavLock.select(DavLock.account).distinct()
     return query.where(_IS_GUEST_LOCK & (DavLock.account > after)).order_by(DavLock.account).limit(limit)
 
 
 @prepared.rows(tuple[str, str, str, str, str])
-def _list_guest_uploads(owner_id: str) -> Any:
+def _list_guest_uploads(owner_id: str) -> ModelSelect[Upload]:
     query = Upload.select(Upload.upload_id, Upload.actor_id, Upload.key_id, Upload.link_id, Upload.parent_id)
     return query.where(_IS_GUEST_UPLOAD & (Upload.account == owner_id))
 
 
 @prepared.rows(tuple[str, str, str])
-def _list_guest_locks(owner_id: str) -> Any:
+def _list_guest_locks(owner_id: str) -> ModelSelect[DavLock]:
     query = DavLock.select(DavLock.token, DavLock.holder_id, DavLock.path)
     return query.where(_IS_GUEST_LOCK & (DavLock.account == owner_id))
 
 
 @prepared.rows(str)
-def _list_shared_entry_ids(owner_id: str, email: str) -> Any:
+def _list_shared_entry_ids(owner_id: str, email: str) -> ModelSelect[Share]:
     return Share.select(Share.entry).where((Share.account == owner_id) & (Share.email == email))
 
 
 @prepared.row(_ActivePrincipal)
-def _find_active_account(account_id: str) -> Any:
+def _find_active_account(account_id: str) -> ModelSelect[Account]:
     query = Account.select(Account.account_id, Account.email, Account.root_id)
     return query.where((Account.account_id == account_id) & Account.closes_at.is_null() & Account.disabled_at.is_null())

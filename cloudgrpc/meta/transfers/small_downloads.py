@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.meta import prepared
@@ -12,6 +12,8 @@ from cloudgrpc.meta.files.models import Entry
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
+    from peewee import ModelSelect
+
     from cloudgrpc.core.encryption.sealing import ContentCipher
     from cloudgrpc.meta.files.chunk_lists import VersionChunk
     from cloudgrpc.meta.files.descriptions import File
@@ -19,7 +21,7 @@ if TYPE_CHECKING:
 
 
 @prepared.rows(str)
-def _list_versions_from(folder_id: str, key: str, limit: int) -> Any:
+def _list_versions_from(folder_id: str, key: str, limit: int) -> ModelSelect[Entry]:
     query = Entry.select(Entry.version_id).where(Entry.parent == folder_id, Entry.kind == "file", Entry.name_key >= key)
     return query.order_by(Entry.name_key).limit(limit)
 

@@ -10,9 +10,9 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from dataclasses import dataclass, replace
 from functools import cache
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import JOIN, fn
+from peewee import JOIN, ModelSelect, Select, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.item_limits import NO_ITEMS
@@ -660,7 +660,7 @@ def _add_chunks(chunks: Sequence[StoredChunk], committed_at: int, *, is_sealed: 
 
 
 @prepared.rows(OpenUpload)
-def _lock_open_uploads(ids: Sequence[str], moment: int) -> Any:
+def _lock_open_uploads(ids: Sequence[str], moment: int) -> Select:
     """Lock and select the given uploads that are open and have an unexpired lease, with their uploaders."""
     return locked(
         Upload.select(
@@ -706,7 +706,7 @@ def _lock_open_uploads(ids: Sequence[str], moment: int) -> Any:
 
 
 @prepared.rows(tuple[str, int, int | None])
-def _lock_existing_nodes(ids: Sequence[str]) -> Any:
+def _lock_existing_nodes(ids: Sequence[str]) -> ModelSelect[Node]:
     """Select the given nodes that still exist, and prevent their removal until the transaction ends.
 
     Each row also says whether the node's copies count as replicas, and how many copies a chunk needs. This saves one
@@ -719,7 +719,7 @@ def _lock_existing_nodes(ids: Sequence[str]) -> Any:
 
 
 @prepared.rows(_ChunkRow)
-def _list_chunk_rows(ids: Sequence[str]) -> Any:
+def _list_chunk_rows(ids: Sequence[str]) -> ModelSelect[UploadChunk]:
     """Select these uploads' chunks, with one row per acknowledgement. An unacknowledged chunk has a null `node_id`."""
     return (
         UploadChunk.select(

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import SQL, fn
+from peewee import SQL, Expression, ModelSelect, Select, fn
 
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.core.transfers.chunking import count_chunks
@@ -359,18 +359,18 @@ def _to_session(row: UploadRow, quorum: int) -> Session:
     )
 
 
-def _is_visible(key_id: str, actor_id: str) -> Any:
+def _is_visible(key_id: str, actor_id: str) -> Expression:
     """Return a condition that matches the user's uploads. An access key only sees the uploads it started."""
     matches_key = Upload.key_id == fn.COALESCE(fn.NULLIF(key_id, ""), Upload.key_id)
     return (Upload.actor_id == actor_id) & matches_key
 
 
-def _select_session(upload_id: str, key_id: str, actor_id: str) -> Any:
+def _select_session(upload_id: str, key_id: str, actor_id: str) -> ModelSelect[Upload]:
     is_match = (Upload.upload_id == upload_id) & _is_visible(key_id, actor_id)
     return uploads.select_rows().where(is_match & _IS_SESSION)
 
 
-def _is_unfinished(key_id: str, actor_id: str, moment: int) -> Any:
+def _is_unfinished(key_id: str, actor_id: str, moment: int) -> Expression:
     return (
         _is_visible(key_id, actor_id)
         # The state must be a literal, as it is in the partial index, or SQLite won't use the index.
@@ -381,7 +381,7 @@ def _is_unfinished(key_id: str, actor_id: str, moment: int) -> Any:
 
 
 @prepared.rows(tuple[int, int, int])
-def _list_stored_ranges(upload_id: str, quorum: int) -> Any:
+def _list_stored_ranges(upload_id: str, quorum: int) -> ModelSelect[UploadChunk]:
     """Return the ranges of consecutive stored chunks.
 
     Within a range, the position minus the row number is constant, so grouping by that difference gives the ranges.
@@ -405,48 +405,48 @@ _IS_SESSION = Upload.is_resumable & Upload.next_slot.is_null()
 
 
 @prepared.row(UploadRow)
-def _find(upload_id: str, actor_id: str, key_id: str) -> Any:
+def _find(upload_id: str, actor_id: str, key_id: str) -> ModelSelect[Upload]:
     return _select_session(upload_id, key_id, actor_id)
 
 
 @prepared.row(UploadRow)
-def _find_locked(upload_id: str, actor_id: str, key_id: str) -> Any:
+def _find_locked(upload_id: str, actor_id: str, key_id: str) -> Select:
     return locked(_select_session(upload_id, key_id, actor_id))
 
 
 @prepared.rows(UploadRow)
-def _list_for_sender(actor_id: str, key_id: str, after: str, moment: int, limit: int) -> Any:
+def _list_for_sender(actor_id: str, key_id: str, after: str, moment: int, limit: int) -> ModelSelect[Upload]:
     query = uploads.select_rows().where(_is_unfinished(key_id, actor_id, moment) & (Upload.upload_id > after))
     return query.where(Upload.link_id == "").order_by(Upload.upload_id).limit(limit)
 
 
 @prepared.rows(UploadRow)
-def _list_for_drive(owner_id: str, after: str, limit: int) -> Any:
+def _list_for_drive(owner_id: str, after: str, limit: int) -> ModelSelect[Upload]:
     query = uploads.select_rows()
     query = query.where((Upload.account == owner_id) & (Upload.state == SQL("'open'")) & (Upload.upload_id > after))
     return query.order_by(Upload.upload_id).limit(limit)
 
 
 @prepared.exists
-def _is_open_in_drive(upload_id: str, owner_id: str) -> Any:
+def _is_open_in_drive(upload_id: str, owner_id: str) -> ModelSelect[Upload]:
     query = Upload.select(Upload.upload_id)
     return query.where((Upload.account == owner_id) & (Upload.state == SQL("'open'")) & (Upload.upload_id == upload_id))
 
 
 @prepared.number
-def _sum_part_bytes(upload_id: str) -> Any:
+def _sum_part_bytes(upload_id: str) -> ModelSelect[UploadPart]:
     return UploadPart.select(fn.SUM(UploadPart.size_bytes)).where(UploadPart.upload == upload_id, UploadPart.is_whole)
 
 
 @prepared.rows(str)
-def _get_email(account_id: str) -> Any:
+def _get_email(account_id: str) -> ModelSelect[Account]:
     return Account.select(Account.email).where(Account.account_id == account_id)
 
 
 @prepared.row(str)
 def _find_by_fingerprint(
     *, actor_id: str, key_id: str, moment: int, fingerprint: str, name: str, size_bytes: int, parent_id: str
-) -> Any:
+) -> ModelSelect[Upload]:
     return (
         Upload.select(Upload.upload_id)
         .where(
@@ -462,13 +462,13 @@ def _find_by_fingerprint(
 
 
 @prepared.rows(str)
-def _list_chunk_ids(upload_id: str) -> Any:
+def _list_chunk_ids(upload_id: str) -> ModelSelect[UploadChunk]:
     query = UploadChunk.select(UploadChunk.chunk_id)
     return query.where(UploadChunk.upload == upload_id).order_by(UploadChunk.position)
 
 
 @prepared.rows(tuple[int, str, int, str, str])
-def _list_chunk_rows(upload_id: str, after: int, last: int) -> Any:
+def _list_chunk_rows(upload_id: str, after: int, last: int) -> ModelSelect[UploadChunk]:
     return (
         UploadChunk.select(
             UploadChunk.position, UploadChunk.chunk_id, UploadChunk.length, UploadChunk.checksum, Receipt.node_id

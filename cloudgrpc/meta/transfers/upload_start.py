@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from functools import cache
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.core.accounts.item_limits import NEW_UPLOAD
 from cloudgrpc.errors import CloudError, RequestIdReused
@@ -27,6 +27,8 @@ from cloudgrpc.meta.transfers.uploads import UploadRow, capture_result
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
+
+    from peewee import Select
 
     from cloudgrpc.core.encryption.sealing import ContentCipher
     from cloudgrpc.meta.files.tree import DriveLimits
@@ -288,6 +290,6 @@ def _insert_upload(
 
 
 @prepared.rows(UploadRow)
-def _lock_earlier_uploads(ids: Sequence[str], actor_id: str) -> Any:
+def _lock_earlier_uploads(ids: Sequence[str], actor_id: str) -> Select:
     """Lock and select the uploader's existing uploads that have these request IDs."""
     return locked(uploads.select_rows().where(Upload.actor_id == actor_id, Upload.request_id.in_(ids)))

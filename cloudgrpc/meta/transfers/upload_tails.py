@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import base64
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from peewee import fn
+from peewee import Expression, fn
 
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import TooManySlow, UploadMoved
@@ -109,7 +109,7 @@ def read(session: Session, start: int, end: int) -> bytes:
     return data
 
 
-def _is_between(upload_id: str, start: int, end: int) -> Any:
+def _is_between(upload_id: str, start: int, end: int) -> Expression:
     return (UploadTail.upload == upload_id) & (UploadTail.start_bytes >= start) & (UploadTail.start_bytes < end)
 
 

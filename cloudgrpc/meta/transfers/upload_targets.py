@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Protocol
 
 from cloudgrpc.core.accounts.item_limits import NEW_FILE, NEW_VERSION, ItemCounts
 from cloudgrpc.core.files.folder_history import FolderHistoryChange
@@ -18,6 +18,8 @@ from cloudgrpc.meta.files.models import Entry
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
+
+    from peewee import ModelSelect
 
     from cloudgrpc.core.files.folder_history import EntryPath
     from cloudgrpc.meta.files.tree import AccessibleEntry, DriveLimits, Principal
@@ -199,6 +201,6 @@ def split_into_groups(uploads: Sequence[TargetedUpload]) -> Iterator[tuple[slice
 
 # The condition on trashed_at makes SQLite use the index of live names.
 @prepared.rows(_Child)
-def _list_children(ids: Sequence[str], folder_id: str) -> Any:
+def _list_children(ids: Sequence[str], folder_id: str) -> ModelSelect[Entry]:
     query = Entry.select(Entry.name_key, Entry.entry_id, Entry.kind)
     return query.where(Entry.parent == folder_id, Entry.name_key.in_(ids), Entry.trashed_at.is_null())

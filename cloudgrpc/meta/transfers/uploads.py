@@ -11,7 +11,7 @@ has a row in the database. A chunk file without a row probably belongs to a diff
 from __future__ import annotations
 
 from dataclasses import dataclass, fields
-from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
+from typing import TYPE_CHECKING, ParamSpec, TypeVar
 
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.errors import CloudError, UploadEnded
@@ -28,6 +28,8 @@ from cloudgrpc.meta.transfers.models import Upload
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
+
+    from peewee import ModelDelete, ModelSelect
 
     from cloudgrpc.core.transfers.checksums import DeclaredChecksums
     from cloudgrpc.meta.files.tree import Principal
@@ -139,7 +141,7 @@ class StoredChunk:
     saved_bytes: int = 0
 
 
-def select_rows() -> Any:
+def select_rows() -> ModelSelect[Upload]:
     """Return a query for the fields of `UploadRow`."""
     columns = [getattr(Upload, field.name) for field in fields(UploadRow) if field.name != "owners_key"]
     return Upload.select(*columns, sealing.owner_key_subquery(Upload.account).alias("owners_key"))
@@ -244,7 +246,7 @@ def _write_acks(upload_id: str, stored: Sequence[StoredChunk]) -> None:
 
 
 @prepared.rows(str)
-def _list_expired(system_time: int, confirmed_time: int, limit: int) -> Any:
+def _list_expired(system_time: int, confirmed_time: int, limit: int) -> ModelSelect[Upload]:
     """Select open uploads whose lease has expired.
 
     A resumable upload must also have expired by `confirmed_time`, so that a wrong clock can't discard its progress.
@@ -254,5 +256,5 @@ def _list_expired(system_time: int, confirmed_time: int, limit: int) -> Any:
 
 
 @prepared.change
-def _delete_ended(before: int) -> Any:
+def _delete_ended(before: int) -> ModelDelete:
     return Upload.delete().where(Upload.state.in_(("committed", "abandoned")), Upload.lease_until_at < before)

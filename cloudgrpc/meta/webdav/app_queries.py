@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.core.files.link_policy import INVITATION_PERMISSIONS
 from cloudgrpc.errors import Missing
@@ -19,6 +19,8 @@ from cloudgrpc.meta.webdav import path_lookup, read_operations
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+
+    from peewee import ModelSelect
 
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.webdav.read_operations import DavResource
@@ -94,17 +96,17 @@ def find_by_ids(caller: Caller, entry_ids: Sequence[str]) -> list[DavResource]:
 
 
 @prepared.row(tuple[int, str])
-def _select_number(entry_id: str) -> Any:
+def _select_number(entry_id: str) -> ModelSelect[Entry]:
     return Entry.select(Entry.entry_number, Entry.account).where(Entry.entry_id == entry_id)
 
 
 @prepared.rows(str)
-def _select_id(number: int) -> Any:
+def _select_id(number: int) -> ModelSelect[Entry]:
     return Entry.select(Entry.entry_id).where(Entry.entry_number == number)
 
 
 @prepared.rows(str)
-def _select_linked(account_id: str, moment: int, ids: Sequence[str]) -> Any:
+def _select_linked(account_id: str, moment: int, ids: Sequence[str]) -> ModelSelect[Link]:
     return Link.select(Link.entry).where(
         Link.entry.in_(ids),
         Link.account == account_id,

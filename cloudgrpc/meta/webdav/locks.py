@@ -5,7 +5,7 @@ from __future__ import annotations
 import uuid
 from typing import TYPE_CHECKING, Any
 
-from peewee import fn
+from peewee import ModelDelete, ModelSelect, fn
 
 from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.core.webdav.locks import LockOptions, PathLock
@@ -87,7 +87,7 @@ def remove_within(resolved: ResolvedDavPath) -> None:
 
 
 @prepared.exists
-def _has_any(drive_id: str) -> Any:
+def _has_any(drive_id: str) -> ModelSelect[DavLock]:
     return DavLock.select(DavLock.token).where(DavLock.account == drive_id).limit(1)
 
 
@@ -96,12 +96,12 @@ def _starts_with(text: Any, start: Any) -> Any:
 
 
 @prepared.change
-def _remove(account_id: str, path: str) -> Any:
+def _remove(account_id: str, path: str) -> ModelDelete:
     return DavLock.delete().where((DavLock.account == account_id) & _starts_with(DavLock.path, path))
 
 
 @prepared.rows(tuple[str, str, str, int, int, str, int])
-def _select_nearby(account_id: str, path: str, moment: int, below: bool) -> Any:
+def _select_nearby(account_id: str, path: str, moment: int, below: bool) -> ModelSelect[DavLock]:
     return DavLock.select(
         DavLock.token,
         DavLock.holder_id,

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cloudgrpc.core.accounts.item_limits import ItemCounts
 from cloudgrpc.errors import PropertiesTooLarge
@@ -17,6 +17,8 @@ from cloudgrpc.meta.webdav.models import DavProperties
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
+
+    from peewee import ModelDelete, ModelInsert, ModelSelect
 
 # Maximum total size of one entry's properties.
 MAX_BYTES = 8 << 10
@@ -96,20 +98,20 @@ def _descend(entry_id: str, names: Sequence[str]) -> str | None:
 
 
 @prepared.row(str)
-def _select_content(entry_id: str) -> Any:
+def _select_content(entry_id: str) -> ModelSelect[DavProperties]:
     return DavProperties.select(DavProperties.content).where(DavProperties.entry == entry_id)
 
 
 @prepared.rows(tuple[str, str])
-def _select_contents(ids: Sequence[str]) -> Any:
+def _select_contents(ids: Sequence[str]) -> ModelSelect[DavProperties]:
     return DavProperties.select().where(DavProperties.entry.in_(ids))
 
 
 @prepared.change
-def _remove(entry_id: str) -> Any:
+def _remove(entry_id: str) -> ModelDelete:
     return DavProperties.delete().where(DavProperties.entry == entry_id)
 
 
 @prepared.change
-def _add(entry_id: str, content: str) -> Any:
+def _add(entry_id: str, content: str) -> ModelInsert:
     return DavProperties.insert(entry=entry_id, content=content)

@@ -5,7 +5,7 @@ A reversal and its transaction may be reported in either order.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import msgspec
 
@@ -16,6 +16,8 @@ from cloudgrpc.meta.payments.models import IncomingReversal, IncomingTransaction
 
 if TYPE_CHECKING:
     from collections.abc import Collection
+
+    from peewee import ColumnBase
 
     from cloudgrpc.core.payments.incoming.balances import BalanceDrop
     from cloudgrpc.core.payments.incoming.returns import OutgoingTransfer
@@ -92,5 +94,5 @@ def erase_payers(account_id: str) -> None:
             erasure.where(IncomingReversal.reversal_id == reversal.reversal_id).execute()
 
 
-def _select(condition: Any) -> list[ReportedReversal]:
+def _select(condition: ColumnBase | bool) -> list[ReportedReversal]:
     return _DECODER.decode(msgspec.json.encode(list(IncomingReversal.select().where(condition).dicts())))
