@@ -781,7 +781,7 @@ class NodeDrained(NodeEvent):
     words = "{node_id} is empty and can be removed"
 class NodeReadmitted(NodeEvent):
     code = "node.readmitted"
-    words = "{node_id} was readmitted, so its data folder can rejoin to be drained"
+    words = "{node_id} was readmitted and can rejoin with its old data folder to be drained"
 class NodeRemovedEvent(NodeEvent):
     code = "node.removed"
     words = (

@@ -57,7 +57,7 @@ class SecretInUse(NotNow):
 class RemovalUnchecked(NotNow):
     code = "removal_unchecked"
     words = "Couldn't check with the gateway whether {key_id} is still needed, so it wasn't removed: {reason}."
-    hint = "Try again once this command works and the server is accepting changes: {cloudgrpc:admin --status}"
+    hint = "Make sure `{cloudgrpc:admin --status}` works and the server is accepting changes, then try again."
     shown_in = Shown.IN_ENGLISH
     key_id: str
     reason: Cause
@@ -139,7 +139,7 @@ class RecoveryCodeOutdated(NotNow):
 
 class RecoveryKitHeldBack(NotNow):
     code = "recovery_kit_held_back"
-    words = "The recovery kits on the nodes aren't being updated, because a new kit would lack master key {key_id}."
+    words = "The recovery kits on the nodes aren't being updated, because new ones would lack master key {key_id}."
     hint = (
         "Keep your recovery sheet. Use it to add the key from a node's folder: "
         "{cloudgrpc:secrets add master --from PATH}"

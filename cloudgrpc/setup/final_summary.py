@@ -79,7 +79,7 @@ def _show_waiting_settings() -> None:
     if names := ", ".join(setting["name"] for setting in settings if setting["lower_value"]):
         print(
             tr(
-                "These settings were lowered, which can delete data, so they'll wait for up to 7 days: {names}",
+                "Lowering these settings can delete data, so the changes will be delayed for up to 7 days: {names}",
                 names=names,
             )
         )

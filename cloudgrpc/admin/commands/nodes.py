@@ -160,8 +160,8 @@ def list_drain_warnings(node: pb.NodeInfo) -> list[str]:
     if node.drain_bytes_short:
         size = format_size(node.drain_bytes_short)
         warnings.append(
-            f"There's no room for its copies: the other online nodes need at least {size} more. The drain won't "
-            "finish until you add a node or free up space."
+            f"There isn't enough space for this node's copies. The other online nodes need at least {size} more. The "
+            "drain won't finish until you add a node or free up space."
         )
     return warnings
 
@@ -272,7 +272,7 @@ def describe_loss(reply: pb.RemoveNodeResponse, node_id: str) -> list[str]:
     if not reply.copies:
         return ["The node has no chunks."]
     if not _is_risky(reply):
-        return [f"All of its {reply.copies:,} copies also exist on online nodes. No files will be lost."]
+        return [f"All {reply.copies:,} copies on this node also exist on other online nodes. No files will be lost."]
     lines = []
     if reply.chunks_lost:
         summary = f"{reply.chunks_lost:,} of its {reply.copies:,} chunks have no intact copy on any other node"
@@ -309,8 +309,8 @@ def _readmit(client: AdminClient, args: argparse.Namespace) -> None:
         f"{format_command('certs invite', args.node_id)}"
     )
     common.print_status(
-        f"For a disk in the server itself, delete certs/{args.node_id}.crt from the data folder instead. It will get a "
-        "new certificate when you run setup again or restart serve."
+        f"If this node is a disk in the server itself, delete certs/{args.node_id}.crt from the server's data folder "
+        "instead. The node will get a new certificate when you run setup again or restart serve."
     )
 
 

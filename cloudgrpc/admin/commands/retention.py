@@ -22,7 +22,10 @@ if TYPE_CHECKING:
 # For each setting: what its loss count counts, and the effect of a lower value.
 LOSSES = {
     "keep_versions": ("previous version", "Up to {items} will be permanently deleted."),
-    "trash_days": ("item", "Up to {items} in the trash will be permanently deleted, including folders' contents."),
+    "trash_days": (
+        "item",
+        "Up to {items} in the trash will be permanently deleted, including the contents of any folders.",
+    ),
     "event_days": ("event", "Up to {items} will be permanently deleted from the history."),
     "closed_account_s": ("account", "Accounts that are closed from now on will be erased sooner."),
     "grace_s": ("unused chunk", "Up to {items} will be deleted, and older backups won't be able to restore them."),
@@ -41,7 +44,8 @@ def parse_arguments(words: Sequence[str]) -> argparse.Namespace:
 def build_parser(subcommand: str) -> CommandParser:
     prog = f"cloudgrpc admin {subcommand}"
     description = (
-        "Show the settings that can delete data. A lower value only applies after 7 days, unless you confirm it."
+        "Show the settings that can delete data. If you lower one, the change takes effect after 7 days, or "
+        "immediately if you confirm it."
     )
     parser = CommandParser(prog, description, f"{prog}\n{prog} --confirm\n{prog} trash_days --confirm")
     parser.set_defaults(handler=_run)
@@ -67,9 +71,7 @@ def _run(client: AdminClient, args: argparse.Namespace) -> None:
         if lowered:
             print("", *losses, f"To apply now, run: {format_command('admin retention --confirm')}", sep="\n")
     elif not lowered:
-        print(
-            "No lower values are waiting. A changed setting is only noticed once every gateway has restarted with it."
-        )
+        print("No lowered settings are waiting to take effect. If you changed one, restart every gateway first.")
     elif common.confirm_unless_yes(args, [], "Apply the lower values now?", warnings=losses):
         client.confirm_retention(lowered)
         print("Now in effect: " + ", ".join(f"{each.name} = {each.lower_value}" for each in lowered))
@@ -91,7 +93,7 @@ def _print_table(settings: Sequence[pb.RetentionSetting]) -> None:
 def _describe_loss(setting: pb.RetentionSetting) -> str:
     noun, effect = LOSSES[setting.name]
     if not setting.loss_count and "{items}" in effect:
-        effect = "Nothing needs to be deleted yet, but less will be kept from now on."
+        effect = "Nothing will be deleted yet, but less data will be kept from now on."
     items = render.count(setting.loss_count, noun)
     return f"{setting.name} from {setting.value} to {setting.lower_value}: {effect.format(items=items)}"
 

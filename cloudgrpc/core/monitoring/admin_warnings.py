@@ -207,7 +207,7 @@ class NodeDuplicated(AdminWarning):
     code = "duplicate_node"
     words = "{node_id} is running twice, from two copies of its data folder, so each may be missing chunks."
     gravity = "critical"
-    hint = "Stop one of them and restart the other. Keep both folders until no copies are missing."
+    hint = "Stop one of the two nodes and restart the other. Keep both data folders until no chunks are missing."
 
 
 class NodeOfflineWarning(AdminWarning):
@@ -370,7 +370,7 @@ class RetentionLowerWaiting(RetentionWarning):
         "{applies_at:minute}."
     )
     hint = (
-        "If this is a mistake, restore the setting and restart the gateway. To apply it now, run: "
+        "If this is a mistake, change the setting back and restart the gateway. To apply it now, run: "
         "{cloudgrpc:admin retention $setting --confirm}"
     )
     lower: str

@@ -102,8 +102,8 @@ def _format_loss_message(node_id: str, loss: NodeRemovalLoss, *, is_dry: bool) -
         offline_note = f" {risk.files} files depend on offline nodes: {', '.join(sorted(risk.files_by_node))}."
     if loss.chunks:
         return (
-            f"{outcome}, along with the last copies of {loss.chunks} chunks. This means losing {loss.files} files, "
-            f"unless its disk is readmitted.{offline_note}"
+            f"{outcome}, along with the last copies of {loss.chunks} chunks. {loss.files} files will be lost "
+            f"unless you readmit the node with its old data folder.{offline_note}"
         )
     unchecked_note = "".join(f" {other_id} is still being checked." for other_id in risk.unchecked_ids)
     details = offline_note + unchecked_note or " Each chunk has an intact copy on another node."

@@ -37,5 +37,5 @@ export function formatTimestamp(at: string | undefined): string {
 }
 
 export function readmitHint(): string {
-  return t("If you still have a removed node's disk, you can recover its files with Readmit node on the Nodes page.");
+  return t("If you still have a removed node's disk, select Readmit node on the Nodes page to recover its files.");
 }

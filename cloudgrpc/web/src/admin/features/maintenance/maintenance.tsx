@@ -240,7 +240,7 @@ export async function reconcile(): Promise<unknown> {
             [t("Payments to check"), cluster.value.hasNoSales ? undefined : formatCount(found.paymentsWaiting)],
             [t("Campay payments missing from the database"), found.paymentsUnknown?.join(", ")],
             [
-              found.nodesWaiting ? t("Files not found yet") : t("Lost files"),
+              found.nodesWaiting ? t("Files not yet located") : t("Lost files"),
               found.newerStateAt && !num(found.filesLost) ? undefined : formatCount(found.filesLost),
             ],
           ]}

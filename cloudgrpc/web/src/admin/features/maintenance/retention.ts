@@ -6,7 +6,7 @@ import { confirmAction } from "../../ui/confirmations.tsx";
 
 function describeLoss(name: string, n: number): string {
   if (name === "closed_account_s") return t("Accounts that are closed from now on will be erased sooner.");
-  if (!n) return t("Nothing needs to be deleted yet, but less will be kept from now on.");
+  if (!n) return t("Nothing will be deleted yet, but less data will be kept from now on.");
   switch (name) {
     case "keep_versions":
       return t(
@@ -60,7 +60,7 @@ export async function confirmLowerSetting(name: string): Promise<unknown> {
     }),
     lines: [
       describeLoss(name, num(setting.lossCount)),
-      t("If this is a mistake, restore the setting and restart the gateway."),
+      t("If this is a mistake, change the setting back and restart the gateway."),
     ],
     button: t("Apply now"),
     isLoss: true,
