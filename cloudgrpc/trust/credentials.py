@@ -147,6 +147,11 @@ class Credentials:
             return ""
         return _compute_public_key_digest(self._next_key, pem)
 
+    def delete_certificate(self) -> None:
+        """Delete the certificate, so that its holder counts as not having joined. Raises: LocalFile."""
+        with private_files.lock_folder(self._folder):
+            private_files.delete(self._certificate)
+
     def create_csr(self) -> bytes:
         """Save a new key to disk and return a certificate signing request (PEM) for it.
 

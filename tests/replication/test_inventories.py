@@ -113,12 +113,11 @@ def test_inventory_of_old_disk_does_not_count_for_new_disk(
     assert site.bad_copies() == site.ids
 
 
-def test_lost_node_removal_reports_copies_from_all_batches(site: InventoryHarness, database: Meta) -> None:
+def test_lost_node_removal_reports_copies_from_all_batches(site, database, tmp_path) -> None:
     database.sql(f"DELETE FROM copy WHERE chunk_id = '{site.ids[0]}' AND node_id = 'node2'")
     database.set_offline("node1")
-    lost = asyncio.run(
-        NodeAdmin(database.database, site.nodes).remove(AdminIdentity("key", "operate"), "node1", is_lost=True)
-    )
+    node_admin = NodeAdmin(database.database, site.nodes, tmp_path)
+    lost = asyncio.run(node_admin.remove(AdminIdentity("key", "operate"), "node1", is_lost=True))
     assert (lost.copies, lost.chunks, lost.files) == (CHUNKS, 1, 1)
     assert database.rows("SELECT DISTINCT node_id FROM copy") == [("node2",)]
 

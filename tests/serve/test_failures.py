@@ -113,6 +113,25 @@ def test_lost_disk_is_replaced_by_pasting_the_warnings_command(tmp_path: Path) -
         assert server.request_file("GET", "notes.txt", key).content == b"notes"
 
 
+def test_removed_disk_is_readmitted_and_drained_once_it_is_plugged_in_again(server: ServedServer) -> None:
+    server.start()
+    key = server.sign_in(server.wait_for(LINK))
+    disk = server.disks[1]
+    node_id = next(disk.glob("node_storage_*")).name.removeprefix("node_storage_")
+    assert server.request_file("PUT", "notes.txt", key, b"notes").ok
+
+    def can_remove(*words: str) -> bool:
+        return not server.run("admin", "node", "remove", node_id, "--yes", *words, exit_code=None).returncode
+
+    unplugged = disk.rename(disk.with_name("unplugged"))
+    wait_until(lambda: can_remove("--lost"), "the node to go offline", PATIENCE_S, lambda: server.output)
+    server.run("admin", "node", "readmit", node_id, "--yes")
+    unplugged.rename(disk)
+
+    wait_until(can_remove, "the node to rejoin and drain", PATIENCE_S, lambda: server.output)
+    assert server.request_file("GET", "notes.txt", key).content == b"notes"
+
+
 def test_restart_is_quiet_and_a_wrong_data_folder_is_caught(server: ServedServer, tmp_path: Path) -> None:
     server.start()
     addresses = set(re.findall(r"\w+ registered at \S+", server.output))

@@ -10,11 +10,14 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.nodes.node_registration import check_capacity_limit
 from cloudgrpc.errors import NodeNotOffline
 from cloudgrpc.meta.monitoring import cluster_totals
-from cloudgrpc.meta.nodes import node_admin
+from cloudgrpc.meta.nodes import certificates, node_admin
 from cloudgrpc.meta.replication import inventories, scrubs
+from cloudgrpc.trust.credentials import Credentials
+from cloudgrpc.trust.identity import RESERVED_NODE_IDS, node_identity
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+    from pathlib import Path
 
     from cloudgrpc.actions.nodes.nodes import NodeRegistry
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
@@ -38,9 +41,10 @@ class RepairStart:
 
 
 class NodeAdmin:
-    def __init__(self, database: Database, nodes: NodeRegistry) -> None:
+    def __init__(self, database: Database, nodes: NodeRegistry, certs_folder: Path) -> None:
         self._db = database
         self._nodes = nodes
+        self._certs_folder = certs_folder
 
     async def drain(self, admin: AdminIdentity, node_id: str, *, should_undrain: bool = False) -> DrainResult:
         """Start draining a node, or stop if `should_undrain` is set. Raises: NodeUnknown, LastNode."""
@@ -60,7 +64,16 @@ class NodeAdmin:
     async def readmit(self, admin: AdminIdentity, node_id: str) -> None:
         """Let a removed node's data folder rejoin, to be drained. Raises: NodeNotRemoved, NodeNameReused."""
         await self._db.run(node_admin.readmit, node_id, admin.name)
+        await self._discard_revoked_certificate(node_id)
         self._wake_maintenance()
+
+    async def _discard_revoked_certificate(self, node_id: str) -> None:
+        """Delete the revoked certificate of one of the server's disks, so that `serve` or `setup` invites it again."""
+        credentials = Credentials(self._certs_folder, node_identity(node_id))
+        if node_id in RESERVED_NODE_IDS or not credentials.has_certificate:
+            return
+        if await self._db.read(certificates.is_revoked, credentials.serial):
+            await asyncio.to_thread(credentials.delete_certificate)
 
     async def calculate_loss(self, node_id: str, *, is_lost: bool) -> NodeRemovalLoss:
         """Return what would be lost if the node were removed. Raises: NodeUnknown, NodeNotOffline.

@@ -308,10 +308,7 @@ def _readmit(client: AdminClient, args: argparse.Namespace) -> None:
         "Its old certificates are still revoked. If you use certificates, it needs a new join code: "
         f"{format_command('certs invite', args.node_id)}"
     )
-    common.print_status(
-        f"If this node is a disk in the server itself, delete certs/{args.node_id}.crt from the server's data folder "
-        "instead. The node will get a new certificate when you run setup again or restart serve."
-    )
+    common.print_status("A disk in the server itself needs no code: plug it in, then run setup again or restart serve.")
 
 
 def _repair(client: AdminClient, args: argparse.Namespace) -> None:

@@ -123,6 +123,10 @@ def is_known(serial: str) -> bool:
     return Certificate.select().where(Certificate.serial == serial).exists()
 
 
+def is_revoked(serial: str) -> bool:
+    return Certificate.select().where(Certificate.serial == serial, Certificate.revoked_at.is_null(False)).exists()
+
+
 def is_last_used(serial: str) -> bool:
     """Return whether a certificate is on record and its node hasn't used a newer one since it expired.
 

@@ -25,6 +25,7 @@ from cloudgrpc.servers.gateway import node_probe, offered_release
 from cloudgrpc.servers.gateway.components.shared import GatewayDependencies, get_renewal_interval_s
 from cloudgrpc.servers.gateway.join_endpoint import build_joining, get_address_for_nodes
 from cloudgrpc.system import clock
+from cloudgrpc.trust.credentials import CERTS_FOLDER
 from cloudgrpc.trust.identity import node_identity
 
 if TYPE_CHECKING:
@@ -73,7 +74,7 @@ class ClusterComponents:
             },
             close=self.nodes.close,
         )
-        self.node_admin = NodeAdmin(database, self.nodes)
+        self.node_admin = NodeAdmin(database, self.nodes, config.data_folder / CERTS_FOLDER)
         self.upgrades = NodeUpgrades(
             database, self.nodes, stats, partial(offered_release.build_offer, config, certificates)
         )
