@@ -168,8 +168,10 @@ class BackupFolders:
         ancestors = (self.target, *self.target.parents)
         top = next((path for path in ancestors if os.path.ismount(path)), ancestors[-1])
         if top != self.target:
-            suffix = "" if sys.platform == "win32" else f"-{os.getuid()}"
-            roots.append(top / f".cloudgrpc-backups{suffix}")
+            name = ".cloudgrpc-backups"
+            if sys.platform != "win32":
+                name += f"-{os.getuid()}"
+            roots.append(top / name)
         return roots
 
 
