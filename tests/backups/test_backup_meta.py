@@ -241,6 +241,8 @@ def test_writes_from_other_gateways_wait_for_restore_to_finish(
     fill(database)
     file = BlockingBackupFile(back_up(database))
     with another_database(request, "postgres", tmp_path) as meta, ThreadPoolExecutor() as gateways:
+        # As on a running gateway, the statement is already prepared, so it takes its snapshot before it waits.
+        meta.race([lambda: events.assign_numbers(1000)] * 6)
         restored = gateways.submit(meta.run, restoring.restore, file, "boss")
         assert file.is_read.wait(20)
         numbered = gateways.submit(meta.run, events.assign_numbers, 1000)

@@ -104,7 +104,8 @@ def assign_numbers(limit: int) -> tuple[int, int]:
 
     The cluster's row stays locked until the commit, so numbers become visible in order even with multiple gateways.
     """
-    last = _lock_last_number()
+    # A prepared statement that had to wait for a restore only sees the deleted row, so it has to run again.
+    ((last,),) = _lock_last_number() or _lock_last_number()
     _assign_numbers(last, limit)
     # Derive the count from the event numbers, because Python's sqlite3 doesn't return a row count for an UPDATE that
     # starts with WITH. If the last numbered event has been deleted, MAX is lower than `last`.
@@ -142,7 +143,7 @@ def _delete_expired(before: int, limit: int) -> ModelDelete:
     return Event.delete().where(Event.event_id.in_(old.order_by(Event.at).limit(limit)))
 
 
-@prepared.number
+@prepared.rows(tuple[int])
 def _lock_last_number() -> Select:
     return locked(Cluster.select(Cluster.last_event_number))
 
