@@ -183,6 +183,31 @@ def test_new_key_wraps_once_all_gateways_accept_it_and_rewraps_once_all_use_it(d
     assert add_account_and_rewrap() == {"11111111": 0, "22222222": 4}
 
 
+def test_gateway_that_missed_a_rotation_does_not_go_back_to_the_removed_key(database: Meta) -> None:
+    if not database.is_postgres:
+        pytest.skip("SQLite has only one gateway")
+
+    def add_account_and_rewrap(keys: MasterKeys) -> dict[str, int]:
+        create_account_with_key(database, keys)
+        with sealing_with(keys):
+            asyncio.run(KeyRewrapper(database.database).round())
+        return {usage.key_id: usage.accounts for usage in read_key_uses(database, keys)}
+
+    database.run(schema.cluster_id)
+    claim_at_startup(database, OLD_ONLY)
+    report_keys(database, "first", BOTH_NEW_CURRENT)
+    assert add_account_and_rewrap(BOTH_NEW_CURRENT) == {"11111111": 0, "22222222": 1}
+    report_keys(database, "first", NEW_ONLY)
+    database.run(live_gateways.withdraw, "first")
+    report_keys(database, "second", BOTH_OLD_CURRENT)
+    assert add_account_and_rewrap(BOTH_OLD_CURRENT) == {"11111111": 0, "22222222": 2}
+
+    # An admin can still go back to it on purpose.
+    report_keys(database, "second", BOTH_NEW_CURRENT)
+    report_keys(database, "second", BOTH_OLD_CURRENT)
+    assert add_account_and_rewrap(BOTH_OLD_CURRENT) == {"11111111": 3, "22222222": 0}
+
+
 def test_changed_digest_key_is_detected(database: Meta) -> None:
     database.run(schema.cluster_id)
     assert [database.run(key_agreement.record_digest_key, key) for key in ("aa", "aa", "bb", "bb")] == [

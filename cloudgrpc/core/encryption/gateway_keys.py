@@ -26,17 +26,22 @@ class GatewayKeys:
     reports: Mapping[str, KeyReport | None] = field(default_factory=dict)
     # `Cluster.master_key_id`, the key that the last completed rotation switched to.
     recorded: str = ""
+    # Keys that were removed from a gateway, which may since have stopped.
+    removed: frozenset[str] = frozenset()
 
     @property
     def known_reports(self) -> list[KeyReport]:
         return sorted(filter(None, self.reports.values()), key=lambda report: report.gateway_name)
 
-    def all_use(self, key_id: str) -> bool:
-        return all(report and report.current == key_id for report in self.reports.values())
+    def may_rewrap_to(self, key_id: str) -> bool:
+        """Return whether every live gateway uses this key, and it hasn't been removed from any other."""
+        is_removed = key_id in self.removed - {self.recorded}
+        return not is_removed and all(report and report.current == key_id for report in self.reports.values())
 
     def choose_wrapping_key(self, current: str, accepted: frozenset[str]) -> str:
         """Return the key that a gateway with these keys should encrypt with, so that the others can read the result."""
         common = accepted.intersection(*(report.accepted if report else () for report in self.reports.values()))
+        common -= self.removed - {self.recorded}
         for key_id in (current, self.recorded, *sorted(common)):
             if key_id in common:
                 return key_id

@@ -11,26 +11,42 @@ from cloudgrpc.meta.encryption.models import GatewayKey
 from cloudgrpc.meta.models import Cluster
 from cloudgrpc.meta.nodes import live_gateways
 
+# The `process_id` of the rows that list removed keys. Without them, a gateway that was stopped during a rotation could
+# start on its own and rewrap everything with a key that the others no longer have.
+REMOVED = "removed"
+
 
 def read() -> GatewayKeys:
     # With SQLite, there are no other gateways to agree with.
     if not is_postgres():
         return GatewayKeys()
     reports: dict[str, KeyReport | None] = dict.fromkeys(live_gateways.list_process_ids())
-    stored = list(GatewayKey.select().where(GatewayKey.process_id.in_(list(reports))))
+    stored = list(GatewayKey.select().where(GatewayKey.process_id.in_([*reports, REMOVED])))
     for row in stored:
         if row.is_current:
             accepted = frozenset(other.key_id for other in stored if other.process_id == row.process_id) - {""}
             reports[row.process_id] = KeyReport(row.gateway_name, row.key_id, accepted)
-    return GatewayKeys(reports, Cluster.select(Cluster.master_key_id).scalar() or "")
+    removed = frozenset(row.key_id for row in stored if row.process_id == REMOVED)
+    return GatewayKeys(reports, Cluster.select(Cluster.master_key_id).scalar() or "", removed)
 
 
 def store(process_id: str, report: KeyReport) -> None:
     """Replace this process's report, and delete those of gateways that have stopped."""
+    if previous := read().reports.get(process_id):
+        _record_removals(previous, report)
     # A gateway that's still waiting for its lease will notice that its report has gone, and store it again.
-    is_stopped = GatewayKey.process_id.not_in(list(live_gateways.list_process_ids()))
+    is_stopped = GatewayKey.process_id.not_in([*live_gateways.list_process_ids(), REMOVED])
     GatewayKey.delete().where((GatewayKey.process_id == process_id) | is_stopped).execute()
     for key_id in sorted(report.accepted | {report.current}):
         GatewayKey.insert(
             process_id=process_id, key_id=key_id, is_current=key_id == report.current, gateway_name=report.gateway_name
         ).execute()
+
+
+def _record_removals(previous: KeyReport, report: KeyReport) -> None:
+    """Remember the keys that a running gateway has dropped, until an admin adds one back or switches to it."""
+    wanted = (report.accepted - previous.accepted) | ({report.current} - {previous.current})
+    GatewayKey.delete().where(GatewayKey.process_id == REMOVED, GatewayKey.key_id.in_(sorted(wanted))).execute()
+    for key_id in sorted(previous.accepted - report.accepted):
+        row = GatewayKey.insert(process_id=REMOVED, key_id=key_id, is_current=False, gateway_name=report.gateway_name)
+        row.on_conflict_ignore().execute()

@@ -8,7 +8,10 @@ from cloudgrpc.meta.models import Table
 
 
 class GatewayKey(Table):
-    """A master key that a gateway process accepts. The row only counts while the process is in `live_gateways`."""
+    """A master key that a gateway process accepts. The row only counts while the process is in `live_gateways`.
+
+    Rows with the process ID `key_reports.REMOVED` list the keys that a gateway has stopped accepting.
+    """
 
     process_id = TextField()
     # A gateway without any keys has a single row, in which this is "".

@@ -167,8 +167,8 @@ def create_wrapped_key(ring: Keyring) -> str:
 
 
 def may_rewrap() -> bool:
-    """Return whether every live gateway uses this process's current master key."""
-    return key_reports.read().all_use(keyring().current)
+    """Return whether the gateways agree on this process's current master key."""
+    return key_reports.read().may_rewrap_to(keyring().current)
 
 
 def find_needed_keys() -> frozenset[str]:
