@@ -4,10 +4,15 @@ import base64
 import os
 import shutil
 
-from cloudgrpc.errors import SecretInUse
+import pytest
+
+from cloudgrpc.errors import Exit
 
 
-def test_master_key_that_gateway_still_uses_is_not_removed(user, tmp_path):
+@pytest.mark.parametrize(
+    ("settings", "reason"), [({}, "still in use on"), ({"admin_key": "an outdated admin key"}, "admin key")]
+)
+def test_master_key_that_gateway_still_uses_is_not_removed(user, tmp_path, settings, reason):
     cluster = user.cluster
     user.upload("photo", b"photo")
     ((key_id,),) = cluster.rows(f"SELECT substr(wrapped_key, 1, 8) FROM account WHERE email = '{user.email}'")
@@ -18,8 +23,8 @@ def test_master_key_that_gateway_still_uses_is_not_removed(user, tmp_path):
     os.utime(key_file, (0, 0))
 
     flags = ("--data-dir", str(tmp_path), "--gateway", cluster.address)
-    result = cluster.run("secrets", *flags, "remove", "master", key_id, "--yes")
+    result = cluster.run("secrets", *flags, "remove", "master", key_id, "--yes", **settings)
 
-    assert result.returncode == SecretInUse.exit_code, result.stderr
-    assert "still in use on" in result.stderr
+    assert result.returncode == Exit.NOT_NOW, result.stderr
+    assert reason in result.stderr
     assert key_file.read_bytes() == keys

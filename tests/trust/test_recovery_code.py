@@ -166,6 +166,22 @@ def test_newer_code_on_remote_node_warns_without_pausing_other_kits(tmp_path):
     assert not asyncio.run(kits.get_warnings())
 
 
+def test_kit_that_lacks_a_needed_master_key_is_held_back(tmp_path):
+    run_secrets(tmp_path, "add", "master")
+    keys = SealingKeys(tmp_path / "secrets")
+    keys.confirm(keys.create_code())
+    needed = {"0123abcd"}
+    kits = RecoveryKitDelivery(
+        settings.load(tmp_path), None, lambda: asyncio.sleep(0, False), lambda: asyncio.sleep(0, frozenset(needed))
+    )
+
+    assert not asyncio.run(kits.get_update("node1", b"", 0))
+    assert [warning.key_id for warning in asyncio.run(kits.get_warnings())] == ["0123abcd"]
+    needed.clear()
+    assert asyncio.run(kits.get_update("node1", b"", 0))
+    assert not asyncio.run(kits.get_warnings())
+
+
 def test_new_code_replaces_one_made_while_the_clock_was_ahead(tmp_path):
     run_secrets(tmp_path, "add", "master")
     keys = SealingKeys(tmp_path / "secrets")
