@@ -14,6 +14,7 @@ import grpc
 import pytest
 
 from cloudgrpc.errors import Exit
+from cloudgrpc.meta.encryption import key_reports
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
 from support.clients.grpc_user import CALL_S
@@ -154,19 +155,20 @@ def test_every_version_survives_a_hurried_admin(make_cluster, postgres, tmp_path
     remove_key_with_outdated_admin_key(site, old)
     finish_rotation_while_second_gateway_is_stopped(site, old, new)
     start_second_gateway_alone_with_removed_key(site, old, new)
-    restore_from_before_rotation(site, tmp_path / "before-rotation", tmp_path / "kit", new)
+    restore_from_before_rotation(site, tmp_path / "before-rotation", tmp_path / "kit")
     restart_without_settings(site)
     run_gateways_that_disagree(site)
     lower_copies_on_purpose(site)
     removed = remove_offline_nodes_as_lost(site)
     readmit_and_drain(site, *removed)
-    restart_node_from_older_folder(site, removed[1], tmp_path / "older")
+    restart_node_from_older_folder(site, tmp_path / "older")
     restore_from_before_drain(site, tmp_path / "before-drain")
     drain_without_enough_nodes_or_room(site)
 
     ada = cluster.login("ada@example.org")
     cluster.history.RestoreFile(pb.RestoreFileRequest(session_token=ada.token, file_id=trashed_id), timeout=CALL_S)
     site.check_versions()
+    cluster.wait(lambda: site.list_wrapping_keys() == {new}, what="rewrapping")
     site.wait_until_healthy()
     site.admin("--status")
     site.stop_gateways()
@@ -206,7 +208,8 @@ def switch_key_on_one_gateway(site):
 
 
 def remove_key_with_outdated_admin_key(site, old):
-    site.secrets("remove", "master", old, "--yes", admin_key="an outdated admin key", exit_code=Exit.NOT_NOW)
+    result = site.secrets("remove", "master", old, "--yes", admin_key="outdated-admin-key", exit_code=Exit.NOT_NOW)
+    assert "admin key" in result.stderr
     assert old in site.list_key_ids()
 
 
@@ -215,31 +218,37 @@ def finish_rotation_while_second_gateway_is_stopped(site, old, new):
     site.cluster.stop(SECOND)
     site.cluster.wait(lambda: site.list_wrapping_keys() == {new}, what="rewrapping")
     site.secrets("remove", "master", old, "--yes")
-    site.cluster.wait(lambda: not site.cluster.rows(f"SELECT 1 FROM gateway_key WHERE key_id = '{old}' AND is_current"))
+    reports = f"SELECT process_id FROM gateway_key WHERE key_id = '{old}'"
+    site.cluster.wait(lambda: (key_reports.REMOVED,) in site.cluster.rows(reports), what="the gateway's next report")
     site.check_versions([FIRST])
 
 
 def start_second_gateway_alone_with_removed_key(site, old, new):
+    site.cluster.stop(FIRST)
     site.start_gateway(SECOND)
+    site.admin("--status", on=SECOND, exit_code=None)
+    site.doctor(on=SECOND)
+    assert site.list_wrapping_keys() == {new}
+    site.start_gateway(FIRST)
+    site.wait_for_warning("master_keys_differ")
     site.secrets("use", "master", new, on=SECOND)
     site.secrets("remove", "master", old, "--yes", on=SECOND)
     assert "master_keys_differ" not in site.list_warnings()
     site.check_versions()
 
 
-def restore_from_before_rotation(site, backup, kit, new):
+def restore_from_before_rotation(site, backup, kit):
     site.lose_database()
     assert "secrets add master --from" in site.admin("restore", backup, "--yes", exit_code=Exit.NOT_NOW).stderr
     site.secrets("add", "master", "--from", kit)
     site.admin("restore", backup, "--yes")
     # The admin forgot the second gateway.
     site.wait_for_warning("gateway_lacks_key")
-    site.doctor()
-    site.admin("--status", on=SECOND, exit_code=None)
-    site.doctor(on=SECOND)
+    for gateway in (FIRST, SECOND):
+        assert "secrets add master --from" in site.doctor(on=gateway)
+    site.admin("--status", on=SECOND, exit_code=Exit.LOST)
     site.secrets("add", "master", "--from", kit, on=SECOND)
     site.admin("reconcile", "--open", "--yes")
-    site.cluster.wait(lambda: site.list_wrapping_keys() == {new}, seconds=180, what="rewrapping")
     site.check_versions()
 
 
@@ -281,8 +290,9 @@ def lower_copies_on_purpose(site):
 def list_holders(site):
     """Return the two nodes that have the only copies of some chunk."""
     query = f"SELECT node_id FROM copy WHERE chunk_id = '{site.list_chunks()[0]}' AND state = 'good' ORDER BY 1"
-    first, second = (node_id for (node_id,) in site.cluster.rows(query))
-    return first, second
+    # There's a third copy while the chunk is being moved.
+    rows = site.cluster.wait(lambda: len(found := site.cluster.rows(query)) == 2 and found, what="two copies")
+    return [node_id for (node_id,) in rows]
 
 
 def remove_offline_nodes_as_lost(site):
@@ -293,7 +303,7 @@ def remove_offline_nodes_as_lost(site):
     assert f"{second}: " in result.stderr
     assert "No files will be lost" not in result.stdout + result.stderr
     assert "readmit" in site.admin("node", "remove", second, "--lost", "--yes").stderr
-    site.admin("--status", exit_code=None)
+    assert "readmit" in site.admin("--status", exit_code=Exit.LOST).stdout
     assert "readmit" in site.admin("check", exit_code=Exit.LOST).stdout
     return first, second
 
@@ -311,7 +321,7 @@ def readmit_and_drain(site, first, second):
         site.admin("node", "undrain", node_id, "--yes")
 
 
-def restart_node_from_older_folder(site, _node_id, older):
+def restart_node_from_older_folder(site, older):
     cluster = site.cluster
     node_id, _ = list_holders(site)
     folder = cluster.node_folder(node_id)
@@ -341,12 +351,11 @@ def restore_from_before_drain(site, backup):
     site.lose_database()
     site.admin("restore", backup, "--yes")
     site.cluster.wait(lambda: set(site.read_json("reconcile")["nodes_waiting"]) <= set(drained))
-    site.admin("reconcile")
+    assert "Lost" not in site.admin("reconcile").stdout
     wait_offline(site.cluster, *drained)
     for node_id in drained:
         site.admin("node", "remove", node_id, "--lost", "--yes")
-    site.admin("reconcile")
-    assert "can't be read" not in site.admin("reconcile", "--open", "--yes").stderr
+    assert "readmit" not in site.admin("reconcile", "--open", "--yes").stderr
     site.wait_until_healthy()
     site.check_versions()
 
@@ -357,5 +366,7 @@ def drain_without_enough_nodes_or_room(site):
     site.admin("node", "undrain", node_id, "--yes")
     site.wait_until_healthy()
     site.cluster.start_node("tiny", capacity_gb=0.00001)
-    assert "no room" in site.admin("node", "drain", node_id, "--yes").stderr
+    result = site.admin("node", "drain", node_id, "--yes")
+    assert "need at least" in result.stderr
+    assert "need at least" in result.stdout
     site.admin("node", "undrain", node_id, "--yes")
