@@ -14,7 +14,6 @@ import grpc
 import pytest
 
 from cloudgrpc.errors import Exit
-from cloudgrpc.meta.encryption import key_reports
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
 from support.clients.grpc_user import CALL_S
@@ -218,8 +217,8 @@ def finish_rotation_while_second_gateway_is_stopped(site, old, new):
     site.cluster.stop(SECOND)
     site.cluster.wait(lambda: site.list_wrapping_keys() == {new}, what="rewrapping")
     site.secrets("remove", "master", old, "--yes")
-    reports = f"SELECT process_id FROM gateway_key WHERE key_id = '{old}'"
-    site.cluster.wait(lambda: (key_reports.REMOVED,) in site.cluster.rows(reports), what="the gateway's next report")
+    removed = "SELECT key_id FROM removed_master_key"
+    site.cluster.wait(lambda: (old,) in site.cluster.rows(removed), what="the gateway's next report")
     site.check_versions([FIRST])
 
 

@@ -473,5 +473,5 @@ def test_encrypted_file_needs_no_extra_sql_statements(
         return len([record for record in caplog.records if record.name == "peewee"])
 
     first, plain, sealed = (statements(name, is_sealed=name != "plain") for name in ("first", "plain", "sealed"))
-    # With PostgreSQL, creating the account's key also reads the other gateways' keys.
-    assert (first, sealed) == (plain + (5 if database.is_postgres else 2), plain)
+    # With PostgreSQL, creating the account's key also reads the other gateways' keys and the removed ones.
+    assert (first, sealed) == (plain + (6 if database.is_postgres else 2), plain)

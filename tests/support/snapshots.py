@@ -28,6 +28,7 @@ IGNORED_TABLES = {
     "pace",
     "lease",
     "gateway_key",
+    "removed_master_key",
     "named_lock",
     "overload_warning",
     "media",

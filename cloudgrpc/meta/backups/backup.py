@@ -31,7 +31,7 @@ from cloudgrpc.meta.accounts.models import (
 from cloudgrpc.meta.backups.models import AbandonedTimeline, Backup, ChangeLog, ChangeMark, NodeBackup
 from cloudgrpc.meta.clock.models import Clock
 from cloudgrpc.meta.db import disable_timeouts, is_postgres, now
-from cloudgrpc.meta.encryption.models import GatewayKey
+from cloudgrpc.meta.encryption.models import GatewayKey, RemovedMasterKey
 from cloudgrpc.meta.files.models import DisplacedEntry, DriveTotal, Entry, EntryChange, Rewind, RewindHold
 from cloudgrpc.meta.files.tree import subtree_cte
 from cloudgrpc.meta.jobs.models import Job
@@ -70,6 +70,7 @@ EXCLUDED_TABLES: frozenset[type[Table]] = frozenset(
         Pace,
         Lease,
         GatewayKey,
+        RemovedMasterKey,
         NamedLock,
         OverloadWarning,
         UsedChallenge,

@@ -7,13 +7,9 @@ from __future__ import annotations
 
 from cloudgrpc.core.encryption.gateway_keys import GatewayKeys, KeyReport
 from cloudgrpc.meta.db import is_postgres
-from cloudgrpc.meta.encryption.models import GatewayKey
+from cloudgrpc.meta.encryption.models import GatewayKey, RemovedMasterKey
 from cloudgrpc.meta.models import Cluster
 from cloudgrpc.meta.nodes import live_gateways
-
-# The `process_id` of the rows that list removed keys. Without them, a gateway that was stopped during a rotation could
-# start on its own and rewrap everything with a key that the others no longer have.
-REMOVED = "removed"
 
 
 def read() -> GatewayKeys:
@@ -21,12 +17,12 @@ def read() -> GatewayKeys:
     if not is_postgres():
         return GatewayKeys()
     reports: dict[str, KeyReport | None] = dict.fromkeys(live_gateways.list_process_ids())
-    stored = list(GatewayKey.select().where(GatewayKey.process_id.in_([*reports, REMOVED])))
+    stored = list(GatewayKey.select().where(GatewayKey.process_id.in_(list(reports))))
     for row in stored:
         if row.is_current:
             accepted = frozenset(other.key_id for other in stored if other.process_id == row.process_id) - {""}
             reports[row.process_id] = KeyReport(row.gateway_name, row.key_id, accepted)
-    removed = frozenset(row.key_id for row in stored if row.process_id == REMOVED)
+    removed = frozenset(row.key_id for row in RemovedMasterKey.select())
     return GatewayKeys(reports, Cluster.select(Cluster.master_key_id).scalar() or "", removed)
 
 
@@ -35,7 +31,7 @@ def store(process_id: str, report: KeyReport) -> None:
     if previous := read().reports.get(process_id):
         _record_removals(previous, report)
     # A gateway that's still waiting for its lease will notice that its report has gone, and store it again.
-    is_stopped = GatewayKey.process_id.not_in([*live_gateways.list_process_ids(), REMOVED])
+    is_stopped = GatewayKey.process_id.not_in(list(live_gateways.list_process_ids()))
     GatewayKey.delete().where((GatewayKey.process_id == process_id) | is_stopped).execute()
     for key_id in sorted(report.accepted | {report.current}):
         GatewayKey.insert(
@@ -46,7 +42,6 @@ def store(process_id: str, report: KeyReport) -> None:
 def _record_removals(previous: KeyReport, report: KeyReport) -> None:
     """Remember the keys that a running gateway has dropped, until an admin adds one back or switches to it."""
     wanted = (report.accepted - previous.accepted) | ({report.current} - {previous.current})
-    GatewayKey.delete().where(GatewayKey.process_id == REMOVED, GatewayKey.key_id.in_(sorted(wanted))).execute()
+    RemovedMasterKey.delete().where(RemovedMasterKey.key_id.in_(sorted(wanted))).execute()
     for key_id in sorted(previous.accepted - report.accepted):
-        row = GatewayKey.insert(process_id=REMOVED, key_id=key_id, is_current=False, gateway_name=report.gateway_name)
-        row.on_conflict_ignore().execute()
+        RemovedMasterKey.insert(key_id=key_id).on_conflict_ignore().execute()

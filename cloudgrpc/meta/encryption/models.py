@@ -1,4 +1,4 @@
-"""The table in which gateways report their master keys."""
+"""The tables in which gateways report their master keys."""
 
 from __future__ import annotations
 
@@ -8,10 +8,7 @@ from cloudgrpc.meta.models import Table
 
 
 class GatewayKey(Table):
-    """A master key that a gateway process accepts. The row only counts while the process is in `live_gateways`.
-
-    Rows with the process ID `key_reports.REMOVED` list the keys that a gateway has stopped accepting.
-    """
+    """A master key that a gateway process accepts. The row only counts while the process is in `live_gateways`."""
 
     process_id = TextField()
     # A gateway without any keys has a single row, in which this is "".
@@ -21,3 +18,13 @@ class GatewayKey(Table):
 
     class Meta:
         primary_key = CompositeKey("process_id", "key_id")
+
+
+class RemovedMasterKey(Table):
+    """A master key that a gateway has stopped accepting.
+
+    Otherwise, a gateway that was stopped during a rotation could start on its own and rewrap everything with a key that
+    the others no longer have.
+    """
+
+    key_id = TextField(primary_key=True)

@@ -12,10 +12,11 @@ NODE_STATEMENTS = [
     "ALTER TABLE removed_node ADD COLUMN is_readmitted BOOLEAN NOT NULL DEFAULT FALSE",
 ]
 
-# The master keys that each gateway process accepts.
+# The master keys that each gateway process accepts, and those that were removed.
 KEY_STATEMENTS = [
     """CREATE TABLE gateway_key (process_id TEXT NOT NULL, key_id TEXT NOT NULL, is_current BOOLEAN NOT NULL,
         gateway_name TEXT NOT NULL, PRIMARY KEY (process_id, key_id))""",
+    "CREATE TABLE removed_master_key (key_id TEXT NOT NULL PRIMARY KEY)",
 ]
 
 STATEMENTS = [
