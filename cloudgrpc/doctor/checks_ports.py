@@ -273,8 +273,8 @@ def _check_gateway_health(config: Config, address: str) -> DoctorFinding:
     return make_note(
         GATEWAY,
         tr(
-            "responding on {address}, but not accepting files right now: too few nodes are online, or a restore "
-            "hasn't been reconciled",
+            "responding on {address}, but not accepting files right now: too few nodes are online, a master key is "
+            "missing, or a restore hasn't been reconciled",
             address=address,
         ),
         tr("Check the status with: {cloudgrpc:admin --status}"),
