@@ -151,7 +151,9 @@ def store(result: RangeRecount, factor: int) -> None:
     `factor` is the configured replication factor. `holders` is a single string that lists the nodes with a good copy of
     a chunk.
     """
-    _lock_cluster()
+    if not _lock_cluster():
+        # A prepared statement that had to wait for a restore only sees the deleted row.
+        _lock_cluster()
     if _list_ranges_in(*result.span) != result.ranges:
         return
     before = {row[:2]: (row[2], ChunkTally(*row[3:])) for row in _list_tallies_in(*result.span)}
