@@ -26,11 +26,11 @@ def show(monkeypatch, capsys, tmp_path):
     monkeypatch.setattr(local_nodes, "read_installed", dict)
     monkeypatch.setattr(machine, "wait_for", lambda _message, poll, _timeout_s: poll() or poll())
 
-    def run(outputs):
+    def run(outputs, settings=()):
         remaining = iter(outputs)
 
         def run_cli(words):
-            output = next(remaining, "")
+            output = json.dumps(settings) if "retention" in words else next(remaining, "")
             return CompletedProcess(words, 0 if output else 1, output, "")
 
         monkeypatch.setattr(machine, "_run_cli", run_cli)
@@ -58,6 +58,13 @@ def test_summary_survives_gateway_stall(show, outputs, expected):
     output = show(outputs)
     assert expected in output
     assert "no storage nodes" not in output
+
+
+@pytest.mark.linux
+def test_summary_names_lowered_settings_that_have_not_applied_yet(show):
+    settings = [{"name": "keep_versions", "lower_value": 10}, {"name": "trash_days", "lower_value": None}]
+    assert "up to 7 days: keep_versions\n" in show([NODES, "JOIN"], settings)
+    assert "up to 7 days" not in show([NODES, "JOIN"])
 
 
 @pytest.mark.linux

@@ -30,7 +30,7 @@ def test_password_round_trips_and_is_hidden_in_changes(password):
 def test_setting_replaces_its_commented_default():
     settings = SettingsFile("")
     settings.put_assignments(["drive.trash_days=7", "site.name=2026", "site.text=Bonjour à tous"])
-    assert "permanently deleted.\ntrash_days = 7\n" in settings.text
+    assert "retention --confirm`.\ntrash_days = 7\n" in settings.text
     assert (settings.load().site.name, settings.load().site.text) == ("2026", "Bonjour à tous")
 
 

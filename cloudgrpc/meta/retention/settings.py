@@ -138,7 +138,7 @@ def _has_reported(gateway: GatewayValues) -> bool:
     return not gateway.process_id or any(process_id == gateway.process_id for process_id, _, _ in _list_reports())
 
 
-@prepared.rows(tuple[int | None, ...])
+@prepared.rows(tuple[int | None, int | None, int | None, int | None, int | None, int | None])
 def _select_values() -> Any:
     return Cluster.select(*COLUMNS.values())
 
