@@ -277,6 +277,7 @@ RANGES = {
     FieldDescriptor.TYPE_INT32: (-(1 << 31), (1 << 31) - 1),
     FieldDescriptor.TYPE_INT64: (-(1 << 63), (1 << 63) - 1),
     FieldDescriptor.TYPE_SINT64: (-(1 << 63), (1 << 63) - 1),
+    FieldDescriptor.TYPE_FIXED64: (0, (1 << 64) - 1),
     FieldDescriptor.TYPE_UINT32: (0, (1 << 32) - 1),
 }
 
@@ -290,6 +291,7 @@ WORST_VALUES: dict[int, list[Any]] = {
     FieldDescriptor.TYPE_INT32: [*RANGES[FieldDescriptor.TYPE_INT32], -1, 0],
     FieldDescriptor.TYPE_INT64: [*RANGES[FieldDescriptor.TYPE_INT64], -1, 0],
     FieldDescriptor.TYPE_SINT64: [*RANGES[FieldDescriptor.TYPE_SINT64], -1, 0],
+    FieldDescriptor.TYPE_FIXED64: [*RANGES[FieldDescriptor.TYPE_FIXED64]],
     FieldDescriptor.TYPE_UINT32: [*RANGES[FieldDescriptor.TYPE_UINT32]],
 }
 

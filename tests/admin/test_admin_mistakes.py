@@ -162,7 +162,7 @@ def test_every_version_survives_a_hurried_admin(make_cluster, postgres, tmp_path
     readmit_and_drain(site, *removed)
     restart_node_from_older_folder(site, tmp_path / "older")
     restore_from_before_drain(site, tmp_path / "before-drain")
-    drain_without_enough_nodes_or_room(site)
+    drain_without_enough_nodes_or_free_space(site)
 
     ada = cluster.login("ada@example.org")
     cluster.history.RestoreFile(pb.RestoreFileRequest(session_token=ada.token, file_id=trashed_id), timeout=CALL_S)
@@ -282,8 +282,8 @@ def lower_copies_on_purpose(site):
     site.restart_gateways()
     site.wait_for_warning("retention_lowered")
     assert "replication_factor" in site.admin("retention", "--confirm", "--yes").stderr
-    most_copies = "SELECT count(*) FROM copy JOIN extent USING (chunk_id) GROUP BY chunk_id ORDER BY 1 DESC LIMIT 1"
-    site.cluster.wait(lambda: site.cluster.rows(most_copies) == [(2,)], seconds=180, what="two copies")
+    max_copies = "SELECT count(*) FROM copy JOIN extent USING (chunk_id) GROUP BY chunk_id ORDER BY 1 DESC LIMIT 1"
+    site.cluster.wait(lambda: site.cluster.rows(max_copies) == [(2,)], seconds=180, what="two copies")
 
 
 def list_holders(site):
@@ -359,7 +359,7 @@ def restore_from_before_drain(site, backup):
     site.check_versions()
 
 
-def drain_without_enough_nodes_or_room(site):
+def drain_without_enough_nodes_or_free_space(site):
     node_id, _ = list_holders(site)
     assert "only 1 copy" in site.admin("node", "drain", node_id, "--yes").stderr
     site.admin("node", "undrain", node_id, "--yes")
