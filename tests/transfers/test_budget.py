@@ -183,7 +183,7 @@ def test_stalled_uploads_reserve_only_received_bytes_and_delay_no_others(gateway
 
 def test_small_file_transfers_when_chunk_memory_is_exhausted(gateway: Gateway, alice: Caller) -> None:
     async def work() -> None:
-        for pool in gateway.budget.pools.values():
+        for pool in set(gateway.budget.pools.values()):
             if pool is not gateway.budget.small:
                 await pool.take(pool.capacity, "others")
         assert await upload_and_download(gateway, alice, FILM[:4000]) == FILM[:4000]
