@@ -5,7 +5,7 @@
     metrics     running/monitoring.md      cloudgrpc/api/http/metrics.py, cloudgrpc/system/meters.py
     mail ranks  running/mail.md            cloudgrpc/core/accounts/email_priority.py
     limits      limits.md                  cloudgrpc/core/accounts/item_limits.py
-    exit codes  programming/reference.md   cloudgrpc/cli.py
+    exit codes  programming/reference.md   cloudgrpc/arguments.py
     commands    programming/commands.md    the parsers of the command line
     library     programming/python.md      cloudgrpc/library/
     rpcs        programming/api.md         proto/
@@ -204,7 +204,7 @@ def render_email_ranks() -> str:
 
 
 def render_exit_codes() -> str:
-    from cloudgrpc.cli import EXIT_CODES
+    from cloudgrpc.arguments import EXIT_CODES
 
     return _format_table(("code", "meaning"), re.findall(r"(?<!\S)(\d+) ([a-z ]+?)(?= {2}| \(|\n)", EXIT_CODES))
 
@@ -247,10 +247,10 @@ def render_events() -> str:
 
 def commands() -> str:
     """Return a table of subcommands for each role, preceded by the options that most roles share."""
-    from cloudgrpc import cli
+    from cloudgrpc import arguments
     from cloudgrpc.about.command_tree import build_tree
 
-    args = cli.parse_arguments(["man"])
+    args = arguments.parse_arguments(["man"])
     roles = build_tree(args.parser, args.further).words
     common = [item for item in roles[0].options if sum(item in role.options for role in roles) > len(roles) / 2]
 

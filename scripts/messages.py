@@ -28,7 +28,7 @@ ADMINS = "operators"
 
 # The parts of the package whose messages only admins see.
 ADMIN_PATHS = (
-    *("admin", "cli.py", "doctor", "export", "serve", "servers", "setup", "shell", "terminal"),
+    *("admin", "arguments.py", "cli.py", "doctor", "export", "serve", "servers", "setup", "shell", "terminal"),
     *("actions/monitoring", "config", "core/backups", "core/database_url.py", "core/monitoring", "core/nodes"),
     "text/reasons.py",
 )

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 EXTRA_TOPICS = {
     ".github": ["repository"],
     "about": ["cli"],
+    "arguments.py": ["cli"],
     "bench": ["benchmarks"],
     "bench.py": ["benchmarks"],
     "build.py": ["executable"],
