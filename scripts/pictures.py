@@ -56,7 +56,7 @@ def save(pictures: dict[str, bytes], *folders: Path) -> None:
 
 
 def main(words: list[str]) -> None:
-    from support.reaper import Reaper
+    from support.runs.reaper import Reaper
 
     options = build_parser().parse_args(words)
     groups = [options.only] if options.only else GROUPS

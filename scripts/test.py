@@ -33,8 +33,8 @@ from environment import ROOT
 
 sys.path.insert(0, str(ROOT / "tests"))
 
-from support.reaper import Reaper
-from support.tiers import TIERS
+from support.runs.reaper import Reaper
+from support.runs.tiers import TIERS
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

@@ -20,18 +20,20 @@ from hypothesis.internal.conjecture import providers
 from xdist.scheduler import LoadFileScheduling
 
 from cloudgrpc.system import clock as program_clock
-from support import cpu_time, migrated_database, row_limit, samples, tiers
 from support.clients.file_transfers import new_user
-from support.cluster import LocalCluster
-from support.moved_clock import MovedClock
+from support.clusters import migrated_database
+from support.clusters.cluster import LocalCluster
+from support.clusters.moved_clock import MovedClock
+from support.clusters.settings import CACHED, IDLE
+from support.clusters.shared_clusters import SharedCluster
+from support.metadata import row_limit
 from support.processes.environment import clean_environment
-from support.program import DISK, free_port
-from support.reaper import Reaper
+from support.processes.program import DISK, free_port
+from support.runs import cpu_time, samples, tiers
+from support.runs.reaper import Reaper
 from support.servers.campay_sandbox import SandboxServer
 from support.servers.postgres import Postgres
 from support.servers.s3 import S3Server
-from support.settings import CACHED, IDLE
-from support.shared_clusters import SharedCluster
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Generator, Iterator
@@ -41,7 +43,7 @@ if TYPE_CHECKING:
     from support.clients.grpc_user import GrpcUser
     from support.servers.postgres import Database
 
-pytest_plugins = ["support.metadata.fixtures", "support.samples"]
+pytest_plugins = ["support.metadata.fixtures", "support.runs.samples"]
 
 CLUSTERS = pytest.StashKey[list[LocalCluster]]()
 SHARED_CLUSTERS = pytest.StashKey[dict[LocalCluster, SharedCluster]]()

@@ -12,7 +12,7 @@ from bench import ops, releases
 from bench.web import WebBenchResult
 from environment import ROOT
 from support.clients.sync_folder import SyncFolder
-from support.cluster import LocalCluster
+from support.clusters.cluster import LocalCluster
 
 if TYPE_CHECKING:
     import argparse

@@ -21,7 +21,7 @@ from cloudgrpc import config
 from cloudgrpc.meta import db, schema
 from support.metadata import common_requests
 from support.metadata.meta_database import MASTER_KEYS, Meta, sealing_with
-from support.reaper import Reaper
+from support.runs.reaper import Reaper
 from support.servers.postgres import Postgres
 
 if TYPE_CHECKING:

@@ -18,7 +18,7 @@ from bench.crowd_database import DeployedPostgres
 from bench.log_monitor import FINISHED_BACKUP_QUERY, BackupByteCounter
 from cloudgrpc import config
 from cloudgrpc.meta import db
-from support.cluster import LocalCluster
+from support.clusters.cluster import LocalCluster
 from support.metadata import generated
 
 if TYPE_CHECKING:

@@ -27,7 +27,7 @@ from bench.peak_load import FILM_MBIT_S, PHONE_MBIT_S, PeakLoad, show_screen, ti
 from bench.results import BEFORE, MINIO, OURS, DeploymentResults
 
 # isort: split
-from support import media_files
+from support.files import media_files
 
 if TYPE_CHECKING:
     import argparse

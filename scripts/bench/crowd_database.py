@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import psutil
 
-from support.reaper import Reaper
+from support.runs.reaper import Reaper
 from support.servers.postgres import Postgres
 
 if TYPE_CHECKING:

@@ -31,11 +31,11 @@ from bench.crowd_database import DeployedPostgres
 from cloudgrpc import config
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.servers.gateway import proxy_readiness
-from support import media_files
 from support.clients.admin_cli import admin_key
 from support.clients.grpc_user import CALL_S, small_file
-from support.cluster import CHUNK_FILE
-from support.program import ClusterProcess
+from support.clusters.cluster import CHUNK_FILE
+from support.files import media_files
+from support.processes.program import ClusterProcess
 from support.servers import caddy
 
 if TYPE_CHECKING:

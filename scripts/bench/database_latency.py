@@ -16,9 +16,9 @@ from bench.web import WebBenchResult
 
 # isort: split
 from support.clients.dav_client import DavClient
-from support.cluster import LocalCluster
-from support.database_trips import MAX_TRIPS, SAVED_BYTES, count_save_trips
-from support.reaper import Reaper
+from support.clusters.cluster import LocalCluster
+from support.metadata.database_trips import MAX_TRIPS, SAVED_BYTES, count_save_trips
+from support.runs.reaper import Reaper
 from support.servers.postgres import Database, Postgres
 from support.servers.tcp_proxy import TcpProxy
 

@@ -24,10 +24,10 @@ from bench.results import SEAWEEDFS
 from bench.web import WebBenchResult
 from environment import ROOT, say
 from support.clients.sync_folder import SyncFolder
-from support.cluster import LocalCluster
-from support.program import HOST, free_port
+from support.clusters.cluster import LocalCluster
+from support.processes.program import HOST, free_port
+from support.runs.waiting import wait_until
 from support.servers.tcp_proxy import TcpProxy
-from support.waiting import wait_until
 
 if TYPE_CHECKING:
     import argparse

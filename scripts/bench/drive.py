@@ -17,8 +17,8 @@ if TYPE_CHECKING:
     from playwright.sync_api import Browser
 
     from bench.machines import BenchSite
+    from support.clusters.home_cluster import HomeCluster
     from support.faults.namespaces import NetworkHost
-    from support.home_cluster import HomeCluster
 
 COOKIE = "__Host-cloudgrpc"
 

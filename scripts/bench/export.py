@@ -15,8 +15,8 @@ from bench import ops
 from bench.web import WebBenchResult
 from cloudgrpc.network.rpc import BATCH_FILES
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support import media_files
 from support.clients.grpc_user import small_file
+from support.files import media_files
 
 if TYPE_CHECKING:
     import argparse
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from bench.ops import TransferBenchmark
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 MB = 1_000_000
 FOLDER_FILES = 1000

@@ -19,8 +19,8 @@ from environment import ROOT
 sys.path.insert(0, str(ROOT / "tests"))
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support import disk_activity
-from support.cluster import LocalCluster
+from support.clusters import disk_activity
+from support.clusters.cluster import LocalCluster
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -20,8 +20,8 @@ sys.path.insert(0, str(ROOT / "tests"))
 from cloudgrpc.config import Cluster as ClusterSettings
 from cloudgrpc.core.replication.scrub import PROOFS_FOR_FULL_SHARE
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
+from support.clusters.home_cluster import HomeCluster
 from support.faults.namespaces import Internet
-from support.home_cluster import HomeCluster
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -27,12 +27,13 @@ sys.path.insert(0, str(ROOT / "tests"))
 
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support import large_folder, media_files
 from support.clients.admin_cli import admin_key
 from support.clients.dav_client import DavClient
-from support.cluster import LocalCluster
-from support.program import free_port
-from support.reaper import Reaper
+from support.clusters.cluster import LocalCluster
+from support.files import media_files
+from support.metadata import large_folder
+from support.processes.program import free_port
+from support.runs.reaper import Reaper
 from support.servers.postgres import Postgres
 
 if TYPE_CHECKING:

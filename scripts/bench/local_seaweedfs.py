@@ -14,8 +14,8 @@ from environment import ROOT
 
 sys.path.insert(0, str(ROOT / "tests"))
 
-from support.program import HOST, free_port
-from support.waiting import wait_until
+from support.processes.program import HOST, free_port
+from support.runs.waiting import wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -17,10 +17,10 @@ from bench.ops import NODES, SETTINGS
 from cloudgrpc.trust.credentials import Credentials
 from cloudgrpc.trust.gateway_credentials import LOOPBACK_NAMES, certify
 from cloudgrpc.trust.identity import GATEWAY_IDENTITY
+from support.clusters.home_cluster import HomeCluster
 from support.faults.namespaces import Internet
-from support.home_cluster import HomeCluster
-from support.installed_programs import search_path
-from support.program import free_port
+from support.processes.installed_programs import search_path
+from support.processes.program import free_port
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping

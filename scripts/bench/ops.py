@@ -23,7 +23,7 @@ from environment import ROOT
 sys.path.insert(0, str(ROOT / "tests"))
 
 from cloudgrpc.client.session import SessionStore, SignIn
-from support.cluster import LocalCluster
+from support.clusters.cluster import LocalCluster
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -16,11 +16,11 @@ from bench import ops
 from bench.web import BITS_PER_S, LATENCY_MS, WebBenchResult
 from cloudgrpc.network.rpc import BATCH_FILES
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support import media_files
 from support.clients.browser_tab import NO_FOLDER_HANDLES, BrowserTab, launch_browser
 from support.clients.cookie_client import CookieClient
 from support.clients.grpc_user import small_file
-from support.program import free_port
+from support.files import media_files
+from support.processes.program import free_port
 from support.servers.tcp_proxy import TcpProxy
 
 if TYPE_CHECKING:

@@ -35,12 +35,12 @@ from cloudgrpc.meta.nodes.nodes import COPIES_AT_ONCE
 from cloudgrpc.meta.replication import audit, copies, orphans, spread
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
-from support.cluster import LocalCluster
+from support.clusters.cluster import LocalCluster
+from support.clusters.settings import IDLE
 from support.metadata import generated
 from support.metadata.meta_database import MASTER_KEYS, database_settings, opened, sealing_with
-from support.reaper import Reaper
+from support.runs.reaper import Reaper
 from support.servers.postgres import Postgres
-from support.settings import IDLE
 
 if TYPE_CHECKING:
     import argparse

@@ -21,9 +21,9 @@ sys.path.insert(0, str(ROOT / "tests"))
 from bench.web import WebBenchResult
 from cloudgrpc.core.search.readable_files import MAX_SCANNED_PAGES
 from cloudgrpc.decoder import programs
-from support import media_files, printed_pages
-from support.cluster import LocalCluster
-from support.search_index import index_everything, search_contents
+from support.clusters.cluster import LocalCluster
+from support.clusters.search_index import index_everything, search_contents
+from support.files import media_files, printed_pages
 
 if TYPE_CHECKING:
     import argparse

@@ -35,11 +35,11 @@ from cloudgrpc.meta.search import index_rows
 from cloudgrpc.meta.search.models import TEXT, WORDS
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.text.collation import sort_key
-from support.cluster import LocalCluster
+from support.clusters.cluster import LocalCluster
+from support.clusters.search_index import index_everything
 from support.metadata import common_requests
 from support.metadata.meta_database import MASTER_KEYS, database_settings, opened, sealing_with
-from support.reaper import Reaper
-from support.search_index import index_everything
+from support.runs.reaper import Reaper
 from support.servers.postgres import Postgres
 
 if TYPE_CHECKING:

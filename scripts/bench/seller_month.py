@@ -25,7 +25,7 @@ sys.path.insert(0, str(ROOT / "tests"))
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
 from support.clients.seller_phone import NAIROBI, SENDER, UNKNOWN_DEBITS, UNKNOWN_RECEIPTS, FakeMpesaAccount, forward
-from support.cluster import LocalCluster
+from support.clusters.cluster import LocalCluster
 
 if TYPE_CHECKING:
     from pathlib import Path

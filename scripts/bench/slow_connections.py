@@ -13,8 +13,8 @@ from environment import ROOT
 
 sys.path.insert(0, str(ROOT / "tests"))
 
+from support.clusters.home_cluster import HomeCluster
 from support.faults.namespaces import Internet
-from support.home_cluster import HomeCluster
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -28,9 +28,9 @@ from environment import PYTHON, ROOT
 sys.path.insert(0, str(ROOT / "tests"))
 
 from cloudgrpc.client.session import SessionStore, SignIn
-from support.cluster import LocalCluster
+from support.clusters.cluster import LocalCluster
 from support.processes.environment import clean_environment
-from support.program import free_port
+from support.processes.program import free_port
 
 if TYPE_CHECKING:
     from collections.abc import Callable

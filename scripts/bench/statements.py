@@ -13,9 +13,8 @@ from typing import TYPE_CHECKING
 from bench.web import WebBenchResult
 
 # isort: split
-from support.cluster import LocalCluster
-from support.reaper import Reaper
-from support.statement_counts import (
+from support.clusters.cluster import LocalCluster
+from support.metadata.statement_counts import (
     IDLE,
     POLL,
     SAVE,
@@ -25,6 +24,7 @@ from support.statement_counts import (
     StatementCounts,
     prepare_typical_requests,
 )
+from support.runs.reaper import Reaper
 
 if TYPE_CHECKING:
     import argparse

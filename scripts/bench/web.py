@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING
 from bench import ops
 from support.clients.browser_tab import CHROMIUM_MISSING, SCREENS, BrowserTab, find_chromium, launch_browser
 from support.clients.cookie_client import CookieClient
-from support.large_folder import fill
-from support.program import free_port
+from support.metadata.large_folder import fill
+from support.processes.program import free_port
 
 if TYPE_CHECKING:
     import argparse

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from PIL import Image, ImageOps
 
-from support.media_files import encode_image
+from support.files.media_files import encode_image
 
 if TYPE_CHECKING:
     from playwright.sync_api import Locator

@@ -12,17 +12,17 @@ from PIL import ExifTags, Image
 
 from cloudgrpc.actions.monitoring.traffic import BUCKET_S, BUCKETS_PER_DAY, TrafficLog
 from cloudgrpc.system.clock import utc_now
-from support.media_files import encode_image
-from support.program import ROOT
+from support.clusters.tls_cluster import TlsCluster
+from support.files.media_files import encode_image
+from support.processes.program import ROOT
 from support.servers.campay_sandbox import SandboxServer
-from support.tls_cluster import TlsCluster
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 # docs/pictures/credits.md names the author and licence of each photo.
 PHOTOS = ROOT / "docs" / "pictures" / "photos"

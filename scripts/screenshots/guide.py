@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from screenshots.capture import capture
 from support.clients.browser_tab import BrowserTab
-from support.media_files import jpeg
+from support.files.media_files import jpeg
 
 if TYPE_CHECKING:
     from collections.abc import Callable

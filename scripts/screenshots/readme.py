@@ -11,8 +11,8 @@ from screenshots import demo, guide
 from screenshots.capture import capture
 from support.clients.admin_cli import admin_key
 from support.clients.console_tab import ConsoleTab
-from support.printed_pages import build_pdf, photograph
-from support.search_index import read_scans
+from support.clusters.search_index import read_scans
+from support.files.printed_pages import build_pdf, photograph
 
 if TYPE_CHECKING:
     from collections.abc import Callable

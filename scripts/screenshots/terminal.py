@@ -23,10 +23,10 @@ from screenshots.demo import FULL_PRICE_LIMIT_XAF, MB, PAYING_PHONE, enroll_user
 from support.clients.admin_cli import admin, admin_key
 from support.clients.shell_user import ShellUser
 from support.clients.terminal_screen import COLUMNS, TerminalScreen
-from support.cluster import LocalCluster
+from support.clusters.cluster import LocalCluster
+from support.clusters.settings import IDLE
+from support.runs.waiting import async_wait_until
 from support.servers.campay_sandbox import SandboxServer
-from support.settings import IDLE
-from support.waiting import async_wait_until
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -17,10 +17,10 @@ from typing import TYPE_CHECKING
 
 from screenshots.demo import MB, PAYING_PHONE
 from support.clients.shell_user import ShellUser
-from support.cluster import LocalCluster
-from support.manual import PATHS
+from support.clusters.cluster import LocalCluster
+from support.clusters.settings import LOGGED, UNHURRIED
+from support.docs.manual import PATHS
 from support.servers.campay_sandbox import SandboxServer
-from support.settings import LOGGED, UNHURRIED
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -9,8 +9,7 @@ import grpc
 import pytest
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.clients.grpc_user import CALL_S, rejected
-from support.every_rpc import (
+from support.clients.every_rpc import (
     RPCS,
     RequiredCredentials,
     SeededUser,
@@ -21,13 +20,14 @@ from support.every_rpc import (
     methods_needing,
     with_fields,
 )
-from support.settings import IDLE
-from support.snapshots import check_rejected
+from support.clients.grpc_user import CALL_S, rejected
+from support.clusters.settings import IDLE
+from support.clusters.snapshots import check_rejected
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

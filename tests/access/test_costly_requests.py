@@ -18,17 +18,25 @@ import pytest
 
 from cloudgrpc.api.message_limits import MAX_TEXT_BYTES
 from support.clients.dav_client import DavClient
+from support.clients.every_rpc import (
+    METHODS,
+    RPCS,
+    RequiredCredentials,
+    admin_key,
+    call,
+    create_person,
+    methods_needing,
+)
 from support.clients.json_client import WebClient
-from support.every_rpc import METHODS, RPCS, RequiredCredentials, admin_key, call, create_person, methods_needing
-from support.program import HOST, PATIENCE_S, free_port
-from support.settings import IDLE
+from support.clusters.settings import IDLE
+from support.processes.program import HOST, PATIENCE_S, free_port
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from google.protobuf.descriptor import Descriptor
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = [pytest.mark.slow, pytest.mark.linux]
 

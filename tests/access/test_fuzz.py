@@ -25,9 +25,7 @@ from hypothesis import strategies as st
 from cloudgrpc.errors import CATALOGUE, Status
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.clients.grpc_user import upload_messages
-from support.cluster import LocalCluster
-from support.every_rpc import (
+from support.clients.every_rpc import (
     CONTENT,
     METHODS,
     RPCS,
@@ -44,7 +42,9 @@ from support.every_rpc import (
     create_person,
     methods_needing,
 )
-from support.settings import UNHURRIED
+from support.clients.grpc_user import upload_messages
+from support.clusters.cluster import LocalCluster
+from support.clusters.settings import UNHURRIED
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence

@@ -14,8 +14,7 @@ import pytest
 
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.clients.grpc_user import CALL_S, GrpcUser, upload_messages
-from support.every_rpc import (
+from support.clients.every_rpc import (
     CONTENT,
     METHODS,
     RPCS,
@@ -29,8 +28,8 @@ from support.every_rpc import (
     methods_needing,
     with_fields,
 )
-from support.program import PATIENCE_S
-from support.snapshots import (
+from support.clients.grpc_user import CALL_S, GrpcUser, upload_messages
+from support.clusters.snapshots import (
     NOT_FOUND_CODES,
     StateChangeDetector,
     check_no_leak,
@@ -39,13 +38,14 @@ from support.snapshots import (
     find_user_rows,
     with_id,
 )
+from support.processes.program import PATIENCE_S
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     import grpc
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

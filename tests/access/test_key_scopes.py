@@ -9,9 +9,7 @@ from dataclasses import replace
 import pytest
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.clients.file_transfers import new_user
-from support.cluster import LocalCluster
-from support.every_rpc import (
+from support.clients.every_rpc import (
     CONTENT,
     RPCS,
     UNLIMITED,
@@ -22,8 +20,10 @@ from support.every_rpc import (
     methods_needing,
     with_fields,
 )
-from support.settings import IDLE
-from support.snapshots import StateChangeDetector, check_no_leak, check_rejected, with_id
+from support.clients.file_transfers import new_user
+from support.clusters.cluster import LocalCluster
+from support.clusters.settings import IDLE
+from support.clusters.snapshots import StateChangeDetector, check_no_leak, check_rejected, with_id
 
 READS = methods_by_rule("SESSION_OR_KEY", "ANY_SESSION_OR_KEY", effect="READS")
 WRITES = methods_by_rule("SESSION_OR_KEY", effect="WRITES")

@@ -21,8 +21,8 @@ from cloudgrpc.system.machine_clocks import MachineClocks
 from support.clients.dav_client import DavClient
 from support.clients.file_transfers import new_user
 from support.clients.mounts import run
-from support.program import free_port
-from support.settings import IDLE
+from support.clusters.settings import IDLE
+from support.processes.program import free_port
 
 
 def count_outcomes(requests):

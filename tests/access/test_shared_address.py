@@ -21,9 +21,9 @@ from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
 from support.clients.admin_cli import admin_key
 from support.clients.file_transfers import content, new_user
 from support.clients.json_client import CALL_S, WebClient
-from support.program import HOST, free_port
+from support.clusters.settings import IDLE
+from support.processes.program import HOST, free_port
 from support.servers.smtp import SelfSignedCertificate, SmtpServer
-from support.settings import IDLE
 
 pytestmark = pytest.mark.slow
 

@@ -17,9 +17,9 @@ from cloudgrpc.shell.commands.account import _check_target
 from cloudgrpc.shell.commands.sessions import _find_session
 from support.clients.grpc_user import CALL_S, rejected
 from support.clients.shell_user import ShellTerminal, ShellUser, wrong_code
-from support.cluster import LocalCluster
-from support.program import HOST, free_port
-from support.settings import IDLE
+from support.clusters.cluster import LocalCluster
+from support.clusters.settings import IDLE
+from support.processes.program import HOST, free_port
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

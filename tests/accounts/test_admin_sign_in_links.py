@@ -17,8 +17,8 @@ from cloudgrpc.terminal import qr_code
 from support.clients.admin_cli import admin, admin_json, admin_key
 from support.clients.grpc_user import CALL_S, rejected
 from support.clients.shell_user import ShellUser
-from support.program import HOST, free_port
-from support.settings import IDLE
+from support.clusters.settings import IDLE
+from support.processes.program import HOST, free_port
 
 PAGE = "http://192.168.1.20:8080"
 TUNNEL_URL = "https://drive.example.org"

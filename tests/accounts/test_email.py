@@ -24,16 +24,16 @@ from cloudgrpc.integrations.email_sender import EmailSender, compose
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin
 from support.clients.grpc_user import CALL_S, GrpcUser, rejected
-from support.program import HOST, PATIENCE_S, free_port
+from support.processes.program import HOST, PATIENCE_S, free_port
+from support.runs.waiting import async_wait_until, wait_until
 from support.servers.smtp import PASSWORD, USER, SelfSignedCertificate, SmtpServer
-from support.waiting import async_wait_until, wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
-    from support.cluster import LocalCluster
-    from support.moved_clock import MovedClock
+    from support.clusters.cluster import LocalCluster
+    from support.clusters.moved_clock import MovedClock
 
 pytestmark = pytest.mark.slow
 

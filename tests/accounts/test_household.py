@@ -12,9 +12,9 @@ import pytest
 from cloudgrpc.actions.accounts.household import MAX_MEMBERS
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json
+from support.clusters.settings import IDLE
 from support.processes.maintenance_runs import CLOCK_CHECK
-from support.program import free_port
-from support.settings import IDLE
+from support.processes.program import free_port
 
 # The phone's IP address, as reported by the proxy. It's reserved for documentation, so it can't belong to this machine.
 PHONE_IP = "198.51.100.7"

@@ -9,7 +9,7 @@ from cloudgrpc.core.accounts import server_proof
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
 from support.clients.grpc_user import CALL_S, rejected
-from support.settings import IDLE
+from support.clusters.settings import IDLE
 
 DIGEST_KEY = "a digest key that this test knows, like the server"
 

@@ -14,7 +14,7 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin
 from support.clients.app_client import SyncAppClient
 from support.clients.grpc_user import CALL_S, GrpcUser, rejected
-from support.program import free_port
+from support.processes.program import free_port
 from support.servers.campay_sandbox import SandboxServer
 from support.servers.smtp import SelfSignedCertificate, SmtpServer
 

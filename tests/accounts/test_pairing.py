@@ -7,7 +7,7 @@ import pytest
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
 from support.clients.grpc_user import CALL_S, rejected
-from support.settings import IDLE
+from support.clusters.settings import IDLE
 
 LEA = "lea@no-mail.invalid"
 MOTHER = "mother@example.org"

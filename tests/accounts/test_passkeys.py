@@ -13,10 +13,10 @@ from cloudgrpc.integrations.webauthn import get_passkey_host
 from cloudgrpc.meta.accounts.passkeys import MAX_PASSKEYS
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.authenticator import FLAG, PAGE, Authenticator, add_passkey, list_passkeys, log_in, parse_challenge
+from support.clients.every_rpc import UNLIMITED, admin_key
 from support.clients.file_transfers import new_user
 from support.clients.grpc_user import CALL_S, rejected
-from support.every_rpc import UNLIMITED, admin_key
-from support.settings import IDLE
+from support.clusters.settings import IDLE
 
 
 @pytest.fixture(scope="module", params=["sqlite", "postgres"])

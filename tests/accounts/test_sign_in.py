@@ -17,14 +17,14 @@ import pytest
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import AuthServiceStub
+from support.clients.every_rpc import METHODS, RequiredCredentials, methods_needing
 from support.clients.grpc_user import CALL_S, rejected
-from support.every_rpc import METHODS, RequiredCredentials, methods_needing
-from support.settings import IDLE
+from support.clusters.settings import IDLE
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 NODE_CALLS = [name for name in METHODS if name.startswith("NodeService/")]
 # RenewCertificate is left out because it also requires a certificate. It's covered by test_tls.py and test_joining.py.

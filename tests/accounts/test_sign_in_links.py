@@ -10,9 +10,9 @@ import pytest
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.grpc_user import CALL_S, rejected
-from support.program import free_port
+from support.clusters.settings import IDLE
+from support.processes.program import free_port
 from support.servers.smtp import SelfSignedCertificate, SmtpServer
-from support.settings import IDLE
 
 PAGE = "https://drive.example.org"
 _numbers = itertools.count(1)

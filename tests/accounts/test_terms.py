@@ -18,7 +18,7 @@ from support.clients.admin_cli import admin
 from support.clients.file_transfers import new_user
 from support.clients.grpc_user import rejected
 from support.clients.shell_user import ShellUser
-from support.settings import IDLE
+from support.clusters.settings import IDLE
 
 SITE = SiteSettings(server_countries="Cameroun", seller_name="Ndi {title} [SARL]", contact_email="aide@example.org")
 ALL_SERVICES = Config(

@@ -17,10 +17,10 @@ from cloudgrpc.errors import Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
 from support.clients.grpc_user import CALL_S
+from support.clusters.settings import LOGGED, UNHURRIED
 from support.faults.backdating import wait_offline
-from support.program import HOST
+from support.processes.program import HOST
 from support.servers.remote_nodes import set_up_recovery_code
-from support.settings import LOGGED, UNHURRIED
 
 pytestmark = [pytest.mark.slow, pytest.mark.release]
 

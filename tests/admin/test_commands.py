@@ -20,8 +20,8 @@ from cloudgrpc.client.session import Gateway
 from cloudgrpc.errors import BackupUnreadable, Exit, PreconditionFailed, QuotaMoved
 from support.clients.admin_cli import admin, admin_args, admin_json, admin_key, start_in_terminal
 from support.clients.grpc_user import rejected
-from support.cluster import LocalCluster
-from support.settings import UNHURRIED
+from support.clusters.cluster import LocalCluster
+from support.clusters.settings import UNHURRIED
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -25,9 +25,9 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_args, admin_key
 from support.clients.shell_user import ShellTerminal
 from support.clients.terminal_screen import TerminalScreen
-from support.program import PATIENCE_S
-from support.settings import UNHURRIED
-from support.waiting import async_wait_until
+from support.clusters.settings import UNHURRIED
+from support.processes.program import PATIENCE_S
+from support.runs.waiting import async_wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.errors import CloudError
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

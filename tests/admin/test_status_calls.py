@@ -10,14 +10,14 @@ import pytest
 from cloudgrpc import __version__
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients.every_rpc import admin_key
 from support.clients.grpc_user import CALL_S, upload_messages
-from support.every_rpc import admin_key
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 GB = 1 << 30
 

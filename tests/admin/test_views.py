@@ -14,14 +14,14 @@ import pytest
 
 from cloudgrpc.errors import Exit
 from support.clients.admin_cli import admin, admin_args, admin_exit_code, admin_json
-from support.settings import UNHURRIED
+from support.clusters.settings import UNHURRIED
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

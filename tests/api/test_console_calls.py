@@ -11,9 +11,9 @@ import requests
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
 from support.clients.json_client import CALL_S, WebClient
-from support.cluster import LocalCluster
-from support.program import free_port
-from support.settings import IDLE
+from support.clusters.cluster import LocalCluster
+from support.clusters.settings import IDLE
+from support.processes.program import free_port
 
 pytestmark = pytest.mark.slow
 

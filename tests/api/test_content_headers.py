@@ -9,7 +9,7 @@ import pytest
 
 from support.clients.cookie_client import CookieClient
 from support.clients.file_transfers import content, new_user
-from support.program import ROOT
+from support.processes.program import ROOT
 
 JPEG = b"\xff\xd8\xff<script>alert(1)</script>"
 # The routes that serve uploaded content, by module in api/http. The modules in `OTHER_MODULES` serve no uploaded

@@ -17,12 +17,12 @@ from grpc_reflection.v1alpha.proto_reflection_descriptor_database import ProtoRe
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
 from support.clients.grpc_user import CALL_S
-from support.program import HOST
+from support.processes.program import HOST
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 OUR_SERVICES = {f"cloudstorage.{name}" for name in pb.DESCRIPTOR.services_by_name}
 WRITE_SERVICES = {"cloudstorage.FileService", "cloudstorage.UploadService"}

@@ -11,7 +11,7 @@ import pytest
 from starlette.requests import ClientDisconnect, Request
 
 from cloudgrpc.servers.http_connection import MAX_HEAD_BYTES
-from support.program import HOST, PATIENCE_S
+from support.processes.program import HOST, PATIENCE_S
 from support.servers.campay_sandbox import serving
 
 PUT = b"PUT /a HTTP/1.1\r\nHost: x\r\n"

@@ -13,15 +13,15 @@ import requests
 from cloudgrpc.servers.http_listener import MAX_CONNECTIONS
 from cloudgrpc.servers.process import raise_open_file_limit
 from support.clients.dav_client import DavClient
-from support.program import HOST, PATIENCE_S, free_port
-from support.settings import IDLE
-from support.tls_cluster import TlsCluster
+from support.clusters.settings import IDLE
+from support.clusters.tls_cluster import TlsCluster
+from support.processes.program import HOST, PATIENCE_S, free_port
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

@@ -10,11 +10,11 @@ import requests
 
 from cloudgrpc.actions.accounts.rate_limiter import BURST_S
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients.every_rpc import methods_by_rule
 from support.clients.json_client import CALL_S, WebClient
-from support.cluster import LocalCluster
-from support.every_rpc import methods_by_rule
-from support.program import HOST, free_port
-from support.settings import IDLE
+from support.clusters.cluster import LocalCluster
+from support.clusters.settings import IDLE
+from support.processes.program import HOST, free_port
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -13,7 +13,7 @@ from cloudgrpc.api.http.reverse_proxy import PlainHttpMiddleware
 from cloudgrpc.core.nodes.peers import TrustedProxies
 from support.clients.cookie_client import CookieClient
 from support.clients.file_transfers import new_user
-from support.program import HOST, ROOT
+from support.processes.program import HOST, ROOT
 
 
 def list_paths():

@@ -10,7 +10,7 @@ from starlette.responses import PlainTextResponse
 from cloudgrpc.core.nodes.peers import TrustedProxies
 from cloudgrpc.servers import http_connection
 from support.clients.android import USER_AGENT
-from support.program import HOST, PATIENCE_S
+from support.processes.program import HOST, PATIENCE_S
 from support.servers.campay_sandbox import serving
 
 pytestmark = [pytest.mark.quick, pytest.mark.linux]

@@ -12,7 +12,7 @@ from cloudgrpc.api.grpc.admin.service import AdminService
 from cloudgrpc.api.grpc.services import auth, direct, file, history, join, payment, sharing, storage, upload
 from cloudgrpc.network.rpc_rules import is_read_only, load_rules
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.every_rpc import METHODS, RULES, methods_by_rule
+from support.clients.every_rpc import METHODS, RULES, methods_by_rule
 
 pytestmark = pytest.mark.quick
 

@@ -9,8 +9,8 @@ import pytest
 
 from cloudgrpc.servers.client_socket import MAX_GATHER_BYTES
 from cloudgrpc.servers.http_listener import HttpListener
-from support.program import HOST
-from support.waiting import async_wait_until
+from support.processes.program import HOST
+from support.runs.waiting import async_wait_until
 
 if TYPE_CHECKING:
     from starlette.types import Receive, Scope, Send

@@ -23,12 +23,12 @@ from cloudgrpc.trust.identity import GATEWAY_IDENTITY
 from support.clients.cookie_client import CookieClient
 from support.clients.file_transfers import MIB, content, new_user
 from support.clients.json_client import CALL_S, WebClient
-from support.cluster import LocalCluster
-from support.program import HOST, PATIENCE_S, free_port
+from support.clusters.cluster import LocalCluster
+from support.clusters.settings import IDLE
+from support.clusters.tls_cluster import TlsCluster
+from support.processes.program import HOST, PATIENCE_S, free_port
+from support.runs.waiting import wait_until
 from support.servers.campay_sandbox import serving
-from support.settings import IDLE
-from support.tls_cluster import TlsCluster
-from support.waiting import wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -13,7 +13,7 @@ import pytest
 
 from support.clients.android import USER_AGENT
 from support.clients.app_client import NAMESPACES, PROPERTIES, SyncAppClient
-from support.media_files import jpeg
+from support.files.media_files import jpeg
 
 ALBUM_PROPS = "<d:prop><nc:last-photo/><nc:nbItems/><nc:location/><nc:dateRange/><nc:collaborators/></d:prop>"
 

@@ -12,10 +12,10 @@ import pytest
 
 from support.clients.app_client import SyncAppClient
 from support.clients.file_transfers import new_user
-from support.media_files import jpeg
+from support.files.media_files import jpeg
 
 if TYPE_CHECKING:
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 SHARES = "/apps/files_sharing/api/v1/shares"
 

@@ -16,15 +16,15 @@ from support.clients.admin_cli import admin, admin_json
 from support.clients.android import FOLDER, PART_BYTES, USER_AGENT, AndroidAppModel, CameraFile
 from support.clients.app_client import SyncAppClient
 from support.clients.file_transfers import MIB, new_user
-from support.media_files import jpeg
-from support.program import free_port
+from support.clusters.settings import IDLE
+from support.files.media_files import jpeg
+from support.processes.program import free_port
 from support.servers import caddy
-from support.settings import IDLE
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
     from support.servers.campay_sandbox import SandboxServer
 
 EMAIL, PHONE_NUMBER = "aicha@example.org", "237670000001"

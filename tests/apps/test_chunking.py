@@ -14,8 +14,8 @@ import pytest
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.app_client import SyncAppClient
 from support.clients.file_transfers import CHUNK, assert_nothing_stored, content, count_versions, new_user
-from support.program import free_port
-from support.settings import IDLE
+from support.clusters.settings import IDLE
+from support.processes.program import free_port
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     import requests
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

@@ -15,15 +15,15 @@ from support.clients.android import USER_AGENT
 from support.clients.app_client import SyncAppClient
 from support.clients.file_transfers import new_user
 from support.clients.grpc_user import rejected
+from support.clusters.settings import IDLE
 from support.faults import backdating
-from support.program import free_port
-from support.settings import IDLE
+from support.processes.program import free_port
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 
 class AppLoginFlow:

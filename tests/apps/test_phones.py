@@ -18,12 +18,12 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.android import USER_AGENT
 from support.clients.app_client import NAMESPACES, PROPERTIES, SyncAppClient
 from support.clients.file_transfers import new_user
-from support.media_files import CAMERA_GRAIN, jpeg
-from support.program import free_port
-from support.settings import IDLE
+from support.clusters.settings import IDLE
+from support.files.media_files import CAMERA_GRAIN, jpeg
+from support.processes.program import free_port
 
 if TYPE_CHECKING:
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 SHARES_PATH = "/apps/files_sharing/api/v1/shares"
 MEDIA_CONDITION = (

@@ -14,7 +14,7 @@ from support.clients.dav_client import DavClient
 from support.clients.file_transfers import MIB, content, new_user
 
 if TYPE_CHECKING:
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 
 @pytest.fixture

@@ -22,19 +22,19 @@ import requests
 
 from backups.test_lost_gateway import lose_gateway
 from cloudgrpc import Drive
-from support.acknowledged_files import seeded_rng
 from support.clients.admin_cli import admin, admin_json
 from support.clients.file_transfers import MIB
 from support.clients.sync_folder import SyncFolder, each_app
-from support.program import HOST, free_port
-from support.settings import UNHURRIED
+from support.clusters.acknowledged_files import seeded_rng
+from support.clusters.settings import UNHURRIED
+from support.processes.program import HOST, free_port
 
 if TYPE_CHECKING:
     import random
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
     from support.servers.postgres import Database
 
 pytestmark = pytest.mark.slow

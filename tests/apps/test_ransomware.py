@@ -10,14 +10,14 @@ import pytest
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.file_transfers import limit_quota, new_user
 from support.clients.sync_folder import SyncFolder, each_app
-from support.program import free_port
-from support.settings import UNHURRIED
+from support.clusters.settings import UNHURRIED
+from support.processes.program import free_port
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

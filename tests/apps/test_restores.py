@@ -10,14 +10,14 @@ from support.clients.admin_cli import admin
 from support.clients.app_client import SyncAppClient
 from support.clients.file_transfers import new_user
 from support.clients.sync_folder import SyncFolder
-from support.node_backups import SETTINGS, lose_database, pieces, reopen
-from support.program import free_port
+from support.clusters.node_backups import SETTINGS, lose_database, pieces, reopen
+from support.processes.program import free_port
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

@@ -10,9 +10,7 @@ import grpc
 import pytest
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.clients.grpc_user import CALL_S, rejected
-from support.cluster import LocalCluster
-from support.every_rpc import (
+from support.clients.every_rpc import (
     RPCS,
     RequiredCredentials,
     admin_key,
@@ -21,7 +19,9 @@ from support.every_rpc import (
     methods_by_rule,
     methods_needing,
 )
-from support.settings import IDLE
+from support.clients.grpc_user import CALL_S, rejected
+from support.clusters.cluster import LocalCluster
+from support.clusters.settings import IDLE
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

@@ -11,9 +11,7 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.servers.data_folder import UPGRADE_TEST_MARKER
 from support.clients.admin_cli import admin, admin_json, warning_codes
 from support.clients.grpc_user import GrpcUser, rejected
-from support.earlier_releases import check_out
-from support.executable import RELEASE_0_5_0, RELEASE_0_8_0
-from support.node_backups import (
+from support.clusters.node_backups import (
     SETTINGS,
     back_up,
     compare_nodes,
@@ -26,8 +24,10 @@ from support.node_backups import (
     stored_pieces,
     upload_and_log,
 )
-from support.program import ROOT
-from support.settings import IDLE
+from support.clusters.settings import IDLE
+from support.processes.program import ROOT
+from support.releases.earlier_releases import check_out
+from support.releases.executable import RELEASE_0_5_0, RELEASE_0_8_0
 
 pytestmark = pytest.mark.slow
 

@@ -14,10 +14,10 @@ import pytest
 from cloudgrpc.core.backups.change_log import MAX_SEGMENTS, MIN_OUTGROWN_BYTES
 from cloudgrpc.core.backups.node_backups import BACKUP_PREFIX, SEGMENT_PREFIX
 from cloudgrpc.errors import Exit
-from support.acknowledged_files import seeded_rng
 from support.clients.admin_cli import admin, admin_json
 from support.clients.grpc_user import GrpcUser
-from support.node_backups import (
+from support.clusters.acknowledged_files import seeded_rng
+from support.clusters.node_backups import (
     compare_nodes,
     lose_database,
     pass_hours,
@@ -26,9 +26,9 @@ from support.node_backups import (
     stored_pieces,
     upload_and_log,
 )
+from support.clusters.settings import IDLE
+from support.clusters.tls_cluster import TlsCluster
 from support.servers.remote_nodes import read_node_kit, run_secrets, set_up_recovery_code, start_remote_node
-from support.settings import IDLE
-from support.tls_cluster import TlsCluster
 
 pytestmark = pytest.mark.slow
 

@@ -21,7 +21,7 @@ from cloudgrpc.meta.models import get_primary_key
 from support.metadata.backups import another_database, find_faults, restore
 from support.metadata.meta_database import visitor
 from support.metadata.purchases import buy
-from support.program import PATIENCE_S
+from support.processes.program import PATIENCE_S
 
 pytestmark = pytest.mark.quick
 

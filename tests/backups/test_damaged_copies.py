@@ -9,7 +9,7 @@ import pytest
 from cloudgrpc.core.backups.node_backups import BACKUP_PREFIX, SEGMENT_PREFIX
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
-from support.node_backups import (
+from support.clusters.node_backups import (
     back_up,
     compare_nodes,
     flip_last_bit,
@@ -18,7 +18,7 @@ from support.node_backups import (
     stored_pieces,
     upload_and_log,
 )
-from support.settings import IDLE
+from support.clusters.settings import IDLE
 
 pytestmark = pytest.mark.slow
 

@@ -14,10 +14,10 @@ from cloudgrpc.core.backups.node_backups import BACKUP_PREFIX
 from cloudgrpc.errors import Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json, warning_codes
-from support.exports import export, tree
-from support.node_backups import back_up, pass_hours, recover, recover_and_list, stored_pieces
-from support.program import ROOT
-from support.settings import IDLE
+from support.clusters.exports import export, tree
+from support.clusters.node_backups import back_up, pass_hours, recover, recover_and_list, stored_pieces
+from support.clusters.settings import IDLE
+from support.processes.program import ROOT
 
 pytestmark = pytest.mark.slow
 

@@ -10,10 +10,10 @@ from contextlib import closing
 import pytest
 
 from cloudgrpc import cli
-from support.manual import code_blocks, section
-from support.program import HOST
-from support.settings import UNHURRIED
-from support.tls_cluster import TlsCluster
+from support.clusters.settings import UNHURRIED
+from support.clusters.tls_cluster import TlsCluster
+from support.docs.manual import code_blocks, section
+from support.processes.program import HOST
 
 pytestmark = pytest.mark.slow
 

@@ -19,11 +19,11 @@ from cloudgrpc.meta.payments import claims, downgrade_check, gifts, payment_admi
 from cloudgrpc.meta.payments.claims import ClaimConfirmation
 from cloudgrpc.meta.payments.models import Payment, Voucher
 from cloudgrpc.setup import upgrade_messages
-from support.executable import RELEASE_0_4_0
 from support.metadata.backups import another_database, back_up, journal_records, read_records, restore
 from support.metadata.meta_database import visitor
 from support.metadata.payments import GENEROUS_POLICY
 from support.metadata.purchases import MONTH, buy, order_transfer
+from support.releases.executable import RELEASE_0_4_0
 
 pytestmark = pytest.mark.quick
 

@@ -21,8 +21,8 @@ from cloudgrpc.errors import DriveRestored, Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json, start_in_terminal, warning_codes
 from support.clients.file_transfers import MIB, content
-from support.exports import export, export_args, tree
-from support.node_backups import lose_database, recover, upload_and_log
+from support.clusters.exports import export, export_args, tree
+from support.clusters.node_backups import lose_database, recover, upload_and_log
 
 pytestmark = pytest.mark.slow
 

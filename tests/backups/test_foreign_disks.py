@@ -10,9 +10,9 @@ from cloudgrpc.setup.disk_choice import choose_own_folders
 from cloudgrpc.setup.recovery_kit_secrets import read_secrets
 from cloudgrpc.terminal.recovery_kit import open_kit
 from support.clients.admin_cli import admin
-from support.exports import export, export_args, run_secrets, tree
-from support.node_backups import lose_database, upload_and_log
-from support.settings import IDLE
+from support.clusters.exports import export, export_args, run_secrets, tree
+from support.clusters.node_backups import lose_database, upload_and_log
+from support.clusters.settings import IDLE
 
 pytestmark = pytest.mark.slow
 

@@ -10,7 +10,7 @@ import sys
 import pytest
 
 from cloudgrpc.system.files import write_private
-from support.program import ROOT
+from support.processes.program import ROOT
 
 KILLED_WRITER = """
 import os, signal, sys

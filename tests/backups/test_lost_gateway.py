@@ -9,11 +9,11 @@ import pytest
 
 from cloudgrpc.core.backups.backup_format import BackupPacker
 from cloudgrpc.errors import Exit
-from support.acknowledged_files import AcknowledgedFiles, BackgroundTraffic, check_integrity, seeded_rng
 from support.clients.admin_cli import admin, admin_json
 from support.clients.grpc_user import rejected
-from support.cluster import LocalCluster
-from support.program import FAULTS
+from support.clusters.acknowledged_files import AcknowledgedFiles, BackgroundTraffic, check_integrity, seeded_rng
+from support.clusters.cluster import LocalCluster
+from support.processes.program import FAULTS
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

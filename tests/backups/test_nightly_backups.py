@@ -13,8 +13,8 @@ import pytest
 from support.clients.admin_cli import admin
 from support.clients.grpc_user import rejected
 from support.clients.shell_user import ShellUser
-from support.program import ROOT
-from support.settings import IDLE
+from support.clusters.settings import IDLE
+from support.processes.program import ROOT
 
 pytestmark = pytest.mark.slow
 

@@ -17,8 +17,8 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json
 from support.clients.authenticator import Authenticator, list_passkeys
 from support.clients.grpc_user import GrpcUser, rejected
-from support.node_backups import SETTINGS, back_up, lose_database, pieces, reopen
-from support.program import HOST, ROOT, free_port
+from support.clusters.node_backups import SETTINGS, back_up, lose_database, pieces, reopen
+from support.processes.program import HOST, ROOT, free_port
 
 pytestmark = pytest.mark.slow
 

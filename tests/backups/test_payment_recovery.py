@@ -18,11 +18,11 @@ from cloudgrpc.core.monitoring.admin_warnings import (
     ReadOnlyAfterRestore,
 )
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.acknowledged_files import seeded_rng
 from support.clients.admin_cli import admin, admin_json, warning_codes
 from support.clients.grpc_user import CALL_S, rejected
+from support.clusters.acknowledged_files import seeded_rng
+from support.clusters.settings import LOGGED, UNHURRIED
 from support.servers.campay_sandbox import SandboxServer
-from support.settings import LOGGED, UNHURRIED
 
 pytestmark = pytest.mark.slow
 

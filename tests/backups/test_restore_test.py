@@ -8,8 +8,8 @@ import pytest
 
 from cloudgrpc.servers.restore_folders import create_scratch_folder
 from support.clients.admin_cli import admin
-from support.program import FAULTS, ClusterProcess
-from support.settings import UNHURRIED
+from support.clusters.settings import UNHURRIED
+from support.processes.program import FAULTS, ClusterProcess
 
 pytestmark = pytest.mark.slow
 

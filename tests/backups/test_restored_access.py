@@ -13,12 +13,12 @@ from cloudgrpc.errors import Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json, admin_key
 from support.clients.grpc_user import rejected
-from support.program import free_port
+from support.processes.program import free_port
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
     from support.servers.postgres import Database
 
 pytestmark = pytest.mark.slow

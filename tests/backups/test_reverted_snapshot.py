@@ -13,8 +13,8 @@ from support.clients.android import USER_AGENT
 from support.clients.app_client import NAMESPACES, SyncAppClient
 from support.clients.dav_client import DavClient
 from support.clients.grpc_user import CALL_S, rejected
-from support.database_snapshot import DatabaseSnapshot
-from support.program import free_port
+from support.clusters.database_snapshot import DatabaseSnapshot
+from support.processes.program import free_port
 from support.servers.remote_nodes import start_remote_node
 
 pytestmark = pytest.mark.slow

@@ -20,11 +20,11 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.trust.join_record import read_join_record
 from support.clients.admin_cli import admin, admin_json, warning_codes
 from support.clients.grpc_user import GrpcUser, rejected
-from support.program import FAULTS, HOST, PATIENCE_S
+from support.clusters.settings import LOGGED, UNHURRIED
+from support.clusters.tls_cluster import TlsCluster
+from support.processes.program import FAULTS, HOST, PATIENCE_S
 from support.servers.campay_sandbox import SandboxServer
 from support.servers.tcp_proxy import TcpProxy
-from support.settings import LOGGED, UNHURRIED
-from support.tls_cluster import TlsCluster
 
 pytestmark = pytest.mark.slow
 

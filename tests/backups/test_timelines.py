@@ -13,12 +13,10 @@ from cloudgrpc.core.backups.node_backups import BACKUP_PREFIX, SEGMENT_PREFIX
 from cloudgrpc.errors import BackupUnreadable, Exit
 from support.clients.admin_cli import admin, admin_exit_code, admin_json, warning_codes
 from support.clients.grpc_user import rejected
-from support.database_snapshot import DatabaseSnapshot
-from support.earlier_releases import check_out
-from support.executable import RELEASE_0_6_0
-from support.exports import export, tree
-from support.node_backups import SETTINGS as ROUNDS_BY_THEMSELVES
-from support.node_backups import (
+from support.clusters.database_snapshot import DatabaseSnapshot
+from support.clusters.exports import export, tree
+from support.clusters.node_backups import SETTINGS as ROUNDS_BY_THEMSELVES
+from support.clusters.node_backups import (
     back_up,
     compare_nodes,
     flip_last_bit,
@@ -32,8 +30,10 @@ from support.node_backups import (
     stored_pieces,
     upload_and_log,
 )
-from support.program import ROOT
-from support.settings import IDLE
+from support.clusters.settings import IDLE
+from support.processes.program import ROOT
+from support.releases.earlier_releases import check_out
+from support.releases.executable import RELEASE_0_6_0
 
 pytestmark = pytest.mark.slow
 

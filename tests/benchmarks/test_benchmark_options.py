@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from bench.main import main, parse_options
-from support.installed_programs import installed, search_path
+from support.processes.installed_programs import installed, search_path
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -10,8 +10,8 @@ import pytest
 
 from bench.main import BENCHMARKS, RELEASE_0_6_0
 from bench.sizes import MAIN_TABLE, SIZES, get_sizes
-from support.benchmarks import run_tiny
-from support.installed_programs import NEWER_RCLONE, installed
+from support.processes.installed_programs import NEWER_RCLONE, installed
+from support.runs.benchmarks import run_tiny
 
 pytestmark = pytest.mark.slow
 

@@ -18,7 +18,7 @@ from cloudgrpc.chunks.bucket import BucketError
 from cloudgrpc.chunks.bucket_store import BucketStore
 from cloudgrpc.config import Config, Data, Store
 from cloudgrpc.servers.node.storage import open_store
-from support.program import HOST, free_port
+from support.processes.program import HOST, free_port
 from support.servers.chunk_stores import GIB, BlockingWrapper, make_chunk, random_chunk
 from support.servers.s3 import HANG_UP, LISTS, SECRET, S3Server
 

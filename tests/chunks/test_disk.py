@@ -25,8 +25,8 @@ from cloudgrpc.errors import (
     NodeForeign,
 )
 from cloudgrpc.trust import private_files, sealed_recovery_kit
+from support.runs.waiting import wait_until
 from support.servers.chunk_stores import BlockingWrapper, driving, open_disk, random_chunk, tree
-from support.waiting import wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence

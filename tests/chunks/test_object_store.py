@@ -7,13 +7,13 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from support.program import ClusterProcess, free_port
+from support.processes.program import ClusterProcess, free_port
 from support.servers.s3 import SECRET, S3Server
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

@@ -9,7 +9,7 @@ import pytest
 
 from cloudgrpc.chunks.put_batches import MAX_CHUNKS, PutBatcher
 from cloudgrpc.errors import CloudError, DiskFull, NodeUnavailable
-from support.waiting import PATIENCE_S
+from support.runs.waiting import PATIENCE_S
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -17,13 +17,13 @@ import pytest
 from cloudgrpc import __version__, cli
 from cloudgrpc.errors import Exit
 from support.processes.environment import clean_environment
-from support.program import HOST, ROOT, free_port
+from support.processes.program import HOST, ROOT, free_port
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

@@ -13,8 +13,8 @@ from cloudgrpc import cli
 from cloudgrpc.about.command_tree import CommandNode, build_tree
 from cloudgrpc.about.completion import bash, fish, zsh
 from support.clients.shell_user import ShellTerminal
-from support.executable import CLAIM_TTY_SCRIPT
-from support.installed_programs import installed
+from support.processes.installed_programs import installed
+from support.releases.executable import CLAIM_TTY_SCRIPT
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -22,7 +22,7 @@ from cloudgrpc.trust.certificate_authority import DAY_S, CertificateAuthority
 from cloudgrpc.trust.credentials import Credentials
 from cloudgrpc.trust.gateway_credentials import certify
 from cloudgrpc.trust.identity import GATEWAY_IDENTITY
-from support.program import HOST, ROOT, free_port
+from support.processes.program import HOST, ROOT, free_port
 from support.servers.campay_sandbox import SandboxServer
 from support.servers.smtp import SelfSignedCertificate, SmtpServer
 
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
     from support.servers.postgres import Database, Postgres
 
     Doctor = Callable[..., "DoctorRunResult"]

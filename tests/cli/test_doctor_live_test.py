@@ -20,19 +20,19 @@ from pytest_httpserver import HTTPServer
 from cloudgrpc.errors import Exit
 from cloudgrpc.integrations.campay.sandbox_ledger import SandboxTransaction
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support import media_files
 from support.clients.admin_cli import admin, admin_key
 from support.clients.android import AndroidAppModel, CameraFile
 from support.clients.seller_phone import FakeMpesaAccount, forward
-from support.program import HOST, PATIENCE_S, free_port
+from support.clusters.settings import LOGGED, UNHURRIED
+from support.files import media_files
+from support.processes.program import HOST, PATIENCE_S, free_port
 from support.servers import campay_sandbox, smtp
-from support.settings import LOGGED, UNHURRIED
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
     from support.servers.campay_sandbox import SandboxServer
 
 pytestmark = pytest.mark.slow

@@ -8,7 +8,7 @@ from contextlib import redirect_stdout
 
 import pytest
 
-from cloudgrpc import cli
+from cloudgrpc import arguments, cli
 from cloudgrpc.about.command_tree import CommandNode, build_tree
 from cloudgrpc.about.subcommands import iter_role_subcommands, iter_subcommands
 
@@ -18,7 +18,7 @@ pytestmark = pytest.mark.quick
 @pytest.mark.parametrize("role", ["certs", "secrets", "pay"])
 def test_role_overview_lists_every_subcommand_and_action(role: str) -> None:
     (overview,) = [
-        entry.parser.description or "" for entry in iter_subcommands(cli.build_parser()) if entry.name == role
+        entry.parser.description or "" for entry in iter_subcommands(arguments.build_parser()) if entry.name == role
     ]
     missing = []
     for command in iter_role_subcommands(role):

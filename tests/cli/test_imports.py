@@ -19,13 +19,13 @@ from cloudgrpc.errors import Exit
 from support.clients.admin_cli import admin_args
 from support.clients.shell_user import ShellTerminal, ShellUser
 from support.clients.terminal_screen import TerminalScreen
-from support.program import HOST, PATIENCE_S, ROOT, free_port, free_ports
+from support.processes.program import HOST, PATIENCE_S, ROOT, free_port, free_ports
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

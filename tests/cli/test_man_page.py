@@ -12,7 +12,7 @@ from cloudgrpc import cli, config
 from cloudgrpc.about.command_tree import CommandNode, build_tree
 from cloudgrpc.about.manual import man_text, roff
 from cloudgrpc.errors import Exit
-from support.installed_programs import installed
+from support.processes.installed_programs import installed
 
 pytestmark = pytest.mark.quick
 

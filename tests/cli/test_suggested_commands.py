@@ -24,7 +24,7 @@ from cloudgrpc.remedies import REMEDIES
 from cloudgrpc.setup import recovery, service_user
 from cloudgrpc.trust import private_files
 from po_files import LITERAL_COMMAND, LanguageCatalogue
-from support.command_parsing import parse_program
+from support.docs.command_parsing import parse_program
 
 pytestmark = pytest.mark.quick
 

@@ -15,7 +15,7 @@ from packaging.requirements import Requirement
 
 from cloudgrpc import __version__, cli
 from cloudgrpc.about import bundle, licences
-from support.program import HOST, ROOT, free_port
+from support.processes.program import HOST, ROOT, free_port
 
 if TYPE_CHECKING:
     from pathlib import Path

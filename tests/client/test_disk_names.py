@@ -16,13 +16,13 @@ from cloudgrpc.library.filesystem import DriveFileSystem
 from support.clients.file_transfers import new_user
 from support.clients.local_folders import read_files, write_files
 from support.clients.shell_user import ShellUser
-from support.usb_drives import mounted_stick
+from support.files.usb_drives import mounted_stick
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

@@ -15,7 +15,7 @@ from cloudgrpc.client.session import SignIn
 from cloudgrpc.client.transfers import retries
 from cloudgrpc.errors import Exit
 from support.clients.shell_user import ShellUser
-from support.program import HOST, PATIENCE_S
+from support.processes.program import HOST, PATIENCE_S
 from support.servers.tcp_proxy import TcpProxy
 
 if TYPE_CHECKING:
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

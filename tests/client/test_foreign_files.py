@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

@@ -19,7 +19,7 @@ from support.clients.shell_user import ShellUser
 
 if TYPE_CHECKING:
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

@@ -16,8 +16,8 @@ from cloudgrpc.errors import Exit, LocalFile, UsageWrong
 from cloudgrpc.system import files
 from support.clients.local_folders import after_planning, read_files, write_files
 from support.clients.shell_user import ShellUser
-from support.settings import IDLE
-from support.usb_drives import mounted_stick
+from support.clusters.settings import IDLE
+from support.files.usb_drives import mounted_stick
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -2,9 +2,9 @@
 
 from cloudgrpc.errors import Exit
 from support.clients.admin_cli import admin, admin_json, admin_streams, warning_codes
-from support.node_backups import lose_database, reopen
-from support.program import HOST
-from support.settings import IDLE
+from support.clusters.node_backups import lose_database, reopen
+from support.clusters.settings import IDLE
+from support.processes.program import HOST
 
 GENEROUS = {"drive_keep_versions": 100, "drive_trash_days": 365, "cluster_replication_factor": 3}
 TASKS = ("old versions", "extra versions", "old trash", "purged trash", "audit", "replication")

@@ -21,11 +21,11 @@ from cloudgrpc.meta.backups import backup, inspection, restoring
 from cloudgrpc.meta.models import DATABASE
 from cloudgrpc.meta.postgres_transactions import MAX_LOCK_WAIT_S
 from support.metadata.meta_database import Meta, database_settings, opened
-from support.program import HOST, PATIENCE_S
+from support.processes.program import HOST, PATIENCE_S
+from support.runs.waiting import wait_until
 from support.servers.pgbouncer import pooled
 from support.servers.postgres import Database, Postgres
 from support.servers.tcp_proxy import TcpProxy
-from support.waiting import wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

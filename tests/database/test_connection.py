@@ -19,17 +19,17 @@ from cloudgrpc.errors import DatabaseUnavailable, SettingsWrong
 from cloudgrpc.meta import db
 from cloudgrpc.meta.backups import inspection
 from support.clients.admin_cli import admin
+from support.clusters.settings import IDLE
 from support.metadata.meta_database import database_settings, opened
-from support.program import HOST
+from support.processes.program import HOST
 from support.servers.postgres import Database, Postgres
 from support.servers.smtp import SelfSignedCertificate
-from support.settings import IDLE
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = [pytest.mark.quick, pytest.mark.usefixtures("keyring")]
 

@@ -13,8 +13,8 @@ import pytest
 from cloudgrpc.meta.backups import inspection
 from cloudgrpc.meta.models import DATABASE
 from support.metadata.meta_database import database_settings, opened
+from support.runs.waiting import wait_until
 from support.servers.postgres import query_postgres
-from support.waiting import wait_until
 
 pytestmark = [pytest.mark.quick, pytest.mark.lengthy, pytest.mark.usefixtures("keyring")]
 

@@ -31,12 +31,12 @@ from cloudgrpc.meta.events import events
 from cloudgrpc.meta.events.models import Event
 from cloudgrpc.meta.models import DATABASE
 from cloudgrpc.meta.tables import TABLES
-from support.earlier_releases import ARCHIVED_STEPS, STEPS, unpack_database
 from support.metadata.every_table import fill_empty_tables, read_tables
 from support.metadata.meta_database import database_settings, opened
 from support.metadata.plain_events import PlainEvent
+from support.releases.earlier_releases import ARCHIVED_STEPS, STEPS, unpack_database
+from support.runs.waiting import wait_until
 from support.servers.postgres import query_postgres
-from support.waiting import wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

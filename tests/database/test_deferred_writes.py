@@ -17,11 +17,11 @@ from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.models import DATABASE
 from cloudgrpc.meta.postgres_session import MAX_DEFER_S
 from support.metadata.meta_database import database_settings, opened
-from support.program import PATIENCE_S
+from support.processes.program import PATIENCE_S
+from support.runs.waiting import wait_until
 from support.servers.pgbouncer import pooled
 from support.servers.postgres import query_postgres
 from support.servers.tcp_proxy import TcpProxy
-from support.waiting import wait_until
 
 pytestmark = [pytest.mark.quick, pytest.mark.lengthy, pytest.mark.usefixtures("keyring")]
 

@@ -11,10 +11,10 @@ from cloudgrpc import config
 from cloudgrpc.doctor import checks_database
 from cloudgrpc.errors import Exit, SqliteNotMoved
 from cloudgrpc.servers import unmoved_sqlite
-from support.earlier_releases import ARCHIVED_STEPS, unpack_database
+from support.clusters.settings import IDLE
 from support.metadata.meta_database import database_settings
+from support.releases.earlier_releases import ARCHIVED_STEPS, unpack_database
 from support.servers.postgres import query_postgres
-from support.settings import IDLE
 
 
 @pytest.fixture

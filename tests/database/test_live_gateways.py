@@ -10,7 +10,7 @@ import pytest
 from cloudgrpc.errors import SchemaNewer
 from cloudgrpc.meta.nodes import live_gateways
 from cloudgrpc.servers.gateway.schema_watch import watch_schema
-from support.program import PATIENCE_S
+from support.processes.program import PATIENCE_S
 
 if TYPE_CHECKING:
     from support.metadata.meta_database import Meta

@@ -19,16 +19,16 @@ from cloudgrpc import cli
 from cloudgrpc.errors import Exit
 from cloudgrpc.meta.backups import copy_target
 from cloudgrpc.meta.models import DATABASE
-from support.earlier_releases import ARCHIVED_STEPS
-from support.settings import IDLE
-from support.waiting import wait_until
+from support.clusters.settings import IDLE
+from support.releases.earlier_releases import ARCHIVED_STEPS
+from support.runs.waiting import wait_until
 from upgrades.saved_archives import unpack
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
     from support.servers.postgres import Database
 
     ClusterFactory = Callable[..., LocalCluster]

@@ -61,9 +61,9 @@ from cloudgrpc.meta.transfers.upload_commit import StoredUpload
 from cloudgrpc.meta.transfers.uploads import PlannedChunk, StoredChunk
 from cloudgrpc.meta.webdav import read_operations
 from cloudgrpc.meta.webdav.path_lookup import DavRequest
-from support.large_folder import clone_statements
 from support.metadata import meta_database
 from support.metadata.backup_keys import add_backup_key
+from support.metadata.large_folder import clone_statements
 from support.metadata.meta_database import HOUR, KEEP, LIMITS, Meta, fresh_meta, session, upload_request, visitor
 from support.metadata.query_cost import measure_work
 from trash.test_rewind_audiences_meta import create_link
@@ -90,6 +90,7 @@ SCAN_ALLOWED = {
     "lease",
     "otp_challenge",
     "proof",
+    "removed_master_key",
 }
 STATEMENT_PREFIXES = ("SELECT", "UPDATE", "DELETE", "INSERT", "WITH")
 CTE = re.compile(r'(?:WITH|RECURSIVE|,) "(\w+)" \(')  # names of common table expressions, which are not tables

@@ -1,7 +1,7 @@
 """Follow the README to PostgreSQL from the checkout. The test in tests/executable adds the installation and build."""
 
+from support.docs.readme_scenario import ReadmeScenario
 from support.processes.environment import clean_environment
-from support.readme_scenario import ReadmeScenario
 
 
 def test_readme_leads_from_sqlite_to_postgres(tmp_path, postgres):

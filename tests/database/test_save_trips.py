@@ -6,8 +6,8 @@ from contextlib import closing
 from dataclasses import replace
 
 from support.clients.dav_client import DavClient
-from support.cluster import LocalCluster
-from support.database_trips import MAX_TRIPS, count_save_trips
+from support.clusters.cluster import LocalCluster
+from support.metadata.database_trips import MAX_TRIPS, count_save_trips
 from support.servers.tcp_proxy import TcpProxy
 
 

@@ -12,8 +12,8 @@ import psycopg2
 import pytest
 
 from cloudgrpc.errors import Exit
-from support.installed_programs import installed
-from support.program import PATIENCE_S
+from support.processes.installed_programs import installed
+from support.processes.program import PATIENCE_S
 from support.servers.pgbouncer import pooled
 from support.servers.postgres import Postgres
 

@@ -7,8 +7,8 @@ from contextlib import closing
 
 import pytest
 
-from support.cluster import LocalCluster
-from support.statement_counts import IDLE, TARGET_COUNTS, CountingPostgres, prepare_typical_requests
+from support.clusters.cluster import LocalCluster
+from support.metadata.statement_counts import IDLE, TARGET_COUNTS, CountingPostgres, prepare_typical_requests
 
 pytestmark = pytest.mark.slow
 

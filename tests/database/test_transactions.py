@@ -27,7 +27,7 @@ from cloudgrpc.meta.postgres_slots import MAX_CONNECTIONS
 from cloudgrpc.system.fair_semaphore import ACCOUNT
 from support.metadata.meta_database import Meta, database_settings, opened
 from support.metadata.plain_events import PlainEvent
-from support.waiting import PATIENCE_S
+from support.runs.waiting import PATIENCE_S
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

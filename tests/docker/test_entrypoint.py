@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from support.program import ROOT
+from support.processes.program import ROOT
 
 pytestmark = pytest.mark.quick
 

@@ -13,22 +13,22 @@ import pytest
 from playwright.sync_api import expect
 
 from cloudgrpc.meta import schema_steps
-from support import printed_pages
 from support.clients.browser_tab import BrowserTab, launch_browser
-from support.dialogue import run_dialogue
-from support.executable import RELEASE_0_6_0
 from support.faults.namespaces import HOME_ADDRESS
-from support.media_files import DOUALA, jpeg
-from support.next_version import add_next_migration, copy_source
-from support.program import ROOT
+from support.files import printed_pages
+from support.files.media_files import DOUALA, jpeg
+from support.files.word_files import build_doc
+from support.processes.dialogue import run_dialogue
+from support.processes.program import ROOT
+from support.releases.executable import RELEASE_0_6_0
+from support.releases.next_version import add_next_migration, copy_source
+from support.runs.waiting import wait_until
 from support.servers import docker_cache
 from support.servers.compose_project import EMAIL, PATIENCE_S, ComposeProject
 from support.servers.docker_engine import run_engine
 from support.servers.family import SIGN_IN_LINK, take_photo, upload_via_web_app
 from support.servers.smtp import SelfSignedCertificate
 from support.servers.web_tunnel import TUNNEL_ADDRESS, WebTunnel
-from support.waiting import wait_until
-from support.word_files import build_doc
 
 pytestmark = [pytest.mark.release, pytest.mark.on_disk, pytest.mark.timeout(3000)]
 

@@ -16,11 +16,11 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
 from support.clients.cookie_client import CookieClient, next_thumbnail
 from support.clients.file_transfers import content, new_user
+from support.clusters.settings import CACHED, IDLE, UNHURRIED
 from support.faults.backdating import wait_collected
-from support.installed_programs import installed
-from support.media_files import is_upright, jpeg, video
-from support.program import free_port
-from support.settings import CACHED, IDLE, UNHURRIED
+from support.files.media_files import is_upright, jpeg, video
+from support.processes.installed_programs import installed
+from support.processes.program import free_port
 
 CACHE_IMMUTABLE = "private, max-age=604800, immutable"
 

@@ -11,7 +11,7 @@ from support.clients.file_transfers import CHUNK, MIB, content, digest, new_user
 from support.clients.grpc_user import CALL_S, GrpcUser, rejected
 
 if TYPE_CHECKING:
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 FILM = content(9 * MIB + 7)  # three chunks
 OLD = content(CHUNK + 3)

@@ -20,8 +20,8 @@ from cloudgrpc import config
 from cloudgrpc.servers.http_listener import HttpListener
 from support.clients.cookie_client import CookieClient
 from support.clients.file_transfers import CHUNK, MIB, content, digest, new_user
-from support.program import HOST, PATIENCE_S, free_port
-from support.settings import IDLE
+from support.clusters.settings import IDLE
+from support.processes.program import HOST, PATIENCE_S, free_port
 
 if TYPE_CHECKING:
     import socket
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
     from starlette.types import Receive, Scope, Send
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 STALLED_READERS = 12  # more readers than the number of chunks that fit in the gateway's memory budget
 BUSY: dict[str, Any] = {"cluster_node_timeout_s": 20}

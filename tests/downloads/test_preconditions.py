@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
     import requests
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
     Get = Callable[..., requests.Response]
 

@@ -20,13 +20,13 @@ from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.file_transfers import content, digest, new_user
 from support.clients.grpc_user import CALL_S, GrpcUser, rejected, small_file
-from support.settings import IDLE
+from support.clusters.settings import IDLE
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = [pytest.mark.slow, pytest.mark.on_disk]
 

@@ -14,15 +14,15 @@ import requests
 
 from support.clients.cookie_client import CookieClient
 from support.clients.file_transfers import CHUNK, MIB, content, new_user
-from support.program import free_port
-from support.unzippers import verify_with_all_unzippers
+from support.files.unzippers import verify_with_all_unzippers
+from support.processes.program import free_port
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

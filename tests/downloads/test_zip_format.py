@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 
 from cloudgrpc.core.files.zip_format import BLOCK_BYTES, UNIX, ZipEntry, ZipWriter
 from support.clients.file_transfers import MIB, content
-from support.unzippers import verify_with_all_unzippers
+from support.files.unzippers import verify_with_all_unzippers
 
 if TYPE_CHECKING:
     from pathlib import Path

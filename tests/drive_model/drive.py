@@ -21,9 +21,9 @@ from prometheus_client.parser import text_string_to_metric_families
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
 from support.clients.grpc_user import CALL_S, GrpcUser
-from support.cluster import LocalCluster
-from support.database_snapshot import DatabaseSnapshot
-from support.program import FAULTS, HOST, ROOT, free_port
+from support.clusters.cluster import LocalCluster
+from support.clusters.database_snapshot import DatabaseSnapshot
+from support.processes.program import FAULTS, HOST, ROOT, free_port
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

@@ -17,7 +17,7 @@ from cloudgrpc.servers.gateway.self_backup import make_key_loader
 from drive_model.drive import NODE_IDS, InvariantViolation
 
 if TYPE_CHECKING:
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 
 def compare_tables(cluster: LocalCluster) -> None:

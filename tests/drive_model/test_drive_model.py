@@ -15,7 +15,7 @@ import pytest
 
 from drive_model.runner import ModelTestRunner, choose_focus, list_topic_names
 from drive_model.steps import backup_keys, folder_transfers
-from support.program import ROOT
+from support.processes.program import ROOT
 
 SOAK_STEPS = 100_000
 

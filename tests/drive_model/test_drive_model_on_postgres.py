@@ -8,7 +8,7 @@ import pytest
 
 from drive_model.runner import ModelTestRunner
 from drive_model.steps import folder_transfers, forwarded_sms, timelines
-from support.program import ROOT
+from support.processes.program import ROOT
 
 if TYPE_CHECKING:
     from pathlib import Path

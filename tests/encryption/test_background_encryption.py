@@ -17,7 +17,7 @@ from cloudgrpc.core.encryption.rotation import MasterKeys
 from cloudgrpc.meta.encryption import plain_data, sealing
 from support.metadata.meta_database import MASTER_KEYS, Meta, sealing_with
 from support.metadata.transfers import FILM, Gateway, block_reads, downloaded, stored_film, three_nodes
-from support.waiting import async_wait_until
+from support.runs.waiting import async_wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Callable

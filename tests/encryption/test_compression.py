@@ -26,7 +26,7 @@ from support.clients.cookie_client import CookieClient
 from support.clients.dav_client import DavClient
 from support.clients.file_transfers import CHUNK, MIB, PartialUpload, compressible_content, content, digest, new_user
 from support.clients.grpc_user import CALL_S, small_file
-from support.settings import IDLE
+from support.clusters.settings import IDLE
 from uploads.test_http_uploads import TusClientUpload
 
 if TYPE_CHECKING:
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
     from support.metadata.meta_database import Meta
     from support.servers.postgres import Database
 

@@ -16,14 +16,14 @@ from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.file_transfers import CHUNK, PartialUpload, content, digest, new_user
 from support.clients.grpc_user import CALL_S, GrpcUser
-from support.settings import IDLE
+from support.clusters.settings import IDLE
 from uploads.test_upload_sessions import reset_channel
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 NODES = ["node1", "node2"]
 MARKER = b"a sentence that nobody but its owner may read; "

@@ -20,14 +20,14 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json
 from support.clients.grpc_user import CALL_S
 from support.faults.backdating import delete_leases, wait_collected
-from support.program import PATIENCE_S
+from support.processes.program import PATIENCE_S
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = [
     pytest.mark.slow,

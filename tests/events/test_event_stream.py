@@ -16,11 +16,11 @@ import pytest
 
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients.every_rpc import admin_key
 from support.clients.grpc_user import CALL_S
-from support.cluster import LocalCluster
-from support.every_rpc import admin_key
-from support.program import FAULTS
-from support.settings import IDLE
+from support.clusters.cluster import LocalCluster
+from support.clusters.settings import IDLE
+from support.processes.program import FAULTS
 
 if TYPE_CHECKING:
     from collections.abc import Callable

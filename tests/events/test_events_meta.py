@@ -26,7 +26,7 @@ from cloudgrpc.meta.files import changes
 from cloudgrpc.meta.models import Cluster
 from support.metadata.meta_database import HOUR, LIMITS, SECOND, Meta, visitor
 from support.metadata.plain_events import PlainEvent
-from support.waiting import PATIENCE_S, wait_until
+from support.runs.waiting import PATIENCE_S, wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

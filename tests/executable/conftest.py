@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from support.executable import ExecutableDemoCluster
+from support.releases.executable import ExecutableDemoCluster
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

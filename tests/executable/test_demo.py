@@ -12,17 +12,17 @@ from grpc_health.v1 import health_pb2, health_pb2_grpc
 from grpc_reflection.v1alpha import reflection_pb2, reflection_pb2_grpc
 
 from cloudgrpc.errors import Exit
-from support import printed_pages
 from support.clients.terminal_screen import TerminalScreen
-from support.executable import CHILD_PROCESSES, NODES, loaded_libraries, wait
-from support.media_files import DOUALA, jpeg
-from support.program import ROOT
-from support.statement_files import build_pdf
-from support.waiting import wait_until
-from support.word_files import build_doc
+from support.files import printed_pages
+from support.files.media_files import DOUALA, jpeg
+from support.files.word_files import build_doc
+from support.payments.statement_files import build_pdf
+from support.processes.program import ROOT
+from support.releases.executable import CHILD_PROCESSES, NODES, loaded_libraries, wait
+from support.runs.waiting import wait_until
 
 if TYPE_CHECKING:
-    from support.executable import ExecutableDemoCluster
+    from support.releases.executable import ExecutableDemoCluster
 
 pytestmark = pytest.mark.executable
 

@@ -16,7 +16,8 @@ import pytest
 
 from cloudgrpc.errors import Exit
 from cloudgrpc.system.executable import LOCK_FILE, MARKER_FILE
-from support.executable import (
+from support.processes.program import PATIENCE_S, free_port
+from support.releases.executable import (
     CHILD_PROCESSES,
     ExecutableDemoCluster,
     ExecutableSandbox,
@@ -25,7 +26,6 @@ from support.executable import (
     still_running,
     wait,
 )
-from support.program import PATIENCE_S, free_port
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from support.executable import FILE
-from support.exports import add_family_files, export, exported_digests
+from support.clusters.exports import add_family_files, export, exported_digests
+from support.releases.executable import FILE
 from support.servers.remote_nodes import set_up_recovery_code
 
 pytestmark = pytest.mark.executable

@@ -15,10 +15,10 @@ import pytest
 import x265
 from cloudgrpc import __version__
 from cloudgrpc.errors import Exit
-from support import media_files
-from support.executable import ARCHIVE, FOLDER, ExecutableSandbox, loaded_libraries
-from support.heic_libraries import INSTALLED, copy_libraries, decode
-from support.program import HOST, PATIENCE_S, ROOT, free_port
+from support.files import media_files
+from support.files.heic_libraries import INSTALLED, copy_libraries, decode
+from support.processes.program import HOST, PATIENCE_S, ROOT, free_port
+from support.releases.executable import ARCHIVE, FOLDER, ExecutableSandbox, loaded_libraries
 
 if TYPE_CHECKING:
     import subprocess

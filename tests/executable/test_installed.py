@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.errors import Exit
-from support.executable import copy_checkout
-from support.program import ROOT, package_index_environment
+from support.processes.program import ROOT, package_index_environment
+from support.releases.executable import copy_checkout
 
 if TYPE_CHECKING:
     from pathlib import Path

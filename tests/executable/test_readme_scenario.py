@@ -7,11 +7,11 @@ import subprocess
 
 import pytest
 
-from support.executable import copy_checkout
-from support.manual import PAGES, code_spans, section
-from support.program import run_to_end
-from support.readme_scenario import ReadmeScenario, read_lines
-from support.reaper import mark
+from support.docs.manual import PAGES, code_spans, section
+from support.docs.readme_scenario import ReadmeScenario, read_lines
+from support.processes.program import run_to_end
+from support.releases.executable import copy_checkout
+from support.runs.reaper import mark
 from support.servers.postgres import AS_OS_USER, OS_USER
 
 pytestmark = pytest.mark.executable

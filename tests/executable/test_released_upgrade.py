@@ -14,8 +14,8 @@ import pytest
 from cloudgrpc import __version__
 from support.clients.authenticator import Authenticator, parse_challenge
 from support.clients.remote_browser import RemoteBrowser
-from support.executable import ARCHIVE, RELEASE_0_4_0, RELEASE_0_5_0, RELEASE_0_6_0, released_archive
-from support.installed_programs import installed
+from support.processes.installed_programs import installed
+from support.releases.executable import ARCHIVE, RELEASE_0_4_0, RELEASE_0_5_0, RELEASE_0_6_0, released_archive
 from support.servers.drive import EMAIL, Drive
 from support.servers.world import ACME, SetupEnvironment
 

@@ -13,7 +13,7 @@ import pytest
 
 import cloudgrpc
 from cloudgrpc import __version__
-from support.executable import ARCHIVE, FOLDER
+from support.releases.executable import ARCHIVE, FOLDER
 from support.servers.drive import Drive
 from support.servers.world import BootedSetupEnvironment
 

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from cloudgrpc.errors import Exit
-from support.executable import FILE
+from support.releases.executable import FILE
 
 pytestmark = pytest.mark.executable
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from support.benchmarks import run_tiny
+from support.runs.benchmarks import run_tiny
 
 pytestmark = pytest.mark.executable
 

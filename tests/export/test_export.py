@@ -14,12 +14,12 @@ import pytest
 from cloudgrpc.core.accounts import server_proof
 from cloudgrpc.errors import Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support import media_files
 from support.clients.admin_cli import admin_key
 from support.clients.file_transfers import MIB, content, digest, new_user
 from support.clients.grpc_user import rejected, small_file
-from support.exports import export, export_args, tree
-from support.usb_drives import mounted_stick
+from support.clusters.exports import export, export_args, tree
+from support.files import media_files
+from support.files.usb_drives import mounted_stick
 
 CHRISTMAS_NS = 1_545_732_000 * 10**9
 

@@ -11,10 +11,10 @@ from cloudgrpc.errors import Exit
 from cloudgrpc.setup import nightly_export
 from support.clients.admin_cli import admin
 from support.clients.file_transfers import MIB, content
-from support.exports import add_family_files, export, export_args, exported_digests, run_secrets, tree
-from support.program import ROOT
-from support.settings import IDLE
-from support.waiting import wait_until
+from support.clusters.exports import add_family_files, export, export_args, exported_digests, run_secrets, tree
+from support.clusters.settings import IDLE
+from support.processes.program import ROOT
+from support.runs.waiting import wait_until
 
 pytestmark = pytest.mark.slow
 

@@ -11,10 +11,10 @@ from cloudgrpc.core.backups.node_backups import BACKUP_PREFIX, SEGMENT_PREFIX
 from cloudgrpc.errors import Exit
 from support.clients.admin_cli import admin
 from support.clients.file_transfers import MIB, content
-from support.exports import export, export_args, tree
-from support.node_backups import stored_pieces, upload_and_log
+from support.clusters.exports import export, export_args, tree
+from support.clusters.node_backups import stored_pieces, upload_and_log
+from support.clusters.settings import IDLE
 from support.servers.remote_nodes import start_remote_node
-from support.settings import IDLE
 
 pytestmark = pytest.mark.slow
 

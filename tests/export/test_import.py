@@ -10,10 +10,10 @@ import pytest
 
 from cloudgrpc.errors import Exit, QuotaExceeded, ServerSecretsNeeded
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support import media_files
 from support.clients.admin_cli import admin, admin_args, admin_json, admin_key
 from support.clients.file_transfers import MIB, content
-from support.exports import export, tree
+from support.clusters.exports import export, tree
+from support.files import media_files
 
 pytestmark = pytest.mark.slow
 

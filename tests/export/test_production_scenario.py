@@ -4,7 +4,7 @@ import pytest
 
 from cloudgrpc.actions.export import schedule
 from support.clients.admin_cli import warning_codes
-from support.exports import export, tree
+from support.clusters.exports import export, tree
 
 pytestmark = pytest.mark.story
 

@@ -5,7 +5,7 @@ from contextlib import closing
 import pytest
 
 from cloudgrpc.export.target import ExportTarget
-from support.exports import tree
+from support.clusters.exports import tree
 
 pytestmark = pytest.mark.quick
 

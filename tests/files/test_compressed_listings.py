@@ -11,7 +11,7 @@ from support.clients.dav_client import DavClient
 from support.clients.file_transfers import new_user
 
 if TYPE_CHECKING:
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

@@ -15,12 +15,12 @@ from cloudgrpc.meta.db import READER_CACHE_KIB, SQLITE_READER_THREADS
 from cloudgrpc.meta.sqlite_writer import WRITER_CACHE_KIB
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.grpc_user import CALL_S
-from support.large_folder import FILE_BYTES, fill
+from support.metadata.large_folder import FILE_BYTES, fill
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = [pytest.mark.soak, pytest.mark.timeout(1200)]
 

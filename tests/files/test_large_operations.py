@@ -11,15 +11,15 @@ import pytest
 from cloudgrpc.meta.files.folder_copies import ENTRIES_PER_STEP
 from cloudgrpc.meta.jobs.continuations import ITEMS_PER_STEP
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support import large_folder
 from support.clients.admin_cli import admin_key
 from support.clients.dav_client import DavClient
 from support.clients.file_transfers import new_user
 from support.clients.grpc_user import CALL_S
+from support.metadata import large_folder
 
 if TYPE_CHECKING:
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 CRASH_LAUNCHER = Path(large_folder.__file__).parent / "faults" / "crash_launcher.py"
 FILE_COUNT = ENTRIES_PER_STEP + 10

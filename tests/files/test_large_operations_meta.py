@@ -1,4 +1,4 @@
-"""Operations on many items run in steps. `support.row_limit` checks the size of each step."""
+"""Operations on many items run in steps. `support.metadata.row_limit` checks the size of each step."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ from cloudgrpc.meta.models import ROWS_PER_STEP
 from cloudgrpc.meta.photos.imported_metadata import ImportedMetadata
 from cloudgrpc.meta.replication import consistency
 from cloudgrpc.meta.sharing import sharing
-from support import large_folder, row_limit
+from support.metadata import large_folder, row_limit
 from support.metadata.meta_database import HOUR, KEEP, LIMITS, Meta, visitor
 
 if TYPE_CHECKING:

@@ -9,7 +9,7 @@ from cloudgrpc.meta import schema
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.cookie_client import CookieClient
 from support.clients.grpc_user import small_file
-from support.program import ROOT
+from support.processes.program import ROOT
 
 TYPES = {
     "a.JPG": "image/jpeg",

@@ -25,13 +25,13 @@ from support.clients.file_transfers import CHUNK, content, digest, limit_quota, 
 from support.clients.grpc_user import CALL_S, small_file
 from support.clients.mounts import davfs2, rclone_mount, run
 from support.clients.sync_folder import SyncFolder
-from support.media_files import jpeg
+from support.files.media_files import jpeg
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

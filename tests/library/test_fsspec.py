@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

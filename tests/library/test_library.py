@@ -23,15 +23,15 @@ from cloudgrpc.client.remote_file import RemoteFile
 from cloudgrpc.client.session import SessionStore, SignIn, config_folder
 from cloudgrpc.client.uploads import unfinished_uploads
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.manual import PAGES, code_blocks
-from support.program import PATIENCE_S, ROOT
+from support.docs.manual import PAGES, code_blocks
+from support.processes.program import PATIENCE_S, ROOT
 from support.servers.tcp_proxy import TcpProxy
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 MIB = 1 << 20
 

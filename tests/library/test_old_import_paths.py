@@ -12,12 +12,12 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from support.program import PATIENCE_S
+from support.processes.program import PATIENCE_S
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

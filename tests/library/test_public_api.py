@@ -14,7 +14,7 @@ import cloudgrpc
 from cloudgrpc import AsyncDrive, Drive, errors
 from cloudgrpc.library.filesystem import DriveFileSystem
 from cloudgrpc.shell.command_table import NAMES
-from support.manual import PAGES
+from support.docs.manual import PAGES
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

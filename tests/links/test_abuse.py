@@ -25,9 +25,9 @@ from support.clients.app_client import SyncAppClient
 from support.clients.cookie_client import CookieClient
 from support.clients.file_transfers import content, new_user
 from support.clients.grpc_user import rejected, small_file
-from support.media_files import heic, jpeg
-from support.program import free_port
-from support.settings import IDLE
+from support.clusters.settings import IDLE
+from support.files.media_files import heic, jpeg
+from support.processes.program import free_port
 
 MB, DAY_S = 1 << 20, 86400
 BAD, LARGE = b"Enter your PIN here", content(2 * MB)

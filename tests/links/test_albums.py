@@ -16,7 +16,7 @@ from support.clients.admin_cli import admin
 from support.clients.cookie_client import CookieClient
 from support.clients.file_transfers import assert_nothing_stored, new_user
 from support.clients.grpc_user import rejected, small_file
-from support.media_files import is_upright, jpeg
+from support.files.media_files import is_upright, jpeg
 
 
 def upload_photo(user, name, day=1, folder=""):

@@ -23,9 +23,9 @@ from support.clients.admin_cli import admin, admin_json
 from support.clients.file_transfers import content, new_user
 from support.clients.grpc_user import rejected
 from support.clients.shell_user import ShellUser
-from support.program import free_port
+from support.clusters.settings import IDLE
+from support.processes.program import free_port
 from support.servers.smtp import SelfSignedCertificate, SmtpServer
-from support.settings import IDLE
 
 DATA = content(5000)
 DISABLED_TEXT = "This link no longer works"

@@ -20,8 +20,8 @@ from cloudgrpc.core.photos.location_checks import LocationNotRemovable
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.file_transfers import CHUNK, content
 from support.clients.shell_user import ShellUser
-from support.installed_programs import installed
-from support.media_files import DOUALA, encode_image, jpeg, scene, video
+from support.files.media_files import DOUALA, encode_image, jpeg, scene, video
+from support.processes.installed_programs import installed
 
 PLACE_NAME = b"Bonanjo"
 XMP = b'<x:xmpmeta xmlns:x="adobe:ns:meta/">' + PLACE_NAME + b"</x:xmpmeta>"

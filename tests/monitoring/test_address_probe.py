@@ -14,7 +14,7 @@ from cloudgrpc.core.nodes.proxy_check import ProxyCheck
 from cloudgrpc.doctor import checks_proxy
 from cloudgrpc.servers.gateway.address_monitor import AddressMonitor
 from cloudgrpc.servers.gateway.alerting import AlertProbes
-from support.program import HOST
+from support.processes.program import HOST
 from support.servers.smtp import SelfSignedCertificate
 
 pytestmark = pytest.mark.quick

@@ -20,8 +20,8 @@ from cloudgrpc.integrations import alert_hooks
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_json
 from support.clients.grpc_user import CALL_S
-from support.installed_programs import installed
-from support.program import HOST, free_port
+from support.processes.installed_programs import installed
+from support.processes.program import HOST, free_port
 from support.servers.smtp import SelfSignedCertificate, SmtpServer
 from support.servers.tcp_proxy import TcpProxy
 

@@ -7,8 +7,8 @@ import shutil
 import pytest
 
 from support.clients.admin_cli import admin, admin_json, warning_codes
+from support.clusters.settings import IDLE
 from support.faults.failing_tasks import PRIVATE_DETAIL, allow_updates, fail_for_minutes, reject_updates
-from support.settings import IDLE
 
 DAY_S = 86_400
 

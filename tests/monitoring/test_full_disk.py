@@ -13,13 +13,13 @@ import requests
 
 from support.clients.admin_cli import admin_json
 from support.clients.grpc_user import CALL_S, rejected
-from support.installed_programs import installed
-from support.program import free_port
+from support.processes.installed_programs import installed
+from support.processes.program import free_port
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

@@ -32,12 +32,12 @@ from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.servers.gateway.registry import ComponentRegistry
 from cloudgrpc.system.meters import ProcessMetrics
+from support.clients.every_rpc import admin_key
 from support.clients.file_transfers import content
 from support.clients.grpc_user import CALL_S
-from support.cluster import LocalCluster
-from support.every_rpc import admin_key
-from support.manual import PAGES
-from support.program import HOST, free_port
+from support.clusters.cluster import LocalCluster
+from support.docs.manual import PAGES
+from support.processes.program import HOST, free_port
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -16,14 +16,14 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients.every_rpc import admin_key
 from support.clients.grpc_user import CALL_S
-from support.every_rpc import admin_key
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = [pytest.mark.soak, pytest.mark.timeout(1800)]
 

@@ -25,8 +25,8 @@ from cloudgrpc.meta.monitoring import task_errors
 
 if TYPE_CHECKING:
     from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
+    from support.clusters.moved_clock import MovedClock
     from support.metadata.meta_database import Meta
-    from support.moved_clock import MovedClock
 
 pytestmark = pytest.mark.quick
 

@@ -14,13 +14,13 @@ from cloudgrpc.client.session import Gateway
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
-from support.program import HOST
-from support.settings import IDLE
+from support.clusters.settings import IDLE
+from support.processes.program import HOST
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

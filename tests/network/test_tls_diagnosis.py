@@ -11,7 +11,7 @@ import pytest
 
 from cloudgrpc.network import rpc
 from cloudgrpc.network.tls_diagnosis import diagnose
-from support.program import HOST
+from support.processes.program import HOST
 
 
 @pytest.mark.parametrize("tls", [None, rpc.Tls(b"", b"", b"")], ids=["plaintext", "TLS"])

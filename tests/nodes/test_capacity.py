@@ -15,15 +15,15 @@ from cloudgrpc.meta.accounts import overcommit
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.replication import scrubs
 from support.clients.admin_cli import admin, admin_json
+from support.clusters.settings import IDLE
+from support.clusters.tls_cluster import TlsCluster
 from support.metadata.meta_database import node_registration
-from support.settings import IDLE
-from support.tls_cluster import TlsCluster
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 GB = 1 << 30
 HOUR = 3_600_000_000

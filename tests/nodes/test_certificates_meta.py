@@ -39,7 +39,7 @@ from cloudgrpc.trust.certificate_authority import CertificateAuthority
 from cloudgrpc.trust.credentials import Credentials
 from cloudgrpc.trust.identity import PresentedCertificate, node_identity
 from cloudgrpc.trust.secrets import SharedSecret
-from support.certificates import identity_from_pem, serial_from_pem
+from support.clusters.certificates import identity_from_pem, serial_from_pem
 from support.metadata.meta_database import HOUR, INVALID_IDS
 
 if TYPE_CHECKING:

@@ -15,11 +15,11 @@ import grpc
 import pytest
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.acknowledged_files import AcknowledgedFiles, find_damaged_copies, seeded_rng, wait_for_replication
 from support.clients.admin_cli import admin_key
 from support.clients.grpc_user import CALL_S
+from support.clusters.acknowledged_files import AcknowledgedFiles, find_damaged_copies, seeded_rng, wait_for_replication
+from support.clusters.home_cluster import HomeCluster
 from support.faults.namespaces import Internet
-from support.home_cluster import HomeCluster
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

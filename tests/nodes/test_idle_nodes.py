@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 # A launcher script that makes the node print the name of each request it gets from the gateway.
 LOGGING_NODE = """

@@ -40,19 +40,19 @@ from cloudgrpc.trust.gateway_credentials import certify
 from cloudgrpc.trust.identity import GATEWAY_IDENTITY, node_identity
 from cloudgrpc.trust.join_record import JoinRecord, write_join_record
 from cloudgrpc.trust.secrets import CLUSTER, ensure_shared_secret
-from support.certificates import identity_from_pem
 from support.clients.admin_cli import admin_key
+from support.clients.every_rpc import call, cluster_secret
 from support.clients.grpc_user import CALL_S, rejected
-from support.every_rpc import call, cluster_secret
-from support.program import HOST, free_port
-from support.settings import UNHURRIED
-from support.tls_cluster import TlsCluster, tls_channel
+from support.clusters.certificates import identity_from_pem
+from support.clusters.settings import UNHURRIED
+from support.clusters.tls_cluster import TlsCluster, tls_channel
+from support.processes.program import HOST, free_port
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

@@ -10,13 +10,13 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from support.cluster import JOINED_MESSAGE, LocalCluster
-from support.installed_programs import installed
+from support.clusters.cluster import JOINED_MESSAGE, LocalCluster
+from support.processes.installed_programs import installed
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from support.program import ClusterProcess
+    from support.processes.program import ClusterProcess
 
 pytestmark = pytest.mark.slow
 

@@ -42,7 +42,7 @@ from cloudgrpc.pb.cloud_storage_pb2_grpc import (
 )
 from cloudgrpc.trust.secrets import SharedSecret
 from support.processes.environment import clean_environment
-from support.program import PATIENCE_S, ROOT, free_port
+from support.processes.program import PATIENCE_S, ROOT, free_port
 from support.servers.chunk_stores import (
     CLUSTER_SECRET,
     SECRET,

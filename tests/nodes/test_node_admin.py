@@ -15,15 +15,15 @@ import pytest
 
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients.every_rpc import admin_key
 from support.clients.grpc_user import CALL_S
-from support.every_rpc import admin_key
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 # Keep the files small relative to the rebalancing threshold. Rebalancing never moves a chunk that would make the target
 # fuller than average, so large chunks could stay unevenly distributed.

@@ -8,9 +8,9 @@ from contextlib import closing
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_streams
-from support.cluster import LocalCluster
-from support.every_rpc import admin_key
-from support.program import free_port
+from support.clients.every_rpc import admin_key
+from support.clusters.cluster import LocalCluster
+from support.processes.program import free_port
 
 
 def test_node_changes_are_checked_and_reported(tmp_path):

@@ -17,7 +17,9 @@ import pytest
 
 from cloudgrpc.errors import Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.acknowledged_files import (
+from support.clients.admin_cli import admin, admin_json, admin_key
+from support.clients.grpc_user import CALL_S, rejected
+from support.clusters.acknowledged_files import (
     AcknowledgedFiles,
     BackgroundTraffic,
     CopyCountMonitor,
@@ -27,8 +29,6 @@ from support.acknowledged_files import (
     seeded_rng,
     wait_for_replication,
 )
-from support.clients.admin_cli import admin, admin_json, admin_key
-from support.clients.grpc_user import CALL_S, rejected
 from support.faults.backdating import wait_collected, wait_offline
 from support.faults.lying_nodes import discarding_chunks, distrusted_nodes
 
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

@@ -17,7 +17,7 @@ from support.faults.failing_nodes import CHUNK, SMALL, repair_copy_times, result
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

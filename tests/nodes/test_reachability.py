@@ -23,12 +23,12 @@ from cloudgrpc.servers.data_folder import UPGRADE_TEST_MARKER
 from cloudgrpc.system.meters import ProcessMetrics
 from support.faults.backdating import execute
 from support.metadata.meta_database import GB, node_registration
-from support.program import HOST, free_port
+from support.processes.program import HOST, free_port
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
     from support.metadata.meta_database import Meta
 
 HOUR = 3_600_000_000

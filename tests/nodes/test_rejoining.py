@@ -17,8 +17,8 @@ from cloudgrpc.trust.gateway_credentials import LOOPBACK_NAMES, certify
 from cloudgrpc.trust.identity import GATEWAY_IDENTITY, node_identity
 from support.clients.admin_cli import admin_key
 from support.clients.grpc_user import CALL_S, rejected
-from support.settings import UNHURRIED
-from support.tls_cluster import TlsCluster
+from support.clusters.settings import UNHURRIED
+from support.clusters.tls_cluster import TlsCluster
 
 pytestmark = pytest.mark.slow
 

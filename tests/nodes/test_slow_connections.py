@@ -11,8 +11,8 @@ import pytest
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
+from support.clusters.home_cluster import HomeCluster
 from support.faults.namespaces import Internet
-from support.home_cluster import HomeCluster
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

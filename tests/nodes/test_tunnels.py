@@ -21,15 +21,15 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceStub
 from cloudgrpc.servers.node.tunnel_dialer import TunnelDialer
 from cloudgrpc.trust.identity import GATEWAY_IDENTITY, node_identity
-from support.acknowledged_files import AcknowledgedFiles, seeded_rng, wait_for_replication
 from support.clients import direct_client
 from support.clients.admin_cli import admin, admin_json, admin_key
 from support.clients.grpc_user import CALL_S
-from support.cluster import LocalCluster
-from support.program import HOST, PATIENCE_S, free_port
+from support.clusters.acknowledged_files import AcknowledgedFiles, seeded_rng, wait_for_replication
+from support.clusters.cluster import LocalCluster
+from support.clusters.tls_cluster import TlsCluster, tls_channel
+from support.processes.program import HOST, PATIENCE_S, free_port
 from support.servers.chunk_stores import CLUSTER_SECRET, open_disk, random_chunk, serving, tunnel_to
 from support.servers.tcp_proxy import TcpProxy
-from support.tls_cluster import TlsCluster, tls_channel
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

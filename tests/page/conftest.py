@@ -7,7 +7,7 @@ import pytest
 from support.clients.admin_cli import admin_key
 from support.clients.browser_tab import CHROMIUM_PROGRAMS, BrowserTab, launch_browser
 from support.clients.console_tab import ConsoleTab
-from support.installed_programs import installed
+from support.processes.installed_programs import installed
 
 
 # Not session-scoped, because Playwright's event loop would break every later `asyncio.run`.

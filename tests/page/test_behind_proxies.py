@@ -7,9 +7,9 @@ from contextlib import ExitStack
 import pytest
 
 from support.clients.file_transfers import MIB, content, new_user
-from support.program import free_port
+from support.clusters.settings import IDLE
+from support.processes.program import free_port
 from support.servers.reverse_proxies import MINIMAL_SITES, PROXY_NAMES, proxy_settings, run_proxy
-from support.settings import IDLE
 
 pytestmark = pytest.mark.release
 

@@ -16,13 +16,13 @@ from playwright.sync_api import expect
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json
 from support.clients.grpc_user import rejected
-from support.cluster import LocalCluster
-from support.database_snapshot import DatabaseSnapshot
+from support.clusters.cluster import LocalCluster
+from support.clusters.database_snapshot import DatabaseSnapshot
+from support.clusters.settings import IDLE
+from support.clusters.tls_cluster import TlsCluster
 from support.faults.failing_tasks import allow_updates, fail_for_minutes, reject_updates
-from support.program import free_port
+from support.processes.program import free_port
 from support.servers.campay_sandbox import SandboxServer
-from support.settings import IDLE
-from support.tls_cluster import TlsCluster
 
 pytestmark = pytest.mark.slow
 

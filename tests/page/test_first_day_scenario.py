@@ -15,9 +15,9 @@ import pytest
 from playwright.sync_api import expect
 
 from support.clients.file_transfers import CHUNK, content
-from support.installed_programs import installed
-from support.program import HOST, ROOT, free_port
-from support.settings import IDLE
+from support.clusters.settings import IDLE
+from support.processes.installed_programs import installed
+from support.processes.program import HOST, ROOT, free_port
 
 pytestmark = pytest.mark.slow
 

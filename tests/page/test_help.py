@@ -10,8 +10,8 @@ from playwright.sync_api import expect
 from cloudgrpc.languages.folders import FOLDER
 from support.clients.admin_cli import admin
 from support.clients.browser_tab import SOURCES, load_translations
-from support.program import free_port
-from support.settings import IDLE
+from support.clusters.settings import IDLE
+from support.processes.program import free_port
 
 pytestmark = pytest.mark.slow
 

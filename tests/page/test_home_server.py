@@ -16,10 +16,10 @@ from support.clients.android import AndroidAppModel, CameraFile
 from support.clients.browser_tab import CHROMIUM_PROGRAMS, launch_browser
 from support.clients.console_tab import ConsoleTab
 from support.clients.sharing_tab import create_link, link_url, panel_row
-from support.installed_programs import installed
-from support.media_files import jpeg
-from support.program import HOST, free_port
-from support.settings import IDLE
+from support.clusters.settings import IDLE
+from support.files.media_files import jpeg
+from support.processes.installed_programs import installed
+from support.processes.program import HOST, free_port
 
 pytestmark = pytest.mark.slow
 

@@ -6,7 +6,7 @@ import runpy
 
 import pytest
 
-from support.program import ROOT
+from support.processes.program import ROOT
 
 pytestmark = pytest.mark.quick
 

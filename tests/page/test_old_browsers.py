@@ -7,7 +7,7 @@ import subprocess
 import pytest
 from playwright.sync_api import expect
 
-from support.program import ROOT
+from support.processes.program import ROOT
 
 WEB = ROOT / "cloudgrpc" / "web"
 AS_CHROME_88 = """
@@ -21,7 +21,10 @@ def test_bundles_use_only_features_of_oldest_supported_browsers():
     check = [ROOT / ".venv" / "bin" / "deno", "run", "--quiet", "--allow-read", "--config", WEB / "deno.json"]
     bundles = sorted((WEB / "static").glob("*.js"))
     result = subprocess.run(
-        [*check, ROOT / "tests" / "support" / "script_level.ts", *bundles], capture_output=True, text=True, check=False
+        [*check, ROOT / "tests" / "support" / "page" / "script_level.ts", *bundles],
+        capture_output=True,
+        text=True,
+        check=False,
     )
     assert (result.returncode, result.stdout) == (0, ""), result.stderr
 

@@ -6,7 +6,7 @@ import pytest
 from playwright.sync_api import expect
 
 from support.clients.cookie_client import CookieClient
-from support.media_files import jpeg
+from support.files.media_files import jpeg
 
 pytestmark = pytest.mark.slow
 

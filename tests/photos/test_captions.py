@@ -8,7 +8,7 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.cookie_client import CookieClient
 from support.clients.file_transfers import new_user
 from support.clients.grpc_user import rejected
-from support.media_files import jpeg, live_video
+from support.files.media_files import jpeg, live_video
 
 
 def call(user, name, **fields):

@@ -13,9 +13,9 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin
 from support.clients.cookie_client import CookieClient
 from support.clients.file_transfers import new_user
-from support.media_files import empty_video, encode_image, heic, jpeg, live_video, mp4_box, scene
-from support.program import free_port
-from support.settings import IDLE
+from support.clusters.settings import IDLE
+from support.files.media_files import empty_video, encode_image, heic, jpeg, live_video, mp4_box, scene
+from support.processes.program import free_port
 
 VALENTINE_S = 1_550_136_600  # 2019-02-14 at 9:30 UTC, which is 10:30 in Douala
 VALENTINE = "2019-02-14T10:30:00"

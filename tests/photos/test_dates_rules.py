@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 
 from cloudgrpc.core.photos import dates, media, takeout
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
-from support.program import ROOT
+from support.processes.program import ROOT
 
 pytestmark = pytest.mark.quick
 

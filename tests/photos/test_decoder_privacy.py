@@ -19,8 +19,8 @@ from PIL import ExifTags, Image
 from cloudgrpc.decoder import confinement, transcoding
 from cloudgrpc.decoder.messages import Conversion, ScanRequest
 from cloudgrpc.decoder.process import Decoder, iter_pieces
-from support.installed_programs import installed
-from support.media_files import DOUALA, heic, jpeg, video
+from support.files.media_files import DOUALA, heic, jpeg, video
+from support.processes.installed_programs import installed
 
 pytestmark = pytest.mark.quick
 

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from cloudgrpc.decoder import camcorder_dates, motion_photos, tags
-from support.media_files import empty_video, heic, jpeg, motion_photo, mp4_box
+from support.files.media_files import empty_video, heic, jpeg, motion_photo, mp4_box
 
 pytestmark = pytest.mark.quick
 

@@ -12,8 +12,8 @@ import pytest
 
 from cloudgrpc.decoder.messages import Conversion, Request
 from cloudgrpc.decoder.process import Decoder
-from support.installed_programs import NEWER_FFMPEGS, installed
-from support.media_files import is_upright, video
+from support.files.media_files import is_upright, video
+from support.processes.installed_programs import NEWER_FFMPEGS, installed
 
 pytestmark = pytest.mark.slow
 

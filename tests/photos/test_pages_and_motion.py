@@ -11,10 +11,10 @@ from PIL import Image
 
 from support.clients.cookie_client import CookieClient
 from support.clients.file_transfers import new_user
-from support.installed_programs import installed
-from support.media_files import DOUALA, coloured_pdf, jpeg, motion_photo, page_colour, video
-from support.program import free_port
-from support.settings import IDLE
+from support.clusters.settings import IDLE
+from support.files.media_files import DOUALA, coloured_pdf, jpeg, motion_photo, page_colour, video
+from support.processes.installed_programs import installed
+from support.processes.program import free_port
 
 LOCATION = b"+04.0500+009.7000"
 

@@ -11,10 +11,10 @@ import pytest
 from support.clients.cookie_client import CookieClient
 from support.clients.file_transfers import new_user
 from support.clients.grpc_user import small_file
-from support.installed_programs import installed
-from support.media_files import empty_video, heic, is_upright, jpeg, video
-from support.program import free_port
-from support.settings import IDLE
+from support.clusters.settings import IDLE
+from support.files.media_files import empty_video, heic, is_upright, jpeg, video
+from support.processes.installed_programs import installed
+from support.processes.program import free_port
 
 pytestmark = pytest.mark.slow
 

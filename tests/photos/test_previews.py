@@ -11,12 +11,12 @@ import pytest
 from PIL import ExifTags, Image, ImageStat
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support import media_files
 from support.clients.cookie_client import CookieClient
 from support.clients.file_transfers import content, new_user
 from support.clients.grpc_user import small_file
-from support.installed_programs import installed
-from support.media_files import encode_image, heic, is_upright, jpeg, scene, video
+from support.files import media_files
+from support.files.media_files import encode_image, heic, is_upright, jpeg, scene, video
+from support.processes.installed_programs import installed
 
 
 def get_previews(user, file_id):

@@ -6,7 +6,7 @@ import pytest
 from PIL import Image
 
 from support.clients.cookie_client import CookieClient
-from support.media_files import jpeg
+from support.files.media_files import jpeg
 
 pytestmark = pytest.mark.story
 

@@ -7,7 +7,7 @@ import requests
 
 from support.clients.cookie_client import CookieClient
 from support.clients.file_transfers import content, limit_quota, new_user
-from support.media_files import jpeg
+from support.files.media_files import jpeg
 
 CLIENT_THUMBNAIL = b"\xff\xd8\xff from a client"
 

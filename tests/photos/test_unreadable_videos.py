@@ -12,10 +12,10 @@ from cloudgrpc.errors import Exit
 from support.clients.admin_cli import admin
 from support.clients.cookie_client import CookieClient
 from support.clients.file_transfers import new_user
-from support.installed_programs import installed
-from support.media_files import video
-from support.program import PATIENCE_S, free_port
-from support.settings import IDLE
+from support.clusters.settings import IDLE
+from support.files.media_files import video
+from support.processes.installed_programs import installed
+from support.processes.program import PATIENCE_S, free_port
 
 pytestmark = [pytest.mark.slow, pytest.mark.linux]
 

@@ -21,11 +21,11 @@ from cloudgrpc.decoder.process import Decoder
 from support.clients.admin_cli import admin
 from support.clients.cookie_client import CookieClient
 from support.clients.file_transfers import limit_quota, new_user
-from support.cluster import LocalCluster
-from support.installed_programs import installed
-from support.media_files import DOUALA, encode_image, heic, is_upright, video
-from support.program import PATIENCE_S, free_port
-from support.settings import IDLE
+from support.clusters.cluster import LocalCluster
+from support.clusters.settings import IDLE
+from support.files.media_files import DOUALA, encode_image, heic, is_upright, video
+from support.processes.installed_programs import installed
+from support.processes.program import PATIENCE_S, free_port
 
 pytestmark = pytest.mark.slow
 

@@ -28,15 +28,15 @@ from support.clients.dav_client import LOCK_BODY, DavClient
 from support.clients.direct_client import call, request_chunk, send_to_one_node, wait_for_direct_nodes
 from support.clients.file_transfers import CHUNK, MIB, PartialUpload, digest, new_user
 from support.clients.grpc_user import CALL_S, small_file
-from support.program import free_port
-from support.settings import UNHURRIED
+from support.clusters.settings import UNHURRIED
+from support.processes.program import free_port
 from uploads.test_http_uploads import TusClientUpload
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

@@ -18,9 +18,9 @@ from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.meta.nodes import nodes
 from support.clients.admin_cli import admin, admin_json
-from support.executable import RELEASE_0_5_0
-from support.program import ROOT
-from support.settings import IDLE
+from support.clusters.settings import IDLE
+from support.processes.program import ROOT
+from support.releases.executable import RELEASE_0_5_0
 
 FAMILY = {"site_sells": "false", "cluster_accepted_copies": 2, **IDLE}
 NAMED = {"drive_shared_space": "true", "drive_new_account_mb": 0}

@@ -17,7 +17,7 @@ from cloudgrpc.chunks.disk import HEADER
 from cloudgrpc.chunks.lanes import LAGGED_S
 from cloudgrpc.network import rpc
 from support.faults.backdating import wait_offline
-from support.program import PATIENCE_S
+from support.processes.program import PATIENCE_S
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.errors import CloudError
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

@@ -21,14 +21,14 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
 from support.clients.grpc_user import rejected
 from support.faults.backdating import YEAR_US, backdate_chunk, expire_grace_periods, wait_collected, wait_offline
-from support.program import HOST, ClusterProcess, free_port
+from support.processes.program import HOST, ClusterProcess, free_port
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
     from pathlib import Path
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

@@ -10,12 +10,12 @@ import pytest
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_args, warning_codes
 from support.clients.grpc_user import CALL_S
-from support.program import FAULTS, HOST, free_port
+from support.processes.program import FAULTS, HOST, free_port
 from support.servers.remote_nodes import set_up_recovery_code
 
 if TYPE_CHECKING:
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

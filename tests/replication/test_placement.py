@@ -24,7 +24,7 @@ from cloudgrpc.servers.gateway.grpc_servers import build_client_server, build_se
 from cloudgrpc.servers.node.membership import ClusterMembership, NodeProfile
 from support.metadata.meta_database import Meta, opened, upload_request
 from support.metadata.transfers import reader, split_into_pieces
-from support.program import PATIENCE_S
+from support.processes.program import PATIENCE_S
 from support.servers.chunk_stores import CLUSTER_SECRET, SECRET, open_disk, serving
 
 if TYPE_CHECKING:

@@ -12,16 +12,16 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from cloudgrpc.actions.replication.scrub import MAX_STALLS
-from support.acknowledged_files import AcknowledgedFiles, read_good_copies, seeded_rng
 from support.clients.admin_cli import admin, admin_json, confirm_lower_settings
 from support.clients.grpc_user import rejected
+from support.clusters.acknowledged_files import AcknowledgedFiles, read_good_copies, seeded_rng
+from support.clusters.settings import IDLE
 from support.faults.lying_nodes import distrusted_nodes, plant_empty_chunks
-from support.settings import IDLE
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

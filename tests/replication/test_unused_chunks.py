@@ -25,9 +25,9 @@ from support.clients.cookie_client import CookieClient
 from support.clients.dav_client import DavClient
 from support.clients.direct_client import call, connect_client, request_chunk, send_to_one_node, wait_for_direct_nodes
 from support.clients.grpc_user import CALL_S, rejected, small_file
-from support.cluster import LocalCluster
-from support.program import free_port
-from support.settings import IDLE
+from support.clusters.cluster import LocalCluster
+from support.clusters.settings import IDLE
+from support.processes.program import free_port
 from uploads.test_http_uploads import TusClientUpload
 
 if TYPE_CHECKING:

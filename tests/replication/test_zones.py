@@ -7,15 +7,15 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.acknowledged_files import AcknowledgedFiles, seeded_rng
 from support.clients.grpc_user import CALL_S
-from support.program import FAULTS
+from support.clusters.acknowledged_files import AcknowledgedFiles, seeded_rng
+from support.processes.program import FAULTS
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

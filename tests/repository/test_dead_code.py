@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from vulture import Vulture
 
-from support.program import ROOT
+from support.processes.program import ROOT
 
 pytestmark = pytest.mark.quick
 

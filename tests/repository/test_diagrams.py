@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from support.manual import PAGES, code_blocks
+from support.docs.manual import PAGES, code_blocks
 
 DIAGRAMS = [
     (page, block) for page, text in PAGES.items() for language, block in code_blocks(text) if language == "mermaid"

@@ -8,7 +8,7 @@ import tomllib
 from cloudgrpc import __version__, config
 from cloudgrpc.errors import Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.manual import PAGES, ROOT
+from support.docs.manual import PAGES, ROOT
 
 REFERENCE, API = PAGES["docs/programming/reference.md"], PAGES["docs/programming/api.md"]
 CONFIGURATION = PAGES["docs/running/configuration.md"]

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 
-from support.program import ROOT, package_index_environment
+from support.processes.program import ROOT, package_index_environment
 
 # The version and wheel digest of the pip that `python -m venv` installs in the first release of each Python version.
 OLDEST_PIP = {

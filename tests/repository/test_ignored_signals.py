@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from support.program import ROOT
+from support.processes.program import ROOT
 
 if TYPE_CHECKING:
     from pathlib import Path

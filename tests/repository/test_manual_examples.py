@@ -18,9 +18,9 @@ import bench.main
 from cloudgrpc import cli
 from cloudgrpc.about.command_tree import build_tree
 from cloudgrpc.errors import CATALOGUE, CloudError, UsageWrong
-from support.command_parsing import parse_program
-from support.manual import PAGES, ROOT, anchors, code_spans, strip_code_blocks
-from support.manual_commands import PROGRAM, CommandLine, command_lines
+from support.docs.command_parsing import parse_program
+from support.docs.manual import PAGES, ROOT, anchors, code_spans, strip_code_blocks
+from support.docs.manual_commands import PROGRAM, CommandLine, command_lines
 
 if TYPE_CHECKING:
     import argparse

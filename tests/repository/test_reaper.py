@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING
 import psutil
 import pytest
 
-from support.program import PATIENCE_S, ROOT
-from support.waiting import wait_until
+from support.processes.program import PATIENCE_S, ROOT
+from support.runs.waiting import wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -25,7 +25,7 @@ pytestmark = pytest.mark.slow
 RUN_SCRIPT = """
 import subprocess, sys, time
 from pathlib import Path
-from support.reaper import Reaper
+from support.runs.reaper import Reaper
 
 reaper = Reaper()
 folder = reaper.new_folder("cloudgrpc-test-reaper-")

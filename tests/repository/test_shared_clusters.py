@@ -8,10 +8,10 @@ from datetime import timedelta
 import pytest
 
 from support.clients.admin_cli import admin
+from support.clusters.settings import IDLE
+from support.clusters.shared_clusters import SharedCluster
 from support.faults import backdating
 from support.processes.forked import ForkedProcess
-from support.settings import IDLE
-from support.shared_clusters import SharedCluster
 
 
 def test_shared_cluster_reports_a_wrong_clock_and_read_only_mode(make_cluster):

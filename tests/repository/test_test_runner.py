@@ -6,8 +6,8 @@ import sys
 
 import pytest
 
-from support.cpu_time import CpuMeter
-from support.program import ROOT
+from support.processes.program import ROOT
+from support.runs.cpu_time import CpuMeter
 
 pytestmark = pytest.mark.quick
 

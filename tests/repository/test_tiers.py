@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from support.installed_programs import installed
-from support.program import ROOT
+from support.processes.installed_programs import installed
+from support.processes.program import ROOT
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -6,9 +6,9 @@ import sys
 
 import pytest
 
-from support.program import ROOT
-from support.samples import SPECIAL_PATHS
-from support.tiers import CRITICAL_PATHS
+from support.processes.program import ROOT
+from support.runs.samples import SPECIAL_PATHS
+from support.runs.tiers import CRITICAL_PATHS
 
 pytestmark = pytest.mark.quick
 
@@ -56,7 +56,7 @@ def test_every_topic_has_a_production_scenario():
         ("cloudgrpc/api/http/tus.py", ["api", "uploads"]),
         ("docs/limits.md", ["repository"]),
         ("cloudgrpc/meta/db.py", []),
-        ("tests/support/cluster.py", []),
+        ("tests/support/clusters/cluster.py", []),
     ],
 )
 def test_changed_path_maps_to_topics_that_test_it(path, expected):

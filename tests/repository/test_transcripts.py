@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from screenshots import transcripts
-from support.manual import PAGES
+from support.docs.manual import PAGES
 
 
 def test_refresh_replaces_only_marked_blocks_and_keeps_indentation():

@@ -7,7 +7,7 @@ import subprocess
 import sys
 from typing import TYPE_CHECKING
 
-from support.program import ROOT
+from support.processes.program import ROOT
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from support.installed_programs import installed
-from support.program import ROOT, run_to_end
+from support.processes.installed_programs import installed
+from support.processes.program import ROOT, run_to_end
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 import pytest
 
 import x265
-from support import media_files
-from support.heic_libraries import INSTALLED, copy_libraries, decode
-from support.installed_programs import installed
+from support.files import media_files
+from support.files.heic_libraries import INSTALLED, copy_libraries, decode
+from support.processes.installed_programs import installed
 
 if TYPE_CHECKING:
     from pathlib import Path

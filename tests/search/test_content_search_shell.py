@@ -11,15 +11,15 @@ from cloudgrpc import Drive
 from cloudgrpc.errors import InvalidField
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.shell_user import ShellUser
-from support.search_index import index_everything
-from support.settings import IDLE
+from support.clusters.search_index import index_everything
+from support.clusters.settings import IDLE
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

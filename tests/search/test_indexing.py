@@ -10,12 +10,13 @@ from pathlib import Path
 import pytest
 
 from cloudgrpc.core.backups.backup_format import GZIP_WBITS
-from support import large_folder, media_files, printed_pages
 from support.clients.admin_cli import admin
 from support.clients.file_transfers import new_user
-from support.search_index import OCR_PATIENCE_S, index_everything, list_indexed_names, search_contents
+from support.clusters.search_index import OCR_PATIENCE_S, index_everything, list_indexed_names, search_contents
+from support.clusters.settings import CACHED, IDLE
+from support.files import media_files, printed_pages
+from support.metadata import large_folder
 from support.servers.remote_nodes import start_remote_node
-from support.settings import CACHED, IDLE
 
 LEASE = b"The tenant Mbarga pays the rent on Monday."
 SEARCHING = {**IDLE, "search_contents": True}

@@ -12,7 +12,7 @@ from cloudgrpc.core.search.row_limits import MAX_SIZE_RATIO, build_rows
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.search import index_rows, index_state, indexing_jobs, sweep
 from cloudgrpc.meta.search.models import TEXT, WORDS
-from support import large_folder
+from support.metadata import large_folder
 from support.metadata.backups import another_database, back_up, restore
 from support.metadata.meta_database import sealing_with
 from support.metadata.query_cost import measure_work

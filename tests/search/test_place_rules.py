@@ -12,7 +12,7 @@ from cloudgrpc.core.files.search_words import SearchWords
 from cloudgrpc.core.search.content_words import ContentWords
 from cloudgrpc.core.search.places import match_place, pack_place
 from cloudgrpc.decoder import locations, towns
-from support.media_files import DOUALA, encode_image, scene
+from support.files.media_files import DOUALA, encode_image, scene
 
 pytestmark = pytest.mark.quick
 

@@ -9,14 +9,14 @@ from PIL import Image
 
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support import large_folder
 from support.clients.admin_cli import admin
 from support.clients.file_transfers import new_user
 from support.clients.grpc_user import CALL_S
-from support.media_files import DOUALA, encode_image, jpeg
-from support.node_backups import SETTINGS, lose_database, reopen
-from support.search_index import index_everything, list_indexed_names
-from support.settings import IDLE
+from support.clusters.node_backups import SETTINGS, lose_database, reopen
+from support.clusters.search_index import index_everything, list_indexed_names
+from support.clusters.settings import IDLE
+from support.files.media_files import DOUALA, encode_image, jpeg
+from support.metadata import large_folder
 
 SEARCHING = {**IDLE, "search_contents": True}
 RIO = (-22.95, -43.21)

@@ -16,7 +16,7 @@ from cloudgrpc.meta.links.visits import VisitorPrincipal
 from cloudgrpc.meta.photos import captions
 from cloudgrpc.meta.photos.timeline import PhotoFilter
 from cloudgrpc.meta.search import content_search, photo_search
-from support.media_files import DOUALA
+from support.files.media_files import DOUALA
 from support.metadata.searched_drive import WEB_APP_FILTER, Documents
 
 pytestmark = pytest.mark.quick

@@ -2,7 +2,7 @@
 
 import pytest
 
-from support.search_index import list_indexed_names
+from support.clusters.search_index import list_indexed_names
 
 pytestmark = pytest.mark.story
 

@@ -13,8 +13,8 @@ from cloudgrpc.core.search.readable_files import MAX_LETTERS
 from cloudgrpc.decoder import searchable_text, zipped_xml
 from cloudgrpc.decoder.messages import DocumentText, TextRequest
 from cloudgrpc.decoder.process import Decoder, iter_pieces
-from support.statement_files import build_pdf, build_workbook, sheet_xml
-from support.word_files import build_doc
+from support.files.word_files import build_doc
+from support.payments.statement_files import build_pdf, build_workbook, sheet_xml
 
 pytestmark = pytest.mark.quick
 

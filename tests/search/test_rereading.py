@@ -9,10 +9,10 @@ import pytest
 from PIL import Image
 
 from support.clients.file_transfers import new_user
-from support.large_folder import execute
-from support.printed_pages import build_pdf, photograph
-from support.search_index import OCR_PATIENCE_S, index_everything, read_scans, search_contents
-from support.settings import IDLE
+from support.clusters.search_index import OCR_PATIENCE_S, index_everything, read_scans, search_contents
+from support.clusters.settings import IDLE
+from support.files.printed_pages import build_pdf, photograph
+from support.metadata.large_folder import execute
 
 pytestmark = pytest.mark.slow
 

@@ -11,8 +11,8 @@ from cloudgrpc.core.photos.media import PREVIEW_BYTES, THUMBNAIL_BYTES
 from cloudgrpc.core.search.readable_files import MAX_LETTERS, MAX_SCANNED_PAGES
 from cloudgrpc.decoder import rendering, searchable_text, sources
 from cloudgrpc.decoder.messages import TextRequest
-from support.printed_pages import RECEIPT, build_pdf, photograph
-from support.program import ROOT
+from support.files.printed_pages import RECEIPT, build_pdf, photograph
+from support.processes.program import ROOT
 
 pytestmark = pytest.mark.quick
 

@@ -12,9 +12,9 @@ from cloudgrpc.decoder import ocr
 from cloudgrpc.decoder.messages import ScanRequest
 from support.clients.admin_cli import admin
 from support.clients.file_transfers import new_user
-from support.printed_pages import RECEIPT, build_pdf, needs_tesseract, photograph
-from support.search_index import index_everything, read_scans, search_contents
-from support.settings import IDLE
+from support.clusters.search_index import index_everything, read_scans, search_contents
+from support.clusters.settings import IDLE
+from support.files.printed_pages import RECEIPT, build_pdf, needs_tesseract, photograph
 
 pytestmark = [pytest.mark.slow, needs_tesseract]
 

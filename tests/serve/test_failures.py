@@ -18,8 +18,8 @@ import pytest
 
 from cloudgrpc.actions.export import schedule
 from cloudgrpc.errors import Exit
+from support.runs.waiting import wait_until
 from support.servers.served import OWNER, PATIENCE_S, RUNNING, served_server
-from support.waiting import wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -9,10 +9,10 @@ from pathlib import Path
 import pytest
 
 from cloudgrpc.errors import Exit
-from support.earlier_releases import check_out
-from support.executable import RELEASE_0_9_0, kill
-from support.exports import tree
-from support.program import ROOT
+from support.clusters.exports import tree
+from support.processes.program import ROOT
+from support.releases.earlier_releases import check_out
+from support.releases.executable import RELEASE_0_9_0, kill
 from support.servers.served import RUNNING, served_server
 from upgrades.last_release import (
     DELETE_RECORDING,

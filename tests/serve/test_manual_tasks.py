@@ -6,12 +6,12 @@ from types import SimpleNamespace
 import pytest
 import requests
 
-from support.manual import PAGES, code_blocks
-from support.program import HOST, free_port
+from support.docs.manual import PAGES, code_blocks
+from support.processes.program import HOST, free_port
+from support.runs.waiting import wait_until
 from support.servers import smtp
 from support.servers.reverse_proxies import MINIMAL_SITES, run_proxy
 from support.servers.served import OWNER, PATIENCE_S, served_server
-from support.waiting import wait_until
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 

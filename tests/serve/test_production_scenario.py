@@ -6,8 +6,8 @@ import pytest
 import requests
 
 from cloudgrpc.errors import Exit, RecoveryCodeExists, RecoveryCodeWrong
+from support.runs.waiting import wait_until
 from support.servers.served import OWNER, PATIENCE_S, RUNNING, served_server
-from support.waiting import wait_until
 
 pytestmark = [pytest.mark.story, pytest.mark.linux]
 

@@ -11,9 +11,9 @@ from contextlib import suppress
 import pytest
 
 from cloudgrpc.errors import Exit
-from support.dialogue import CTRL_C
+from support.processes.dialogue import CTRL_C
+from support.runs.waiting import wait_until
 from support.servers.served import PATIENCE_S, RUNNING, served_server
-from support.waiting import wait_until
 
 pytestmark = [pytest.mark.slow, pytest.mark.on_disk, pytest.mark.timeout(1800)]
 

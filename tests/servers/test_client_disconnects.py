@@ -9,7 +9,7 @@ import pytest
 
 from cloudgrpc.api.grpc.interceptors import ErrorInterceptor
 from cloudgrpc.servers.process import run_async
-from support.program import HOST, PATIENCE_S
+from support.processes.program import HOST, PATIENCE_S
 
 pytestmark = pytest.mark.quick
 

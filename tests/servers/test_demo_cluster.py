@@ -20,8 +20,8 @@ import requests
 from cloudgrpc.config import Web
 from cloudgrpc.errors import Exit
 from support.processes.environment import clean_environment
-from support.program import HOST, PATIENCE_S, free_port, free_ports
-from support.waiting import wait_until
+from support.processes.program import HOST, PATIENCE_S, free_port, free_ports
+from support.runs.waiting import wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

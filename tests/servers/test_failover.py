@@ -15,10 +15,10 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from support.acknowledged_files import RECOUNT_SQL, seeded_rng
 from support.clients.busy_user import BusyUser
+from support.clusters.acknowledged_files import RECOUNT_SQL, seeded_rng
 from support.faults.backdating import execute
-from support.program import FAULTS, HOST, free_port
+from support.processes.program import FAULTS, HOST, free_port
 from support.servers.campay_sandbox import SandboxServer
 from support.servers.pgbouncer import pooled
 from support.servers.postgres import Postgres
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
     from support.servers.s3 import S3Server
 
 pytestmark = pytest.mark.slow

@@ -23,11 +23,11 @@ from cloudgrpc.servers.gateway.proxy_readiness import DRAIN_TIMEOUT_S
 from support.clients.dav_client import DavClient
 from support.clients.file_transfers import new_user
 from support.clients.grpc_user import CALL_S, upload_messages
-from support.cluster import LocalCluster
-from support.program import HOST, free_port
+from support.clusters.cluster import LocalCluster
+from support.processes.program import HOST, free_port
+from support.runs.waiting import wait_until
 from support.servers.postgres import Database, Postgres
 from support.servers.tcp_proxy import TcpProxy
-from support.waiting import wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

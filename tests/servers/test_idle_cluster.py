@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support import disk_activity
 from support.clients.admin_cli import admin, admin_key
 from support.clients.grpc_user import CALL_S
-from support.cluster import LocalCluster
+from support.clusters import disk_activity
+from support.clusters.cluster import LocalCluster
 from support.servers.pgbouncer import pooled
 
 if TYPE_CHECKING:

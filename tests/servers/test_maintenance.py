@@ -17,11 +17,11 @@ from cloudgrpc.core import jobs
 from cloudgrpc.errors import DatabaseUnavailable
 from cloudgrpc.meta.clock import liveness
 from cloudgrpc.meta.jobs import queue
-from support.waiting import async_wait_until
+from support.runs.waiting import async_wait_until
 
 if TYPE_CHECKING:
+    from support.clusters.moved_clock import MovedClock
     from support.metadata.meta_database import Meta
-    from support.moved_clock import MovedClock
 
 pytestmark = pytest.mark.quick
 

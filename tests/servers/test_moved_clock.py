@@ -11,8 +11,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from support.clients.admin_cli import admin, admin_json
-from support.moved_clock import MovedClock
-from support.settings import IDLE
+from support.clusters.moved_clock import MovedClock
+from support.clusters.settings import IDLE
 
 DAY_S = 86_400
 

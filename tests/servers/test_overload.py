@@ -31,19 +31,19 @@ from cloudgrpc.meta.monitoring import overload_warnings
 from cloudgrpc.meta.transfers.models import Upload
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.dav_client import DavClient
+from support.clients.every_rpc import admin_key
 from support.clients.grpc_user import CALL_S
-from support.every_rpc import admin_key
+from support.clusters.settings import IDLE
 from support.metadata import transfers
-from support.program import HOST, free_port
-from support.settings import IDLE
-from support.waiting import async_wait_until
+from support.processes.program import HOST, free_port
+from support.runs.waiting import async_wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from typing import Any
 
     from cloudgrpc.meta.accounts.accounts import Caller
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
     from support.metadata.meta_database import Meta
 
 

@@ -18,14 +18,14 @@ from cloudgrpc import Drive, cli
 from cloudgrpc.doctor.checks_ports import assess_copies
 from cloudgrpc.doctor.checks_recovery import check_spare_space, check_standbys
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clusters.settings import IDLE
+from support.clusters.tls_cluster import TlsCluster
+from support.docs.manual import ROOT
 from support.faults.namespaces import Internet
-from support.installed_programs import installed
-from support.manual import ROOT
-from support.program import HOST, _is_listening, free_port
+from support.processes.installed_programs import installed
+from support.processes.program import HOST, _is_listening, free_port
 from support.servers.campay_sandbox import SandboxServer
 from support.servers.smtp import SelfSignedCertificate
-from support.settings import IDLE
-from support.tls_cluster import TlsCluster
 
 pytestmark = pytest.mark.slow
 

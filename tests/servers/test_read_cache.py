@@ -16,7 +16,7 @@ from cloudgrpc.config import Config, Upkeep
 from cloudgrpc.core.accounts.admin_roles import AdminIdentity, AdminRole
 from cloudgrpc.errors import DriveRestored
 from nodes.test_certificates_meta import NodeJoinHarness, invite, join
-from support.waiting import wait_until
+from support.runs.waiting import wait_until
 
 pytestmark = pytest.mark.quick
 

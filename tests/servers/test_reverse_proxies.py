@@ -15,7 +15,9 @@ from cloudgrpc import Drive, config
 from cloudgrpc.doctor import checks_proxy
 from cloudgrpc.errors import GrpcNotForwarded
 from support.clients.file_transfers import new_user
-from support.program import HOST, free_port
+from support.clusters.settings import IDLE
+from support.clusters.tls_cluster import TlsCluster
+from support.processes.program import HOST, free_port
 from support.servers.reverse_proxies import (
     MINIMAL_SITES,
     PROXY_MANAGER_SITE,
@@ -24,8 +26,6 @@ from support.servers.reverse_proxies import (
     proxy_settings,
     run_proxy,
 )
-from support.settings import IDLE
-from support.tls_cluster import TlsCluster
 
 pytestmark = pytest.mark.slow
 

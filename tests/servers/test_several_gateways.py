@@ -24,11 +24,11 @@ from support.clients import direct_client
 from support.clients.admin_cli import admin, admin_key
 from support.clients.grpc_user import CALL_S, rejected
 from support.clients.json_client import WebClient
-from support.cluster import LocalCluster
-from support.program import HOST, PATIENCE_S, free_port
+from support.clusters.cluster import LocalCluster
+from support.clusters.settings import IDLE
+from support.clusters.tls_cluster import TlsCluster
+from support.processes.program import HOST, PATIENCE_S, free_port
 from support.servers.tcp_proxy import TcpProxy
-from support.settings import IDLE
-from support.tls_cluster import TlsCluster
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

@@ -16,7 +16,7 @@ from cloudgrpc.network.tunnels import Tunnels
 from cloudgrpc.servers.http_listener import HttpListener
 from cloudgrpc.servers.node.direct_server import DirectServer
 from cloudgrpc.system.meters import ProcessMetrics
-from support.program import HOST
+from support.processes.program import HOST
 
 pytestmark = pytest.mark.quick
 

@@ -6,7 +6,7 @@ import os
 import subprocess
 import sys
 
-from support.program import HOST, ROOT
+from support.processes.program import HOST, ROOT
 
 SCRIPT = f"""
 import asyncio, contextlib, os, uvloop

@@ -19,7 +19,7 @@ from support.faults.wrong_clock import AHEAD, wait_for_clock_checks
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

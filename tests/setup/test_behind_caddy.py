@@ -23,10 +23,10 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
 from support.clients.admin_cli import admin_key
 from support.clients.grpc_user import rejected
-from support.program import ClusterProcess, free_port, free_ports
+from support.clusters.settings import IDLE
+from support.clusters.tls_cluster import TlsCluster
+from support.processes.program import ClusterProcess, free_port, free_ports
 from support.servers import caddy
-from support.settings import IDLE
-from support.tls_cluster import TlsCluster
 
 CALL_S = 90
 PHONES = 12  # enough IP addresses for each gateway to get some

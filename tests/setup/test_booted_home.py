@@ -11,7 +11,7 @@ import pytest
 from cloudgrpc import __version__
 from support.clients.browser_tab import CHROMIUM_PROGRAMS, BrowserTab, launch_browser
 from support.faults.namespaces import HOME_ADDRESS
-from support.installed_programs import installed
+from support.processes.installed_programs import installed
 from support.servers.drive import EMAIL, Drive
 from support.servers.family import ANSWERS, take_photo, type_at_terminal, upload_via_web_app
 from support.servers.world import ADMIN_EMAIL

@@ -8,9 +8,9 @@ from contextlib import ExitStack
 
 import pytest
 
-from support import recovery_sheet
 from support.clients.browser_tab import CHROMIUM_PROGRAMS
-from support.installed_programs import installed
+from support.processes import recovery_sheet
+from support.processes.installed_programs import installed
 from support.servers import booted_machines, debian
 from support.servers.family import (
     DISK_GB,

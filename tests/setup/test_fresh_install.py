@@ -10,12 +10,12 @@ import pexpect
 import pytest
 
 from cloudgrpc.setup import gateways
-from support import recovery_sheet
-from support.installed_programs import installed
-from support.manual import code_blocks, section
+from support.docs.manual import code_blocks, section
+from support.processes import recovery_sheet
+from support.processes.installed_programs import installed
+from support.runs.waiting import wait_until
 from support.servers.smtp import PASSWORD, USER
 from support.servers.world import ACME, ADMIN_EMAIL, DOMAIN, QUICK
-from support.waiting import wait_until
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 

@@ -10,10 +10,10 @@ import pytest
 from cloudgrpc.network import home_address
 from cloudgrpc.setup.settings_file import SettingsFile
 from support.faults.namespaces import HOME_ADDRESS, Internet
-from support.installed_programs import installed
+from support.processes.installed_programs import installed
+from support.runs.waiting import wait_until
 from support.servers.machines import DebianMachine
 from support.servers.world import ADMIN_EMAIL
-from support.waiting import wait_until
 
 pytestmark = [pytest.mark.slow, pytest.mark.on_disk, pytest.mark.timeout(900)]
 

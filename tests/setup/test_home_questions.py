@@ -13,7 +13,7 @@ from cloudgrpc.setup import address, shop_setup
 from cloudgrpc.setup.address import AddressQuestions, ServerAccessMode
 from cloudgrpc.setup.answers import SetupAnswers
 from cloudgrpc.setup.settings_file import SettingsFile
-from support.program import free_port
+from support.processes.program import free_port
 
 pytestmark = pytest.mark.quick
 

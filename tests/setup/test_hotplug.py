@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from cloudgrpc.setup import hotplug
-from support.installed_programs import installed
+from support.processes.installed_programs import installed
 
 STORE = Path("/mnt/usb-1/node_storage_local1")
 

@@ -5,8 +5,8 @@ import shlex
 import pytest
 
 from cloudgrpc import __version__
-from support.executable import RELEASE_0_9_0
-from support.installed_programs import installed
+from support.processes.installed_programs import installed
+from support.releases.executable import RELEASE_0_9_0
 from support.servers.family import type_at_terminal
 from support.servers.world import ACME, DOMAIN
 from upgrades.last_release import DELETE_RECORDING, SHOP_FLAGS, Installation, run_scenario

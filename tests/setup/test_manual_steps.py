@@ -8,8 +8,8 @@ from contextlib import ExitStack
 import pytest
 
 from cloudgrpc.terminal.qr_code import BLACK_ON_WHITE
-from support import recovery_sheet
-from support.manual import PAGES, code_blocks, code_spans
+from support.docs.manual import PAGES, code_blocks, code_spans
+from support.processes import recovery_sheet
 from support.servers import debian
 from support.servers.family import ANSWERS, LOCAL_NAME, TREE, Family, type_at_terminal
 from support.servers.machines import LOGIN, LOGIN_HOME

@@ -9,10 +9,10 @@ from contextlib import closing
 import pexpect
 import pytest
 
-from support import recovery_sheet
+from support.processes import recovery_sheet
+from support.runs.waiting import wait_until
 from support.servers.web_tunnel import TUNNEL_ADDRESS, TUNNEL_HOSTNAME, WebTunnel
 from support.servers.world import ADMIN_EMAIL, KIT, QUICK
-from support.waiting import wait_until
 
 pytestmark = [pytest.mark.release, pytest.mark.on_disk, pytest.mark.timeout(1500)]
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from support.runs.waiting import wait_until
 from support.servers.world import ACME, DOMAIN, KIT, QUICK
-from support.waiting import wait_until
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 

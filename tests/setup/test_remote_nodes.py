@@ -12,7 +12,7 @@ import pytest
 from cloudgrpc import __version__
 from cloudgrpc.core.nodes import join_code
 from cloudgrpc.setup.releases import LOCK_FILE
-from support.installed_programs import installed
+from support.processes.installed_programs import installed
 from support.servers.drive import Drive
 from support.servers.machines import ROOT
 from support.servers.world import DOMAIN

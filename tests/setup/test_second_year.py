@@ -9,7 +9,7 @@ import pytest
 
 from cloudgrpc import __version__
 from support.clients.remote_browser import RemoteBrowser
-from support.installed_programs import installed
+from support.processes.installed_programs import installed
 from support.servers.drive import CRASHES_AFTER_MIGRATING, EMAIL, RELEASED, Drive
 from support.servers.world import ACME, DOMAIN, KIT
 

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from cloudgrpc.errors import SettingsWrong
 from cloudgrpc.setup.proxy import with_options
 from cloudgrpc.setup.settings_file import SettingsFile
-from support.installed_programs import installed
+from support.processes.installed_programs import installed
 
 pytestmark = pytest.mark.quick
 

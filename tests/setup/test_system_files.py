@@ -11,7 +11,7 @@ import pytest
 from cloudgrpc.doctor import checks_setup
 from cloudgrpc.setup import fstab, machine, system_files
 from cloudgrpc.setup.disks import MountedFileSystem
-from support.installed_programs import installed
+from support.processes.installed_programs import installed
 
 pytestmark = pytest.mark.quick
 

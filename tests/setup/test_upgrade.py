@@ -8,8 +8,8 @@ import pytest
 
 from cloudgrpc import __version__
 from cloudgrpc.meta import schema_steps
-from support.executable import RELEASE_0_4_0, RELEASE_0_6_0
-from support.installed_programs import installed
+from support.processes.installed_programs import installed
+from support.releases.executable import RELEASE_0_4_0, RELEASE_0_6_0
 from support.servers.drive import EMAIL, RELEASED, Drive
 from support.servers.family import type_at_terminal
 from support.servers.machines import PYTHON

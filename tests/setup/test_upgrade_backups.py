@@ -9,8 +9,8 @@ from cloudgrpc.errors import PoolPromised, SetupFailed
 from cloudgrpc.setup import smoke_test
 from support.clients.admin_cli import admin, admin_json
 from support.clients.file_transfers import new_user
-from support.program import free_port
-from support.settings import IDLE
+from support.clusters.settings import IDLE
+from support.processes.program import free_port
 
 DAY_S = 86_400
 

@@ -8,10 +8,10 @@ from contextlib import closing
 import pytest
 
 from support.faults.namespaces import HOME_ADDRESS
-from support.installed_programs import installed
+from support.processes.installed_programs import installed
+from support.runs.waiting import wait_until
 from support.servers.virtual_machines import PATIENCE_S, VirtualMachine
 from support.servers.world import ADMIN_EMAIL
-from support.waiting import wait_until
 
 pytestmark = [pytest.mark.release, pytest.mark.on_disk, pytest.mark.timeout(3600)]
 

@@ -12,7 +12,7 @@ import pytest
 
 from cloudgrpc.errors import SetupFailed
 from cloudgrpc.setup.releases import LOCK_FILE, Releases
-from support.program import ROOT, run_to_end
+from support.processes.program import ROOT, run_to_end
 
 if TYPE_CHECKING:
     from pathlib import Path

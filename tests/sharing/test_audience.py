@@ -9,7 +9,7 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.dav_client import DavClient
 from support.clients.file_transfers import new_user
 from support.clients.grpc_user import rejected
-from support.media_files import jpeg
+from support.files.media_files import jpeg
 
 PROMISE = "Other visitors won"
 

@@ -8,7 +8,7 @@ import requests
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.file_transfers import new_user
 from support.clients.grpc_user import rejected
-from support.media_files import jpeg
+from support.files.media_files import jpeg
 
 
 @pytest.fixture

@@ -11,9 +11,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.clients.grpc_user import GrpcUser, upload_messages
-from support.cluster import LocalCluster
-from support.every_rpc import (
+from support.clients.every_rpc import (
     CONTENT,
     METHODS,
     RPCS,
@@ -26,8 +24,17 @@ from support.every_rpc import (
     methods_needing,
     with_fields,
 )
-from support.program import PATIENCE_S
-from support.snapshots import NOT_FOUND_CODES, StateChangeDetector, check_no_leak, check_rejected, connect, with_id
+from support.clients.grpc_user import GrpcUser, upload_messages
+from support.clusters.cluster import LocalCluster
+from support.clusters.snapshots import (
+    NOT_FOUND_CODES,
+    StateChangeDetector,
+    check_no_leak,
+    check_rejected,
+    connect,
+    with_id,
+)
+from support.processes.program import PATIENCE_S
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence

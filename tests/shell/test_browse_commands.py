@@ -18,14 +18,14 @@ from cloudgrpc.shell.files.listing import FolderLister, ListOptions
 from support.clients.grpc_user import CALL_S, upload_messages
 from support.clients.shell_user import ShellUser
 from support.clients.terminal_screen import TerminalScreen
-from support.settings import IDLE
+from support.clusters.settings import IDLE
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

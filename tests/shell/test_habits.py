@@ -20,13 +20,13 @@ from cloudgrpc.shell.shell import Shell
 from support.clients.admin_cli import admin, admin_args, admin_json
 from support.clients.shell_user import ShellUser
 from support.processes import forked
-from support.program import HOST, PATIENCE_S, free_port
+from support.processes.program import HOST, PATIENCE_S, free_port
 
 if TYPE_CHECKING:
     from pathlib import Path
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING
 
 from support.clients.shell_user import ShellUser
 from support.clients.terminal_screen import TerminalScreen
-from support.settings import IDLE
+from support.clusters.settings import IDLE
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 PAGE = (Path(__file__).parents[2] / "docs" / "using" / "shell.md").read_text(encoding="utf-8")
 FILES = {"beach.jpg": b"\0" * 2_411_724, "boat.jpg": b"\1" * 1_800_000, "plan.txt": b"Monday: the beach.\n"}

@@ -14,8 +14,8 @@ from cloudgrpc.client.session import SignIn
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import Exit
 from support.clients.shell_user import ShellUser
+from support.clusters.settings import IDLE
 from support.servers.tcp_proxy import TcpProxy
-from support.settings import IDLE
 
 if TYPE_CHECKING:
     import subprocess
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

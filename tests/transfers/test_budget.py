@@ -27,7 +27,7 @@ from support.metadata.transfers import (
     three_nodes,
     upload_request,
 )
-from support.waiting import async_wait_until, wait_until
+from support.runs.waiting import async_wait_until, wait_until
 
 if TYPE_CHECKING:
     from pathlib import Path

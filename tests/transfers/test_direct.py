@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 LAST_CHUNK = b"x" * (5 + TAG_BYTES)  # the same length as the last chunk of DATA
 

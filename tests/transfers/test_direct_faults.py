@@ -35,12 +35,12 @@ from support.clients.direct_client import (
     wait_for_direct_nodes,
 )
 from support.clients.shell_user import ShellUser
-from support.cluster import LocalCluster
+from support.clusters.cluster import LocalCluster
+from support.clusters.settings import IDLE
+from support.clusters.tls_cluster import TlsCluster
 from support.faults.failing_nodes import NO_REPAIR_OR_REBALANCE
-from support.program import FAULTS, HOST, PATIENCE_S, free_port
+from support.processes.program import FAULTS, HOST, PATIENCE_S, free_port
 from support.servers.tcp_proxy import TcpProxy
-from support.settings import IDLE
-from support.tls_cluster import TlsCluster
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

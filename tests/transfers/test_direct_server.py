@@ -35,7 +35,7 @@ from cloudgrpc.servers.node.direct_requests import DirectLimits
 from cloudgrpc.servers.node.direct_server import DirectServer
 from cloudgrpc.system.meters import ProcessMetrics
 from support.clients.direct_client import request_chunk, write
-from support.program import HOST, PATIENCE_S
+from support.processes.program import HOST, PATIENCE_S
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

@@ -60,7 +60,7 @@ from support.metadata.transfers import (
     stored_film,
     three_nodes,
 )
-from support.waiting import async_wait_until
+from support.runs.waiting import async_wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

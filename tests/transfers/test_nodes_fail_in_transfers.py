@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from support.clusters.settings import UNHURRIED
 from support.faults.backdating import wait_offline
 from support.faults.failing_nodes import (
     CHUNK,
@@ -17,12 +18,11 @@ from support.faults.failing_nodes import (
     repair_copy_times,
     split_into_pieces,
 )
-from support.settings import UNHURRIED
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

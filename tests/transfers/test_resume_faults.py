@@ -20,10 +20,10 @@ from cloudgrpc.client.session import SignIn
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import Exit
 from support.clients.shell_user import ShellUser
+from support.clusters.settings import UNHURRIED
 from support.faults.backdating import wait_offline
-from support.program import HOST, free_port
+from support.processes.program import HOST, free_port
 from support.servers.tcp_proxy import TcpProxy
-from support.settings import UNHURRIED
 
 if TYPE_CHECKING:
     import subprocess
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
     from support.servers.postgres import Database
 
 pytestmark = pytest.mark.slow

@@ -13,8 +13,8 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_args, admin_key
 from support.clients.file_transfers import new_user
 from support.clients.grpc_user import rejected
-from support.program import ROOT, free_port
-from support.settings import IDLE
+from support.clusters.settings import IDLE
+from support.processes.program import ROOT, free_port
 
 
 @pytest.fixture(scope="module")

@@ -13,7 +13,7 @@ from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.accounts.notification_texts import build_sms
 from cloudgrpc.core.accounts.notifications import NOTIFICATION_TYPES
 from cloudgrpc.core.accounts.site import SiteSettings
-from support.program import ROOT
+from support.processes.program import ROOT
 
 pytestmark = pytest.mark.quick
 

@@ -24,7 +24,7 @@ from support.clients.mounts import run
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = [pytest.mark.slow, pytest.mark.release]
 

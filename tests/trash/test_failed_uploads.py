@@ -11,8 +11,8 @@ import pytest
 from support.clients.dav_client import DavClient
 from support.clients.file_transfers import CHUNK, count_versions, limit_quota, new_user
 from support.clients.mounts import run
-from support.program import HOST, free_port
-from support.settings import IDLE
+from support.clusters.settings import IDLE
+from support.processes.program import HOST, free_port
 
 REJECTION = "delete_after_failed_upload"
 

@@ -31,7 +31,7 @@ from cloudgrpc.meta.files.trash import RestoreTarget
 from cloudgrpc.meta.links import links
 from cloudgrpc.meta.replication import consistency
 from cloudgrpc.meta.sharing import members, sharing
-from support import large_folder
+from support.metadata import large_folder
 from support.metadata.backup_keys import add_backup_key, free_spare_space, kept_paths, list_kept, version_sizes
 from support.metadata.meta_database import KEEP, LIMITS
 

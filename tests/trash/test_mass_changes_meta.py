@@ -20,7 +20,7 @@ from cloudgrpc.meta.files.copying import CopyTarget
 from cloudgrpc.meta.files.mass_changes import DEBOUNCE_US, MAX_WAIT_US
 from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.sharing import sharing
-from support import large_folder
+from support.metadata import large_folder
 from support.metadata.meta_database import LIMITS, Meta
 from support.metadata.query_cost import measure_work
 from trash.test_rewind_meta import make_rewinds

@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 DAY_US = 86_400_000_000
 

@@ -12,11 +12,11 @@ from cloudgrpc.client import history
 from cloudgrpc.client.session import Gateway, Session, client_words
 from cloudgrpc.errors import Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support import large_folder
 from support.clients.dav_client import DavClient
 from support.clients.file_transfers import count_versions, limit_quota, new_user
 from support.clients.grpc_user import rejected
-from support.settings import UNHURRIED
+from support.clusters.settings import UNHURRIED
+from support.metadata import large_folder
 from trash.test_retention import make_shell, open_library, save
 
 

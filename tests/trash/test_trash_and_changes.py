@@ -11,12 +11,12 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import confirm_lower_settings
 from support.clients.file_transfers import digest
 from support.clients.grpc_user import CALL_S, GrpcUser, rejected
-from support.settings import IDLE
+from support.clusters.settings import IDLE
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 INVALID_PAGE_TOKENS = [
     "nonsense",

@@ -49,8 +49,8 @@ from cloudgrpc.trust.gateway_credentials import (
 )
 from cloudgrpc.trust.identity import GATEWAY_IDENTITY, CertificateIdentity, node_identity
 from cloudgrpc.trust.join_record import JoinCodeUse, JoinRecord, read_join_record, write_join_record
-from support.certificates import identity_from_pem, serial_from_pem
-from support.waiting import async_wait_until
+from support.clusters.certificates import identity_from_pem, serial_from_pem
+from support.runs.waiting import async_wait_until
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -16,7 +16,7 @@ from cloudgrpc.core.nodes.node_registration import NODE_ID
 from cloudgrpc.errors import InvalidField
 from cloudgrpc.trust.certificate_authority import to_general_name
 from cloudgrpc.trust.identity import GATEWAY, GATEWAY_IDENTITY, NODE, CertificateIdentity, node_identity
-from support.certificates import identity_from_pem, serial_from_pem
+from support.clusters.certificates import identity_from_pem, serial_from_pem
 
 pytestmark = pytest.mark.quick
 

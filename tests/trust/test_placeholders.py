@@ -10,9 +10,9 @@ from cloudgrpc.errors import Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
 from support.clients.grpc_user import CALL_S
-from support.cluster import LocalCluster
-from support.program import free_port
-from support.settings import IDLE
+from support.clusters.cluster import LocalCluster
+from support.clusters.settings import IDLE
+from support.processes.program import free_port
 
 pytestmark = pytest.mark.slow
 

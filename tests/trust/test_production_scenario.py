@@ -8,7 +8,7 @@ import pytest
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import FileServiceStub
 from support.clients.grpc_user import CALL_S
-from support.tls_cluster import TlsCluster
+from support.clusters.tls_cluster import TlsCluster
 
 pytestmark = pytest.mark.story
 

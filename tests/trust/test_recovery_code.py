@@ -17,7 +17,7 @@ from cloudgrpc.trust import recovery_kit_sealing, sealed_recovery_kit, secrets_b
 from cloudgrpc.trust.newer_codes import CodeReport, NewerCodes
 from cloudgrpc.trust.sealing_keys import SealingKeys
 from support.clients.admin_cli import admin_json, warning_codes
-from support.recovery_sheet import CODE_PATTERN, GROUP_PROMPT, copy_code
+from support.processes.recovery_sheet import CODE_PATTERN, GROUP_PROMPT, copy_code
 from support.servers.remote_nodes import read_node_kit, run_secrets, set_up_recovery_code, start_remote_node
 
 pytestmark = pytest.mark.slow

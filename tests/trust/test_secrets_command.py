@@ -15,13 +15,13 @@ from cloudgrpc import cli
 from cloudgrpc.errors import Exit
 from cloudgrpc.trust import secret_files
 from support.clients.admin_cli import admin_json
-from support.program import HOST, free_port
+from support.processes.program import HOST, free_port
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

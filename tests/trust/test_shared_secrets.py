@@ -5,13 +5,13 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import Exit
-from support.cluster import LocalCluster
-from support.program import HOST, free_port
+from support.clusters.cluster import LocalCluster
+from support.processes.program import HOST, free_port
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from support.program import ClusterProcess
+    from support.processes.program import ClusterProcess
     from support.servers.postgres import Database
 
 

@@ -49,15 +49,15 @@ from cloudgrpc.trust.identity import GATEWAY_IDENTITY, CertificateIdentity, node
 from cloudgrpc.trust.secrets import SharedSecret
 from support.clients.admin_cli import admin, admin_key
 from support.clients.grpc_user import CALL_S
-from support.program import HOST, PATIENCE_S
-from support.settings import UNHURRIED
-from support.tls_cluster import TlsCluster, tls_channel
+from support.clusters.settings import UNHURRIED
+from support.clusters.tls_cluster import TlsCluster, tls_channel
+from support.processes.program import HOST, PATIENCE_S
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-    from support.program import ClusterProcess
+    from support.processes.program import ClusterProcess
 
 pytestmark = pytest.mark.slow
 

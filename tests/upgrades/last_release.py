@@ -16,9 +16,9 @@ from urllib.parse import quote
 
 from cloudgrpc import __version__
 from support.clients.seller_phone import NAIROBI, SENDER, FakeMpesaAccount
-from support.media_files import DOUALA, jpeg
-from support.printed_pages import build_pdf
-from support.waiting import wait_until
+from support.files.media_files import DOUALA, jpeg
+from support.files.printed_pages import build_pdf
+from support.runs.waiting import wait_until
 
 PATIENCE_S = 300
 PRICE = 1500

@@ -38,8 +38,8 @@ sys.path[:0] = [str(HERE.parent), str(HERE.parents[1])]
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb  # noqa: E402 - found by the line above
 from support.clients.admin_cli import admin_key  # noqa: E402
-from support.cluster import LocalCluster  # noqa: E402
-from support.reaper import Reaper  # noqa: E402
+from support.clusters.cluster import LocalCluster  # noqa: E402
+from support.runs.reaper import Reaper  # noqa: E402
 from support.servers.campay_sandbox import SandboxServer  # noqa: E402
 from support.servers.postgres import Database, Postgres, wheel_install  # noqa: E402
 

@@ -15,12 +15,12 @@ from cloudgrpc.meta import schema_steps
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin
 from support.clients.grpc_user import CALL_S, rejected
-from support.earlier_releases import check_out
-from support.executable import RELEASE_0_4_0, RELEASE_0_5_0, RELEASE_0_6_0, RELEASE_0_7_0
-from support.next_version import NEXT_STEP, add_next_migration, copy_source
-from support.node_backups import reopen
+from support.clusters.node_backups import reopen
 from support.processes.environment import clean_environment
-from support.program import ROOT, free_port
+from support.processes.program import ROOT, free_port
+from support.releases.earlier_releases import check_out
+from support.releases.executable import RELEASE_0_4_0, RELEASE_0_5_0, RELEASE_0_6_0, RELEASE_0_7_0
+from support.releases.next_version import NEXT_STEP, add_next_migration, copy_source
 from upgrades.saved_archives import unpack
 
 pytestmark = pytest.mark.slow

@@ -11,15 +11,15 @@ import pytest
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin
 from support.clients.grpc_user import CALL_S, rejected
-from support.earlier_releases import ARCHIVED_STEPS, STEPS
-from support.settings import IDLE
+from support.clusters.settings import IDLE
+from support.releases.earlier_releases import ARCHIVED_STEPS, STEPS
 from upgrades.saved_archives import ENGINES, HERE, archive_path, unpack
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

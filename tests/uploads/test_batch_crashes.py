@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from support.clients.grpc_user import GrpcUser, small_file
-from support.cluster import LocalCluster
+from support.clusters.cluster import LocalCluster
 from uploads.test_gateway_crashes import QUICK, GatewayCrashHarness
 
 if TYPE_CHECKING:

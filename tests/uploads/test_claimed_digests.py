@@ -18,15 +18,15 @@ from support.clients.direct_client import DATA, upload_with_checksum
 from support.clients.file_transfers import digest, new_user
 from support.clients.grpc_user import CALL_S
 from support.clients.shell_user import ShellUser
-from support.program import free_port
-from support.settings import UNHURRIED
+from support.clusters.settings import UNHURRIED
+from support.processes.program import free_port
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

@@ -16,7 +16,7 @@ from support.clients.direct_client import DATA, upload_with_checksum
 from support.clients.file_transfers import digest, new_user
 from support.clients.shell_user import ShellUser
 from support.faults.lost_files import delete_last_chunk, lose_files, run_check
-from support.media_files import DOUALA, jpeg
+from support.files.media_files import DOUALA, jpeg
 
 pytestmark = pytest.mark.slow
 

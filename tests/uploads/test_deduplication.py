@@ -15,13 +15,13 @@ from support.clients.direct_client import DATA, connect_client, upload_with_chec
 from support.clients.file_transfers import digest, new_user
 from support.clients.grpc_user import CALL_S, rejected
 from support.clients.shell_user import ShellUser
-from support.media_files import jpeg
+from support.files.media_files import jpeg
 
 if TYPE_CHECKING:
     from pathlib import Path
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 SIZE = 100_000
 PHOTO, SAME_SIZE_PHOTO = (bytes([number]) * SIZE for number in (1, 2))

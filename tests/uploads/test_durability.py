@@ -9,14 +9,14 @@ import pytest
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.file_transfers import digest, new_user
 from support.clients.grpc_user import CALL_S
+from support.clusters.settings import IDLE
 from support.servers.remote_nodes import back_up_later, save_kit, start_remote_node
-from support.settings import IDLE
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

@@ -16,9 +16,9 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from support.clients.grpc_user import GrpcUser, rejected
-from support.cluster import LocalCluster
+from support.clusters.cluster import LocalCluster
 from support.faults.backdating import delete_leases, execute, wait_collected
-from support.program import FAULTS
+from support.processes.program import FAULTS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -24,15 +24,15 @@ from support.clients.file_transfers import (
     limit_quota,
     new_user,
 )
-from support.program import free_port
-from support.settings import IDLE
+from support.clusters.settings import IDLE
+from support.processes.program import free_port
 
 if TYPE_CHECKING:
     import socket
     from collections.abc import Callable, Iterable
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

@@ -23,12 +23,12 @@ from support.clients.file_transfers import (
     new_user,
 )
 from support.clients.grpc_user import CALL_S, GrpcUser, rejected, small_file
-from support.settings import IDLE
+from support.clusters.settings import IDLE
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

@@ -29,7 +29,7 @@ from support.metadata.transfers import (
     downloaded,
     three_nodes,
 )
-from support.waiting import async_wait_until
+from support.runs.waiting import async_wait_until
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.accounts import Caller

@@ -22,12 +22,12 @@ from support.clients.file_transfers import (
     new_user,
 )
 from support.clients.grpc_user import CALL_S, GrpcUser, rejected
-from support.settings import IDLE
+from support.clusters.settings import IDLE
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 FILM = content(2 * CHUNK + 5)  # three chunks
 UNKNOWN_UPLOAD_ID = "0" * 32

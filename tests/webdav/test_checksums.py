@@ -17,13 +17,13 @@ from support.clients.cookie_client import CookieClient
 from support.clients.dav_client import RCLONE_PROPFIND, DavClient
 from support.clients.direct_client import DATA, upload_with_checksum
 from support.clients.file_transfers import CHUNK, PartialUpload, assert_nothing_stored, content, digest, new_user
-from support.program import PATIENCE_S, free_port
-from support.settings import IDLE, UNHURRIED
+from support.clusters.settings import IDLE, UNHURRIED
+from support.processes.program import PATIENCE_S, free_port
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

@@ -11,12 +11,12 @@ import requests
 from support.clients.dav_client import TRICKY_NAMES, DavClient
 from support.clients.file_transfers import CHUNK, content, count_versions, new_user
 from support.clients.mounts import davfs2, run
-from support.program import HOST
+from support.processes.program import HOST
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

@@ -15,15 +15,15 @@ from botocore.exceptions import ClientError
 
 from support.clients.dav_client import DavClient
 from support.clients.file_transfers import content, new_user
-from support.installed_programs import NEWER_RCLONE, installed
-from support.manual import PAGES, code_blocks
-from support.program import HOST, free_port
-from support.waiting import wait_until
+from support.docs.manual import PAGES, code_blocks
+from support.processes.installed_programs import NEWER_RCLONE, installed
+from support.processes.program import HOST, free_port
+from support.runs.waiting import wait_until
 
 if TYPE_CHECKING:
     from botocore.client import BaseClient
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

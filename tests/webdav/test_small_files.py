@@ -14,10 +14,10 @@ from support.clients.cookie_client import CookieClient
 from support.clients.dav_client import DavClient
 from support.clients.file_transfers import content, new_user
 from support.clients.grpc_user import CALL_S
-from support.cluster import LocalCluster
-from support.media_files import jpeg
-from support.program import HOST, free_port
-from support.settings import IDLE
+from support.clusters.cluster import LocalCluster
+from support.clusters.settings import IDLE
+from support.files.media_files import jpeg
+from support.processes.program import HOST, free_port
 
 pytestmark = pytest.mark.slow
 

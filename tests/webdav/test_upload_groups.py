@@ -10,7 +10,7 @@ import pytest
 
 from cloudgrpc.actions.transfers.small_uploads import SmallFile
 from cloudgrpc.actions.transfers.upload_groups import MAX_OVERLAPPING_GROUPS, OVERLAP_AFTER_S, UploadGroups
-from support.program import PATIENCE_S
+from support.processes.program import PATIENCE_S
 
 pytestmark = pytest.mark.quick
 

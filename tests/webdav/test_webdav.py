@@ -28,7 +28,7 @@ from support.clients.grpc_user import small_file
 if TYPE_CHECKING:
     import socket
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 
 @pytest.fixture

@@ -14,15 +14,15 @@ from cloudgrpc.errors import Exit
 from support.clients.admin_cli import admin_key
 from support.clients.file_transfers import content, new_user
 from support.clients.windows_user import PACKAGES, WindowsUser, Wine, windows_path
-from support.program import ROOT
-from support.settings import IDLE
-from support.tls_cluster import TlsCluster
+from support.clusters.settings import IDLE
+from support.clusters.tls_cluster import TlsCluster
+from support.processes.program import ROOT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
     from support.servers.campay_sandbox import SandboxServer
 
 pytestmark = pytest.mark.release

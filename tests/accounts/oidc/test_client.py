@@ -18,7 +18,7 @@ from cloudgrpc.core.accounts.oidc import FlowSecrets, OidcIdentity, build_identi
 from cloudgrpc.doctor import checks_oidc
 from cloudgrpc.doctor.findings import CheckStatus
 from cloudgrpc.integrations.oidc import FaultKind, OidcClient, ProviderFault
-from support.program import HOST
+from support.processes.program import HOST
 from support.servers.oidc_providers import CLIENT_ID, CLIENT_SECRET, CertifiedProvider, FakeProvider
 from support.servers.smtp import SelfSignedCertificate
 

@@ -15,10 +15,10 @@ from cloudgrpc.terminal.sign_in import PAIRING_TYPO_HINT
 from support.clients.file_transfers import new_user
 from support.clients.grpc_user import CALL_S, rejected
 from support.clients.shell_user import ShellUser
-from support.program import HOST
+from support.clusters.settings import IDLE
+from support.processes.program import HOST
 from support.servers.oidc_providers import CertifiedProvider, FakeProvider
 from support.servers.smtp import SelfSignedCertificate, SmtpServer
-from support.settings import IDLE
 
 
 @pytest.fixture(scope="module", params=[FakeProvider, pytest.param(CertifiedProvider, marks=pytest.mark.release)])

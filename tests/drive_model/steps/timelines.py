@@ -18,7 +18,7 @@ from drive_model.history import StepNotApplicable, step
 from drive_model.invariants import require
 from drive_model.model import TOP_FOLDER, Entry, GrantKind, Version
 from drive_model.steps import backups, files, links, payments
-from support.node_backups import pieces
+from support.clusters.node_backups import pieces
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

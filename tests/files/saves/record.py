@@ -30,10 +30,10 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 from support.clients.dav_client import DavClient
 from support.clients.file_transfers import new_user
 from support.clients.mounts import davfs2, rclone_mount, rclone_options, run
-from support.cluster import LocalCluster
-from support.program import HOST, free_port
-from support.reaper import Reaper
-from support.settings import IDLE
+from support.clusters.cluster import LocalCluster
+from support.clusters.settings import IDLE
+from support.processes.program import HOST, free_port
+from support.runs.reaper import Reaper
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -13,10 +13,10 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin
 from support.clients.dav_client import DavClient
 from support.clients.file_transfers import new_user
-from support.program import ROOT, free_port
+from support.clusters.settings import IDLE
+from support.processes.program import ROOT, free_port
 from support.servers.campay_sandbox import SandboxServer
 from support.servers.smtp import SelfSignedCertificate, SmtpServer
-from support.settings import IDLE
 
 pytestmark = pytest.mark.slow
 

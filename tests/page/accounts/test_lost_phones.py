@@ -11,8 +11,8 @@ from support.clients.browser_storage import COUNT_SAVED_BATCHES, IS_CACHED, KEPT
 from support.clients.cookie_client import CookieClient
 from support.clients.file_transfers import new_user
 from support.clients.grpc_user import CALL_S
-from support.media_files import coloured_pdf, jpeg
-from support.program import HOST
+from support.files.media_files import coloured_pdf, jpeg
+from support.processes.program import HOST
 from support.servers.tcp_proxy import TcpProxy
 
 pytestmark = pytest.mark.slow

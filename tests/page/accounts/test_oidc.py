@@ -8,10 +8,10 @@ from playwright.sync_api import expect
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.file_transfers import new_user
 from support.clients.grpc_user import CALL_S, GrpcUser, rejected
-from support.program import HOST, free_port
+from support.clusters.settings import IDLE
+from support.processes.program import HOST, free_port
 from support.servers.oidc_providers import NAME, CertifiedProvider, FakeProvider
 from support.servers.reverse_proxies import MINIMAL_SITES, proxy_settings, run_proxy
-from support.settings import IDLE
 
 pytestmark = [pytest.mark.slow, pytest.mark.release]
 

@@ -9,9 +9,9 @@ from playwright.sync_api import expect
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.grpc_user import CALL_S
-from support.program import free_port
+from support.clusters.settings import IDLE
+from support.processes.program import free_port
 from support.servers.smtp import SelfSignedCertificate, SmtpServer
-from support.settings import IDLE
 
 pytestmark = pytest.mark.slow
 

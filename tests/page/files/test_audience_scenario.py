@@ -22,7 +22,7 @@ from support.clients.sharing_tab import (
     panel_row,
     sent_on_whatsapp,
 )
-from support.media_files import jpeg
+from support.files.media_files import jpeg
 
 SCREENS = [("phone", "fr"), ("desktop", "en")]
 

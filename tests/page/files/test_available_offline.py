@@ -14,7 +14,7 @@ from playwright.sync_api import expect
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.browser_tab import FLAGS, BrowserTab, find_chromium
 from support.clients.file_transfers import new_user
-from support.media_files import coloured_pdf, jpeg
+from support.files.media_files import coloured_pdf, jpeg
 from support.servers.tcp_proxy import TcpProxy
 
 pytestmark = pytest.mark.slow

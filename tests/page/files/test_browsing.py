@@ -10,10 +10,10 @@ from playwright.sync_api import expect
 
 from support.clients.file_transfers import delete_on_one_day, new_user
 from support.clients.grpc_user import rejected, small_file
-from support.large_folder import fill
-from support.program import free_port
-from support.settings import IDLE
-from support.waiting import wait_until
+from support.clusters.settings import IDLE
+from support.metadata.large_folder import fill
+from support.processes.program import free_port
+from support.runs.waiting import wait_until
 
 pytestmark = pytest.mark.slow
 

@@ -8,7 +8,7 @@ from datetime import UTC, datetime, timedelta, timezone
 import pytest
 from playwright.sync_api import expect
 
-from support import media_files
+from support.files import media_files
 
 pytestmark = pytest.mark.slow
 

@@ -10,10 +10,10 @@ from playwright.sync_api import expect
 
 from support.clients.file_transfers import new_user
 from support.clients.grpc_user import small_file
-from support.program import free_port
-from support.search_index import index_everything
+from support.clusters.search_index import index_everything
+from support.clusters.settings import IDLE
+from support.processes.program import free_port
 from support.servers.remote_nodes import start_remote_node
-from support.settings import IDLE
 
 pytestmark = pytest.mark.slow
 

@@ -10,8 +10,8 @@ import pytest
 from playwright.sync_api import expect
 
 from support.clients.cookie_client import CookieClient
-from support.installed_programs import installed
-from support.media_files import coloured_pdf, motion_photo, video
+from support.files.media_files import coloured_pdf, motion_photo, video
+from support.processes.installed_programs import installed
 
 pytestmark = pytest.mark.slow
 

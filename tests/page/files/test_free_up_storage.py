@@ -11,8 +11,8 @@ from playwright.sync_api import expect
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.dav_client import DavClient
 from support.clients.file_transfers import count_versions, limit_quota, new_user
-from support.program import free_port
-from support.settings import LOGGED, UNHURRIED
+from support.clusters.settings import LOGGED, UNHURRIED
+from support.processes.program import free_port
 from trash.test_retention import save, trash_paths, upload_and_trash
 
 pytestmark = pytest.mark.slow

@@ -9,8 +9,8 @@ import pytest
 from playwright.sync_api import expect
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support import large_folder
 from support.clients.sharing_tab import choose_for, enter_people, new_person, open_history, open_shared_row, panel_row
+from support.metadata import large_folder
 
 SCREENS = [("phone", "fr"), ("desktop", "en")]
 OTHER_SCREENS = [pytest.param(how, marks=pytest.mark.soak) for how in (("phone", "en"), ("desktop", "fr"))]

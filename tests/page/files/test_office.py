@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import expect
 
-from support.media_files import jpeg
+from support.files.media_files import jpeg
 
 pytestmark = pytest.mark.slow
 

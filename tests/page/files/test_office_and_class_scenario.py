@@ -23,7 +23,7 @@ from support.clients.sharing_tab import (
     panel_row,
     sent_on_whatsapp,
 )
-from support.media_files import DOUALA, encode_image, jpeg, scene
+from support.files.media_files import DOUALA, encode_image, jpeg, scene
 
 pytestmark = pytest.mark.slow
 

@@ -9,7 +9,7 @@ import pytest
 from PIL import Image
 
 from support.clients.other_browsers import firefox, wait, webkit
-from support.program import HOST
+from support.processes.program import HOST
 
 pytestmark = pytest.mark.release
 

@@ -11,7 +11,7 @@ import pytest
 from playwright.sync_api import expect
 
 from support.clients.grpc_user import small_file
-from support.installed_programs import installed
+from support.processes.installed_programs import installed
 
 pytestmark = pytest.mark.slow
 

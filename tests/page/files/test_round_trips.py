@@ -11,7 +11,7 @@ from urllib.parse import urlsplit
 import pytest
 from playwright.sync_api import expect
 
-from support.media_files import jpeg
+from support.files.media_files import jpeg
 
 pytestmark = pytest.mark.slow
 

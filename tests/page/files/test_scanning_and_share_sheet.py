@@ -8,7 +8,7 @@ from playwright.sync_api import expect
 
 from support.clients.browser_storage import KEPT_PATHS, choose, wait_for_kept
 from support.clients.file_transfers import new_user
-from support.media_files import CAMERA_GRAIN, CAMERA_SIZE, DOUALA, encode_image, is_upright, jpeg
+from support.files.media_files import CAMERA_GRAIN, CAMERA_SIZE, DOUALA, encode_image, is_upright, jpeg
 from support.servers.tcp_proxy import TcpProxy
 
 pytestmark = pytest.mark.slow

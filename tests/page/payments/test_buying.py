@@ -13,12 +13,12 @@ from playwright.sync_api import expect
 
 from cloudgrpc.integrations.campay.sandbox_scenarios import SCENARIOS
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients.every_rpc import admin_key
 from support.clients.file_transfers import MIB, content, new_user
 from support.clients.grpc_user import CALL_S
-from support.every_rpc import admin_key
-from support.program import FAULTS, HOST, free_port
+from support.clusters.settings import IDLE
+from support.processes.program import FAULTS, HOST, free_port
 from support.servers.campay_sandbox import SandboxServer
-from support.settings import IDLE
 
 pytestmark = pytest.mark.slow
 

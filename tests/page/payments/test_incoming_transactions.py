@@ -12,9 +12,9 @@ from playwright.sync_api import expect
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json
 from support.clients.seller_phone import NAIROBI, UNKNOWN_DEBITS, UNKNOWN_RECEIPTS, FakeMpesaAccount, forward
-from support.program import free_port
-from support.settings import IDLE
-from support.statement_files import build_pdf
+from support.clusters.settings import IDLE
+from support.payments.statement_files import build_pdf
+from support.processes.program import free_port
 
 pytestmark = pytest.mark.slow
 

@@ -3,9 +3,9 @@
 import pytest
 from playwright.sync_api import expect
 
-from support.program import free_port
-from support.settings import IDLE
-from support.shop_words import find_shop_words
+from support.clusters.settings import IDLE
+from support.payments.shop_words import find_shop_words
+from support.processes.program import free_port
 
 pytestmark = pytest.mark.slow
 

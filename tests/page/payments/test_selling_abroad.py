@@ -11,8 +11,8 @@ from playwright.sync_api import expect
 
 from support.clients.admin_cli import admin
 from support.clients.file_transfers import MIB, new_user
-from support.program import free_port
-from support.settings import IDLE
+from support.clusters.settings import IDLE
+from support.processes.program import free_port
 
 pytestmark = pytest.mark.slow
 

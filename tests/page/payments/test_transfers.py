@@ -12,8 +12,8 @@ from cloudgrpc.errors import Exit
 from support.clients.admin_cli import admin, admin_json, admin_key
 from support.clients.file_transfers import MIB
 from support.clients.shell_user import ShellUser
-from support.program import free_port
-from support.settings import IDLE
+from support.clusters.settings import IDLE
+from support.processes.program import free_port
 
 pytestmark = pytest.mark.slow
 

@@ -7,8 +7,8 @@ from playwright.sync_api import expect
 
 from support.clients.admin_cli import admin, admin_key
 from support.clients.shell_user import ShellUser
-from support.program import free_port
-from support.settings import IDLE
+from support.clusters.settings import IDLE
+from support.processes.program import free_port
 
 pytestmark = pytest.mark.slow
 

@@ -19,7 +19,7 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.browser_tab import NO_FOLDER_HANDLES
 from support.clients.file_transfers import CHUNK, MIB, content, new_user
 from support.faults.lost_files import lose_files, run_check
-from support.media_files import CAMERA_GRAIN, is_upright, jpeg
+from support.files.media_files import CAMERA_GRAIN, is_upright, jpeg
 from support.servers.tcp_proxy import TcpProxy
 
 pytestmark = pytest.mark.slow

@@ -13,11 +13,11 @@ from playwright.sync_api import expect
 
 from support.clients.file_transfers import new_user
 from support.clients.simulated_phone import ANDROID_USER_AGENT
-from support.media_files import jpeg
-from support.program import HOST, free_port
+from support.clusters.settings import IDLE
+from support.files.media_files import jpeg
+from support.processes.program import HOST, free_port
 from support.servers.campay_sandbox import SandboxServer
 from support.servers.remote_nodes import back_up_later, save_kit, start_remote_node
-from support.settings import IDLE
 
 pytestmark = pytest.mark.slow
 

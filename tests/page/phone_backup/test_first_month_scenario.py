@@ -15,10 +15,10 @@ from playwright.sync_api import expect
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.file_transfers import new_user
 from support.clients.simulated_phone import ANDROID_USER_AGENT, SimulatedPhone
-from support.media_files import jpeg
-from support.program import free_port
+from support.clusters.settings import IDLE
+from support.files.media_files import jpeg
+from support.processes.program import free_port
 from support.servers.remote_nodes import back_up_later, save_kit, start_remote_node
-from support.settings import IDLE
 
 pytestmark = pytest.mark.slow
 

@@ -14,15 +14,15 @@ from blake3 import blake3
 from playwright.sync_api import expect
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.acknowledged_files import seeded_rng
 from support.clients.file_transfers import limit_quota, new_user
 from support.clients.simulated_phone import ANDROID_USER_AGENT, SimulatedPhone, blank_location
+from support.clusters.acknowledged_files import seeded_rng
+from support.clusters.settings import IDLE
 from support.faults.lost_files import lose_files
-from support.installed_programs import installed
-from support.media_files import DOUALA, heic, jpeg, video
-from support.program import free_port
+from support.files.media_files import DOUALA, heic, jpeg, video
+from support.processes.installed_programs import installed
+from support.processes.program import free_port
 from support.servers.remote_nodes import back_up_later, save_kit, start_remote_node
-from support.settings import IDLE
 
 pytestmark = pytest.mark.slow
 

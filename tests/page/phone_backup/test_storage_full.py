@@ -14,8 +14,8 @@ from apps.test_chunking import ChunkedUploadFolder
 from support.clients.app_client import SyncAppClient
 from support.clients.file_transfers import limit_quota, new_user
 from support.clients.shell_user import ShellUser
-from support.program import free_port
-from support.settings import UNHURRIED
+from support.clusters.settings import UNHURRIED
+from support.processes.program import free_port
 from trash.test_retention import upload_and_trash
 
 pytestmark = pytest.mark.slow

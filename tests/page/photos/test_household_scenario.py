@@ -16,7 +16,7 @@ from playwright.sync_api import expect
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.sharing_tab import enter_people, panel_row
 from support.clients.simulated_phone import SimulatedPhone
-from support.media_files import jpeg
+from support.files.media_files import jpeg
 
 pytestmark = pytest.mark.slow
 

@@ -10,11 +10,11 @@ from playwright.sync_api import expect
 
 from support.clients.file_transfers import new_user
 from support.clients.other_browsers import firefox
-from support.installed_programs import installed
-from support.media_files import heic, is_upright, video
-from support.program import PATIENCE_S, free_port
+from support.clusters.settings import IDLE
+from support.files.media_files import heic, is_upright, video
+from support.processes.installed_programs import installed
+from support.processes.program import PATIENCE_S, free_port
 from support.servers.tcp_proxy import TcpProxy
-from support.settings import IDLE
 
 pytestmark = pytest.mark.slow
 

@@ -14,8 +14,8 @@ import pytest
 from playwright.sync_api import expect
 
 from support.clients.browser_tab import NO_FOLDER_HANDLES
-from support.installed_programs import installed
-from support.media_files import DOUALA, jpeg, video
+from support.files.media_files import DOUALA, jpeg, video
+from support.processes.installed_programs import installed
 from support.servers.tcp_proxy import TcpProxy
 
 pytestmark = pytest.mark.slow

@@ -10,7 +10,7 @@ from PIL import ExifTags, Image
 from playwright.sync_api import expect
 
 from support.clients.cookie_client import CookieClient
-from support.media_files import DOUALA, jpeg
+from support.files.media_files import DOUALA, jpeg
 
 pytestmark = pytest.mark.slow
 

@@ -9,11 +9,11 @@ import pytest
 from playwright.sync_api import expect
 
 from cloudgrpc.core.clock import DAY_US
-from support import media_files
 from support.clients.cookie_client import CookieClient
 from support.clients.file_transfers import new_user
 from support.clients.grpc_user import small_file
-from support.installed_programs import installed
+from support.files import media_files
+from support.processes.installed_programs import installed
 
 pytestmark = pytest.mark.slow
 

@@ -7,13 +7,13 @@ import re
 import pytest
 from playwright.sync_api import expect
 
-from support import printed_pages
 from support.clients.browser_storage import choose
 from support.clients.file_transfers import new_user
-from support.media_files import jpeg
-from support.program import free_port
-from support.search_index import index_everything, read_scans
-from support.settings import IDLE
+from support.clusters.search_index import index_everything, read_scans
+from support.clusters.settings import IDLE
+from support.files import printed_pages
+from support.files.media_files import jpeg
+from support.processes.program import free_port
 
 pytestmark = [pytest.mark.slow, pytest.mark.release]
 

@@ -14,10 +14,10 @@ from support.clients.browser_storage import COUNT_SAVED_BATCHES, IS_CACHED
 from support.clients.browser_tab import CHROMIUM_PROGRAMS, launch_browser
 from support.clients.cookie_client import CookieClient
 from support.clients.file_transfers import new_user
-from support.installed_programs import installed
-from support.media_files import jpeg
-from support.program import HOST, free_port
-from support.settings import IDLE
+from support.clusters.settings import IDLE
+from support.files.media_files import jpeg
+from support.processes.installed_programs import installed
+from support.processes.program import HOST, free_port
 
 pytestmark = pytest.mark.slow
 

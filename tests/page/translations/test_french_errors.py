@@ -13,7 +13,7 @@ from cloudgrpc.core.field_errors import FieldError
 from cloudgrpc.core.files.link_policy import LinkOptions
 from cloudgrpc.errors import CATALOGUE, InvalidField
 from cloudgrpc.languages.placeholders import find_names
-from support.program import ROOT
+from support.processes.program import ROOT
 
 pytestmark = pytest.mark.quick
 

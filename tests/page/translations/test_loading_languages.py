@@ -7,8 +7,8 @@ import re
 import pytest
 from playwright.sync_api import expect
 
-from support.program import free_port
-from support.settings import IDLE
+from support.clusters.settings import IDLE
+from support.processes.program import free_port
 
 pytestmark = pytest.mark.slow
 

@@ -11,9 +11,9 @@ from support.clients.admin_cli import admin
 from support.clients.browser_tab import load_translations
 from support.clients.sharing_tab import create_link, enter_people
 from support.clients.simulated_phone import ANDROID_USER_AGENT
-from support.media_files import jpeg
-from support.program import ROOT
-from support.pseudo_language import CODE, FORM_MARKS, build_copy
+from support.files.media_files import jpeg
+from support.page.pseudo_language import CODE, FORM_MARKS, build_copy
+from support.processes.program import ROOT
 from support.servers.smtp import SelfSignedCertificate, SmtpServer
 
 pytestmark = pytest.mark.slow

@@ -35,10 +35,10 @@ from cloudgrpc.errors import (
 from cloudgrpc.integrations.campay import client as module
 from cloudgrpc.integrations.campay.client import CampayClient, CollectOutcomeUnknown, CollectResult
 from cloudgrpc.integrations.campay.http import MAX_RESPONSE_BYTES
-from support.program import HOST, free_port
+from support.processes.program import HOST, free_port
+from support.runs.waiting import wait_until
 from support.servers.campay_sandbox import PASSWORD, USERNAME, SandboxServer
 from support.servers.smtp import SelfSignedCertificate
-from support.waiting import wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterator

@@ -13,8 +13,8 @@ from cloudgrpc.config import Campay as Settings
 from cloudgrpc.integrations.campay.client import CampayClient, CollectOutcomeUnknown
 from cloudgrpc.integrations.campay.sandbox_scenarios import format_table
 from support.processes.environment import clean_environment
-from support.program import ClusterProcess, free_port
-from support.waiting import wait_until
+from support.processes.program import ClusterProcess, free_port
+from support.runs.waiting import wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

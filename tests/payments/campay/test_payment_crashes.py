@@ -12,13 +12,13 @@ import grpc
 import pytest
 
 from support.faults.backdating import delete_leases, execute
-from support.program import FAULTS
+from support.processes.program import FAULTS
 from support.servers.campay_sandbox import SandboxServer
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 

@@ -16,19 +16,19 @@ from cloudgrpc.integrations.campay.webhook import sign_claims
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.servers.data_folder import UPGRADE_BACKUPS
 from cloudgrpc.servers.gateway import payment_sandbox
+from support.clients.every_rpc import admin_key
 from support.clients.grpc_user import CALL_S, rejected
-from support.cluster import LocalCluster
-from support.every_rpc import admin_key
-from support.program import HOST, free_port
+from support.clusters.cluster import LocalCluster
+from support.clusters.settings import IDLE
+from support.processes.program import HOST, free_port
 from support.servers.campay_sandbox import WEBHOOK_KEY, SandboxServer
-from support.settings import IDLE
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster as AnyCluster
+    from support.clusters.cluster import LocalCluster as AnyCluster
     from support.servers.postgres import Database
 
 PAYS_IMMEDIATELY, STAYS_PENDING, NOTIFIES_TWICE = ("2376700000" + digits for digits in ("01", "12", "14"))

@@ -18,7 +18,7 @@ from cloudgrpc.meta.backups import restore_mode
 from cloudgrpc.meta.payments.models import Payment
 from support.metadata.backups import another_database, back_up, restore
 from support.metadata.payments import ADMIN, TIER, TIER_BYTES, PaymentHarness
-from support.program import free_port
+from support.processes.program import free_port
 from support.servers.campay_sandbox import SandboxServer
 
 if TYPE_CHECKING:

@@ -19,9 +19,9 @@ from cloudgrpc.core.nodes.peers import TrustedProxies
 from cloudgrpc.errors import DatabaseUnavailable, PortInUse
 from cloudgrpc.integrations.campay.webhook import sign_claims
 from cloudgrpc.servers.http_listener import HttpListener
-from support.program import HOST
+from support.processes.program import HOST
+from support.runs.waiting import wait_until
 from support.servers.campay_sandbox import WEBHOOK_KEY, SandboxServer, serving
-from support.waiting import wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

@@ -17,7 +17,7 @@ from cloudgrpc.core.payments.money import check_client_currency
 from cloudgrpc.core.payments.plans import PlanPurchase, build_timeline
 from cloudgrpc.errors import CurrencyChanged, CurrencyUnsupported, InvalidField, PhoneWrong, SettingsWrong
 from cloudgrpc.meta.accounts.locales import is_known_zone
-from support.program import ROOT
+from support.processes.program import ROOT
 
 pytestmark = pytest.mark.quick
 

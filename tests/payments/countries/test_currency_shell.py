@@ -16,9 +16,9 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json, admin_key
 from support.clients.grpc_user import rejected
 from support.clients.shell_user import ShellUser
-from support.program import free_port
+from support.clusters.settings import IDLE
+from support.processes.program import free_port
 from support.servers.campay_sandbox import SandboxServer
-from support.settings import IDLE
 
 pytestmark = pytest.mark.slow
 

@@ -10,7 +10,7 @@ from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.core.monitoring import admin_warnings
 from cloudgrpc.network import rpc
-from support.shop_words import find_shop_words
+from support.payments.shop_words import find_shop_words
 
 pytestmark = pytest.mark.quick
 

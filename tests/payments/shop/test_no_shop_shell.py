@@ -11,9 +11,9 @@ from support.clients.admin_cli import admin, admin_json
 from support.clients.dav_client import DavClient
 from support.clients.grpc_user import rejected, small_file
 from support.clients.shell_user import ShellUser
-from support.program import free_port
-from support.settings import IDLE
-from support.shop_words import find_shop_words
+from support.clusters.settings import IDLE
+from support.payments.shop_words import find_shop_words
+from support.processes.program import free_port
 
 pytestmark = pytest.mark.slow
 

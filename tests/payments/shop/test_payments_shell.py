@@ -24,8 +24,8 @@ from cloudgrpc.terminal.terminal import StdinPrompts
 from support.clients.admin_cli import admin, admin_json
 from support.clients.grpc_user import CALL_S
 from support.clients.shell_user import ShellUser
-from support.program import HOST
-from support.settings import IDLE
+from support.clusters.settings import IDLE
+from support.processes.program import HOST
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
     from support.clients.grpc_user import GrpcUser
     from support.clients.shell_user import ShellTerminal
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
     from support.servers.campay_sandbox import SandboxServer
 
 pytestmark = pytest.mark.slow

@@ -13,9 +13,9 @@ from support.clients.admin_cli import admin, admin_json
 from support.clients.dav_client import DavClient
 from support.clients.file_transfers import MIB, content
 from support.clients.shell_user import ShellUser
-from support.program import free_port
+from support.clusters.settings import IDLE
+from support.processes.program import free_port
 from support.servers.campay_sandbox import SandboxServer
-from support.settings import IDLE
 
 pytestmark = pytest.mark.slow
 

@@ -12,8 +12,8 @@ from cloudgrpc.core.payments.statements import amounts
 from cloudgrpc.core.payments.statements.entries import StatementEntryKind
 from cloudgrpc.core.payments.statements.statement_parser import read_message, read_statement
 from cloudgrpc.errors import TransactionIdUnclear
-from support.acknowledged_files import seeded_rng
-from support.network_messages import OWN_NUMBERS, PAYMENTS, RECEIPTS, SAMPLES
+from support.clusters.acknowledged_files import seeded_rng
+from support.payments.network_messages import OWN_NUMBERS, PAYMENTS, RECEIPTS, SAMPLES
 
 pytestmark = pytest.mark.quick
 

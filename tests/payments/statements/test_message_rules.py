@@ -12,7 +12,7 @@ from cloudgrpc.core.payments.statements import amounts, parties
 from cloudgrpc.core.payments.statements.entries import StatementEntryKind
 from cloudgrpc.core.payments.statements.statement_parser import read_message, read_statement
 from cloudgrpc.core.payments.transaction_ids import extract_all
-from support.network_messages import OWN_NUMBERS, PAYMENTS, RECEIPTS, REVERSALS, SAMPLES
+from support.payments.network_messages import OWN_NUMBERS, PAYMENTS, RECEIPTS, REVERSALS, SAMPLES
 
 pytestmark = pytest.mark.quick
 

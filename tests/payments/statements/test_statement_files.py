@@ -12,7 +12,7 @@ from cloudgrpc.actions.payments.statement_files import extract_text
 from cloudgrpc.core.payments.statements.entries import StatementEntryKind
 from cloudgrpc.core.payments.statements.statement_parser import read_statement
 from cloudgrpc.errors import StatementLocked, StatementNotText, StatementTooLong, WorkbookEncrypted
-from support.statement_files import build_pdf, build_workbook, sheet_xml
+from support.payments.statement_files import build_pdf, build_workbook, sheet_xml
 
 MPESA = [
     ["Receipt No.", "Completion Time", "Details", "Transaction Status", "Paid In", "Withdrawn", "Balance"],

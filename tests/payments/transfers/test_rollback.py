@@ -8,8 +8,8 @@ import pytest
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json
 from support.clients.seller_phone import NAIROBI, FakeMpesaAccount, forward
-from support.media_files import DOUALA, jpeg
-from support.program import ROOT, free_port
+from support.files.media_files import DOUALA, jpeg
+from support.processes.program import ROOT, free_port
 
 pytestmark = pytest.mark.release
 

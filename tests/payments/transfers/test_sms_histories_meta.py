@@ -7,8 +7,8 @@ import time
 
 import pytest
 
-from support.acknowledged_files import seeded_rng
 from support.clients.seller_phone import UNKNOWN_DEBITS, UNKNOWN_RECEIPTS, FakeMpesaAccount
+from support.clusters.acknowledged_files import seeded_rng
 from support.metadata.seller import PRICE, SellerHarness
 
 pytestmark = [pytest.mark.quick, pytest.mark.lengthy]

@@ -8,12 +8,12 @@ import requests
 from cloudgrpc.errors import Exit
 from cloudgrpc.meta.sharing.folder_transfer_plans import MAX_GRANTS
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support import large_folder
 from support.clients.admin_cli import admin
 from support.clients.app_client import SyncAppClient
 from support.clients.dav_client import DavClient
 from support.clients.file_transfers import new_user
 from support.clients.grpc_user import rejected
+from support.metadata import large_folder
 
 CONTENT = b"Quote for Mbarga"
 

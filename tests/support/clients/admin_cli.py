@@ -15,7 +15,7 @@ from support.clients.shell_user import ShellTerminal
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 
 def admin_key(cluster: LocalCluster) -> str:

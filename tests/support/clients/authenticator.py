@@ -16,7 +16,7 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.grpc_user import CALL_S, GrpcUser
 
 if TYPE_CHECKING:
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 PAGE = "https://drive.example.org"
 FLAG = webauthn.AuthenticatorData.FLAG

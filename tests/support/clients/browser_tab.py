@@ -13,7 +13,7 @@ from playwright.sync_api import expect, sync_playwright
 
 from cloudgrpc.languages.folders import FOLDER
 from cloudgrpc.languages.translations import read, to_forms
-from support.program import HOST, PATIENCE_S, ROOT
+from support.processes.program import HOST, PATIENCE_S, ROOT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from playwright.sync_api import Browser, Locator
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 CHROMIUM_PROGRAMS = (
     "chromium",

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import requests
 
-from support.program import HOST
+from support.processes.program import HOST
 
 if TYPE_CHECKING:
     from typing import IO

@@ -11,7 +11,7 @@ from xml.etree import ElementTree
 import requests
 
 from support.clients.grpc_user import CALL_S
-from support.program import HOST
+from support.processes.program import HOST
 
 if TYPE_CHECKING:
     from support.clients.grpc_user import GrpcUser

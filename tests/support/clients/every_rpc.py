@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
     from google.protobuf.message import Message
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 METHODS = {
     f"{service.name}/{method.name}": method

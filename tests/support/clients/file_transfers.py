@@ -18,14 +18,14 @@ from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import FileServiceStub, UploadServiceStub
 from support.clients.grpc_user import CALL_S, GrpcUser
-from support.program import HOST
+from support.processes.program import HOST
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
     from google.protobuf.message import Message
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 MIB = 1 << 20
 CHUNK = 4 * MIB

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
     from cloudgrpc.errors import CloudError
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 CALL_S = 60.0
 

@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING, Any
 
 import requests
 
-from support.program import HOST
+from support.processes.program import HOST
 
 if TYPE_CHECKING:
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 CALL_S = 60.0
 

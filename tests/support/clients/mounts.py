@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from support.installed_programs import installed, search_path
-from support.waiting import wait_until
+from support.processes.installed_programs import installed, search_path
+from support.runs.waiting import wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING, Any
 
 import requests
 
-from support.installed_programs import installed
-from support.program import HOST, PATIENCE_S, free_port
-from support.waiting import wait_until
+from support.processes.installed_programs import installed
+from support.processes.program import HOST, PATIENCE_S, free_port
+from support.runs.waiting import wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

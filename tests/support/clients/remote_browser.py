@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import json
 
+from support.runs.waiting import wait_until
 from support.servers.drive import PATIENCE_S
 from support.servers.world import DOMAIN
-from support.waiting import wait_until
 
 
 class RemoteBrowser:

@@ -12,7 +12,7 @@ from urllib.parse import urlsplit
 from zoneinfo import ZoneInfo
 
 from support.clients.grpc_user import CALL_S
-from support.program import HOST
+from support.processes.program import HOST
 
 if TYPE_CHECKING:
     from collections.abc import Callable

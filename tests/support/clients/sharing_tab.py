@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
     from support.clients.browser_tab import BrowserTab
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 CAPTURE_WHATSAPP = "() => void (window.open = (url) => (window.opened = url, {}))"
 

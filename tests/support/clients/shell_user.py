@@ -18,13 +18,13 @@ from cloudgrpc.client.session import Gateway, SessionStore, SignIn
 from cloudgrpc.errors import Exit
 from cloudgrpc.shell.shell import Shell
 from support.processes import forked
-from support.program import PATIENCE_S
+from support.processes.program import PATIENCE_S
 
 if TYPE_CHECKING:
     from pathlib import Path
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
     Spawn = fdspawn[str]  # fdspawn is generic only for the type checker
 else:

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 from PIL import TiffTags
 from playwright.sync_api import expect
 
-from support.media_files import jpeg
+from support.files.media_files import jpeg
 
 if TYPE_CHECKING:
     from datetime import date

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from support.installed_programs import installed
-from support.program import HOST
+from support.processes.installed_programs import installed
+from support.processes.program import HOST
 
 if TYPE_CHECKING:
     from collections.abc import Callable

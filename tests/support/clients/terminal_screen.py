@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import pexpect
 import pyte
 
-from support.waiting import wait_until
+from support.runs.waiting import wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Callable

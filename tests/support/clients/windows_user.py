@@ -11,9 +11,9 @@ import pytest
 
 from cloudgrpc.client.session import SessionStore, SignIn
 from cloudgrpc.errors import Exit
-from support.installed_programs import installed
 from support.processes.environment import clean_environment
-from support.program import ROOT
+from support.processes.installed_programs import installed
+from support.processes.program import ROOT
 
 if TYPE_CHECKING:
     from pathlib import Path

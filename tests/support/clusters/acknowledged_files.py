@@ -16,13 +16,13 @@ import grpc
 from cloudgrpc.chunks.base import compute_checksum
 from support.clients.admin_cli import admin
 from support.clients.grpc_user import rejected
-from support.program import PATIENCE_S
+from support.processes.program import PATIENCE_S
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
     from support.clients.grpc_user import GrpcUser
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 GOOD_COPIES_SQL = """
     SELECT chunk.chunk_id, chunk.length, chunk.checksum, copy.node_id

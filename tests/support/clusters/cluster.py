@@ -29,15 +29,16 @@ from cloudgrpc.core.backups.node_backups import is_piece
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
-from support import migrated_database, row_limit
 from support.clients.grpc_user import CALL_S, GrpcUser
+from support.clusters import migrated_database
+from support.clusters.moved_clock import MovedClock
+from support.clusters.settings import QUICK, TRUSTING, UNLIMITED, unavoidable_changes
 from support.faults.backdating import move_postgres_clock, wait_offline
-from support.moved_clock import MovedClock
+from support.metadata import row_limit
 from support.processes import forked, launcher, maintenance_runs
 from support.processes.environment import clean_environment
-from support.program import HOST, PATIENCE_S, ROOT, ClusterProcess, free_port, is_responding, kill_all
-from support.settings import QUICK, TRUSTING, UNLIMITED, unavoidable_changes
-from support.waiting import wait_until
+from support.processes.program import HOST, PATIENCE_S, ROOT, ClusterProcess, free_port, is_responding, kill_all
+from support.runs.waiting import wait_until
 
 if TYPE_CHECKING:
     import subprocess

@@ -13,7 +13,7 @@ from cloudgrpc.trust import sealed_recovery_kit
 from support.faults.backdating import execute
 
 if TYPE_CHECKING:
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 IN_OPEN = 0x20
 IN_DELETE = 0x200

@@ -11,7 +11,7 @@ from support.clients.file_transfers import MIB, compressible_content, content, d
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 
 def export(cluster: LocalCluster, folder: Path, *words: object, exit_code: int = 0) -> Any:

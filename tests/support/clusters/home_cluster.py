@@ -8,15 +8,15 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
 from support.clients.grpc_user import CALL_S
-from support.program import HOST, run_to_end
-from support.tls_cluster import TlsCluster
+from support.clusters.tls_cluster import TlsCluster
+from support.processes.program import HOST, run_to_end
 
 if TYPE_CHECKING:
     import subprocess
     from pathlib import Path
 
     from support.faults.namespaces import Internet, NetworkHost
-    from support.program import ClusterProcess
+    from support.processes.program import ClusterProcess
 
 
 class HomeCluster(TlsCluster):

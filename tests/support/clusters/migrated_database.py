@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.meta.db import SQLITE_FILE
-from support.program import ROOT
+from support.processes.program import ROOT
 
 if TYPE_CHECKING:
     from support.servers.postgres import Database

@@ -8,8 +8,8 @@ from cloudgrpc.actions.backups.log_maintenance import BUSY_INTERVAL_RUNS
 from cloudgrpc.core.backups.node_backups import is_piece
 from support.clients.admin_cli import admin, admin_json
 from support.clients.authenticator import PAGE
+from support.clusters.settings import LOGGED, UNHURRIED
 from support.servers.remote_nodes import run_secrets
-from support.settings import LOGGED, UNHURRIED
 
 SETTINGS = {**UNHURRIED, **LOGGED, "upkeep_inventory_s": 0.5, "upkeep_round_s": 0.3, "web_public_url": PAGE}
 HOUR_S = 3600

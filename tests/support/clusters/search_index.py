@@ -8,7 +8,7 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.grpc_user import CALL_S, GrpcUser
 
 if TYPE_CHECKING:
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 # OCR has the lowest priority, so it takes ten times as long while other tests keep the cores busy.
 OCR_PATIENCE_S = 500

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from support.program import free_port
+from support.processes.program import free_port
 
 
 def unavoidable_changes() -> dict[str, object]:

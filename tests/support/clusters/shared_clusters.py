@@ -14,7 +14,7 @@ import psutil
 from cloudgrpc.core.jobs import EMAIL
 
 if TYPE_CHECKING:
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 READ_ONLY_QUERY = "SELECT 1 FROM cluster WHERE restored_at IS NOT NULL OR is_stopped"
 

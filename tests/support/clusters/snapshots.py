@@ -9,15 +9,15 @@ from typing import TYPE_CHECKING
 import grpc
 
 from cloudgrpc.network import rpc
-from support.every_rpc import with_fields
+from support.clients.every_rpc import with_fields
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from google.protobuf.message import Message
 
-    from support.cluster import LocalCluster
-    from support.every_rpc import RpcOutcome, SeededUser
+    from support.clients.every_rpc import RpcOutcome, SeededUser
+    from support.clusters.cluster import LocalCluster
 
 Dump = dict[str, list[object]]  # table name -> rows
 

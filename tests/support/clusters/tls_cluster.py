@@ -15,13 +15,13 @@ from cloudgrpc.trust.gateway_credentials import LOOPBACK_NAMES, certify
 from cloudgrpc.trust.identity import GATEWAY_IDENTITY, CertificateIdentity, node_identity
 from support.clients.admin_cli import admin_key
 from support.clients.grpc_user import CALL_S
-from support.cluster import LocalCluster
-from support.program import HOST, PATIENCE_S, free_ports
+from support.clusters.cluster import LocalCluster
+from support.processes.program import HOST, PATIENCE_S, free_ports
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from support.program import ClusterProcess
+    from support.processes.program import ClusterProcess
 
 
 class TlsCluster(LocalCluster):

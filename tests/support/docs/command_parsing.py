@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc import cli
+from cloudgrpc import arguments
 from cloudgrpc.admin import role as admin_role
 from cloudgrpc.admin.certs import role as certs_role
+from cloudgrpc.admin.flags import DATABASE_SUBCOMMANDS
 from cloudgrpc.admin.secrets import role as secrets_role
 from cloudgrpc.admin.views import selection
 from cloudgrpc.client.session import Gateway, SessionStore
@@ -20,9 +21,9 @@ if TYPE_CHECKING:
 
 def parse_program(words: Sequence[str], home: Path) -> None:
     """Parse a command with the role's parser, and then with the subcommand's parser."""
-    args = cli.parse_arguments(words)
+    args = arguments.parse_arguments(words)
     subcommand = list(getattr(args, "words", None) or [])
-    if args.module == cli.SANDBOX:
+    if args.module == arguments.SANDBOX:
         return
     if args.role in {"shell", "pay"} and subcommand:
         with Gateway("127.0.0.1:1") as gateway:
@@ -30,7 +31,7 @@ def parse_program(words: Sequence[str], home: Path) -> None:
             if subcommand[0] not in commands:
                 raise UsageWrong(reason=f"the shell has no command {subcommand[0]}")
             commands[subcommand[0]].parser.parse_args(subcommand[1:])
-    elif args.role == "admin" and subcommand and subcommand[0] not in cli.DATABASE_SUBCOMMANDS:
+    elif args.role == "admin" and subcommand and subcommand[0] not in DATABASE_SUBCOMMANDS:
         admin_role.parse_subcommand(subcommand)
     elif args.role == "admin" and selection.get_passed_flags(args):
         selection.choose_view(args)

@@ -11,7 +11,7 @@ import shlex
 from itertools import takewhile
 from typing import TYPE_CHECKING, NamedTuple
 
-from support.manual import code_blocks, code_spans, strip_code_blocks
+from support.docs.manual import code_blocks, code_spans, strip_code_blocks
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -13,13 +13,13 @@ from typing import TYPE_CHECKING, Any, Self
 import requests
 
 from cloudgrpc.errors import Exit
-from support.manual import code_blocks, code_spans, section
-from support.media_files import jpeg
-from support.printed_pages import build_pdf
+from support.docs.manual import code_blocks, code_spans, section
+from support.files.media_files import jpeg
+from support.files.printed_pages import build_pdf
 from support.processes import forked
-from support.program import free_port
-from support.reaper import mark
-from support.waiting import PATIENCE_S, wait_until
+from support.processes.program import free_port
+from support.runs.reaper import mark
+from support.runs.waiting import PATIENCE_S, wait_until
 
 if TYPE_CHECKING:
     from pathlib import Path

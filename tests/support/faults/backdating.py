@@ -15,7 +15,7 @@ import psycopg2.errors
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 YEAR_US = 365 * 86_400 * 1_000_000
 # The (table, column) pairs that record when a grace period started.

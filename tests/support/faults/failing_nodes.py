@@ -12,7 +12,7 @@ from cloudgrpc.network import rpc
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 MIB = 1 << 20
 CHUNK = 4 * MIB

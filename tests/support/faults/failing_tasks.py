@@ -6,7 +6,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 # Text in the database's error message, which must only appear in the log.
 PRIVATE_DETAIL = "password-hunter2"

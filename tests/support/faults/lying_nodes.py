@@ -13,7 +13,7 @@ from cloudgrpc.chunks.disk import FLAGS, HEADER, MAGIC, VERSION
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 EMPTY_CHUNK = HEADER.pack(MAGIC, VERSION, FLAGS, 0, bytes.fromhex(compute_checksum(b"")))
 

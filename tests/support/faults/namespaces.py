@@ -33,8 +33,8 @@ from typing import TYPE_CHECKING, NamedTuple, Self, TypeVar
 
 import pytest
 
-from support.installed_programs import installed, search_path
-from support.program import HOST
+from support.processes.installed_programs import installed, search_path
+from support.processes.program import HOST
 from support.servers.tcp_proxy import TcpProxy
 
 if TYPE_CHECKING:

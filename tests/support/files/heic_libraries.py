@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 import pillow_heif
 
-from support.program import run_to_end
+from support.processes.program import run_to_end
 
 INSTALLED = Path(pillow_heif.__file__).parents[1]
 

@@ -6,7 +6,7 @@ import subprocess
 import zipfile
 from pathlib import Path
 
-from support.installed_programs import installed
+from support.processes.installed_programs import installed
 
 
 def verify_with_all_unzippers(path: Path) -> dict[str, int]:

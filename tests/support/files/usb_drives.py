@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from support.installed_programs import installed
-from support.program import run_to_end
+from support.processes.installed_programs import installed
+from support.processes.program import run_to_end
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -15,7 +15,7 @@ from cloudgrpc.meta.payments.matching import alarms, auto_confirm, deliveries, i
 from support.clients.seller_phone import SENDER, FakeMpesaAccount
 from support.metadata.meta_database import visitor
 from support.metadata.purchases import MONTH, order_transfer
-from support.network_messages import OWN_NUMBERS
+from support.payments.network_messages import OWN_NUMBERS
 
 KEY = "the phone's key"
 PRICE = 500

@@ -8,16 +8,16 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, NamedTuple
 
-from support import media_files
 from support.clients.cookie_client import CookieClient
 from support.clients.dav_client import DavClient
 from support.clients.grpc_user import small_file
+from support.files import media_files
 from support.servers.postgres import Postgres
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 PHOTOS = 12
 SAVED_BYTES = 4000

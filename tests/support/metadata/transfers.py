@@ -38,8 +38,8 @@ from cloudgrpc.errors import (
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.system.meters import ProcessMetrics
 from support.metadata.meta_database import Meta, node_registration, upload_request
+from support.runs.waiting import async_wait_until
 from support.servers.memory_store import MemoryStore
-from support.waiting import async_wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence

@@ -16,7 +16,7 @@ from pathlib import Path
 
 from babel.messages.pofile import read_po, write_po
 
-from support.program import ROOT
+from support.processes.program import ROOT
 
 # Ukrainian has three plural forms, and its dates and units have no Latin letters.
 CODE = "uk"

@@ -21,8 +21,8 @@ from typing import IO, TYPE_CHECKING, Any, Self
 
 import psutil
 
-from support import reaper
 from support.processes.environment import clean_environment
+from support.runs import reaper
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

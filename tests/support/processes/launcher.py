@@ -24,7 +24,7 @@ INNER_LAUNCHER = "TEST_LAUNCHER"
 def main() -> None:
     sys.path.append(str(Path(__file__).resolve().parents[2]))
     if CLOCK_FOLDER in os.environ:
-        from support import moved_clock
+        from support.clusters import moved_clock
 
         moved_clock.install(Path(os.environ[CLOCK_FOLDER]))
     if ROUNDS_SOCKET in os.environ:
@@ -32,7 +32,7 @@ def main() -> None:
 
         maintenance_runs.install(Path(os.environ[ROUNDS_SOCKET]))
     if ROW_LIMIT_LOG in os.environ:
-        from support import row_limit
+        from support.metadata import row_limit
 
         row_limit.install(Path(os.environ[ROW_LIMIT_LOG]))
     if INNER_LAUNCHER in os.environ:

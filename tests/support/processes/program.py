@@ -16,10 +16,10 @@ from typing import TYPE_CHECKING, Any
 import grpc
 
 from cloudgrpc.network import rpc
-from support import moved_clock
+from support.clusters import moved_clock
 from support.processes import forked, launcher
 from support.processes.environment import ROOT
-from support.waiting import PATIENCE_S
+from support.runs.waiting import PATIENCE_S
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

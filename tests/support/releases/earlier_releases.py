@@ -9,7 +9,7 @@ from typing import IO, TYPE_CHECKING, cast
 
 from cloudgrpc.meta import schema_steps
 from cloudgrpc.meta.db import SQLITE_FILE
-from support.program import ROOT
+from support.processes.program import ROOT
 from upgrades.saved_archives import HERE, archive_path
 
 if TYPE_CHECKING:

@@ -17,9 +17,9 @@ import psutil
 
 from cloudgrpc import __version__
 from support.clients.shell_user import ShellTerminal
-from support.program import HOST, PATIENCE_S, ROOT, free_port, free_ports, package_index_environment
-from support.reaper import mark
-from support.waiting import wait_until
+from support.processes.program import HOST, PATIENCE_S, ROOT, free_port, free_ports, package_index_environment
+from support.runs.reaper import mark
+from support.runs.waiting import wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -6,7 +6,7 @@ import shutil
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
-from support.program import ROOT
+from support.processes.program import ROOT
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

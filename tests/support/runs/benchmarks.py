@@ -5,9 +5,9 @@ from __future__ import annotations
 import subprocess
 import sys
 
-from support.installed_programs import search_path
 from support.processes.environment import clean_environment
-from support.program import ROOT
+from support.processes.installed_programs import search_path
+from support.processes.program import ROOT
 
 TIMEOUT_S = 540
 

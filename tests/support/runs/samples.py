@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from support import tiers
+from support.runs import tiers
 
 if TYPE_CHECKING:
     from collections.abc import Generator

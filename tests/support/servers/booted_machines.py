@@ -20,10 +20,10 @@ from contextlib import ExitStack, closing
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from support.installed_programs import installed
+from support.processes.installed_programs import installed
+from support.runs.waiting import wait_until
 from support.servers import debian
 from support.servers.machines import AS_ROOT, BORROWED, PATH, DebianMachine
-from support.waiting import wait_until
 
 if TYPE_CHECKING:
     from support.faults.namespaces import NetworkHost

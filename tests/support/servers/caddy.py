@@ -12,15 +12,15 @@ from cloudgrpc import config
 from cloudgrpc.servers.gateway.proxy_readiness import IN_SERVICE_PATH
 from cloudgrpc.setup import server_setup
 from cloudgrpc.setup.proxy import with_options
-from support.installed_programs import installed, search_path
-from support.program import HOST, free_port
+from support.processes.installed_programs import installed, search_path
+from support.processes.program import HOST, free_port
 from support.servers.smtp import SelfSignedCertificate
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
     from pathlib import Path
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 
 @dataclass(frozen=True)

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.config import Campay
 from cloudgrpc.integrations.campay.sandbox import TOKEN_LIFETIME_S, CampaySandbox
 from cloudgrpc.servers.http_listener import HttpListener
-from support.program import HOST, PATIENCE_S
+from support.processes.program import HOST, PATIENCE_S
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterator

@@ -24,7 +24,7 @@ from cloudgrpc.pb.cloud_storage_pb2_grpc import add_NodeServiceServicer_to_serve
 from cloudgrpc.servers.node.tunnel_dialer import TunnelDialer
 from cloudgrpc.system.meters import ProcessMetrics
 from cloudgrpc.trust.secrets import SharedSecret
-from support.program import HOST, PATIENCE_S
+from support.processes.program import HOST, PATIENCE_S
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Iterator

@@ -6,7 +6,7 @@ import json
 import time
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from support.waiting import wait_until
+from support.runs.waiting import wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Callable

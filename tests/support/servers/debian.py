@@ -19,7 +19,7 @@ import sys
 from pathlib import Path
 from typing import NamedTuple
 
-from support.installed_programs import installed, search_path
+from support.processes.installed_programs import installed, search_path
 
 
 class DebianRelease(NamedTuple):

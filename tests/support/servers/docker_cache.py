@@ -15,7 +15,7 @@ import sys
 from pathlib import Path
 
 from support.faults.namespaces import HOME_ADDRESS
-from support.installed_programs import installed, search_path
+from support.processes.installed_programs import installed, search_path
 from support.servers.debian import FIND_MIRROR
 
 CACHE = Path("/var/tmp/cloudgrpc-docker")

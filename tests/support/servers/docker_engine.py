@@ -24,10 +24,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from support.faults.namespaces import Internet
-from support.installed_programs import installed, search_path
+from support.processes.installed_programs import installed, search_path
+from support.runs.waiting import wait_until
 from support.servers import docker_cache
 from support.servers.docker_cache import CACHE, ENGINE_DATA, PROGRAMS
-from support.waiting import wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -9,8 +9,8 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from threading import Event
 
+from support.runs.waiting import wait_until
 from support.servers.world import DOMAIN
-from support.waiting import wait_until
 
 RELEASED, EMAIL = "67a93f1", "alice@example.org"
 PATIENCE_S = 600

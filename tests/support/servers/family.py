@@ -22,13 +22,13 @@ from pathlib import Path
 import pexpect
 from PIL import Image
 
-from support import recovery_sheet
 from support.clients.browser_tab import BrowserTab, launch_browser
 from support.faults.namespaces import HOME_ADDRESS, Internet
+from support.processes import recovery_sheet
+from support.runs.waiting import wait_until
 from support.servers.booted_machines import BootedMachine
 from support.servers.machines import LOGIN, LOGIN_HOME, ROOT
 from support.servers.world import ADMIN_EMAIL
-from support.waiting import wait_until
 
 TREE = f"{LOGIN_HOME}/cloudgrpc-main"
 DISKS = ("/mnt/first", "/mnt/second")

@@ -29,7 +29,7 @@ import sysconfig
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from support.installed_programs import installed
+from support.processes.installed_programs import installed
 
 if TYPE_CHECKING:
     from support.faults.namespaces import NetworkHost

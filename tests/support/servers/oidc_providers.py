@@ -27,8 +27,8 @@ from cryptography.hazmat.primitives.asymmetric import rsa
 from werkzeug import Request, Response
 from werkzeug.serving import make_server
 
-from support.program import HOST, PATIENCE_S, free_port
-from support.waiting import wait_until
+from support.processes.program import HOST, PATIENCE_S, free_port
+from support.runs.waiting import wait_until
 
 CLIENT_ID = "cloudgrpc"
 # Includes characters that must be URL-encoded in the Authorization header.

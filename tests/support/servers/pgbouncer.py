@@ -8,10 +8,10 @@ from contextlib import contextmanager
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from support.installed_programs import installed
-from support.program import _is_listening, free_port
+from support.processes.installed_programs import installed
+from support.processes.program import _is_listening, free_port
+from support.runs.waiting import wait_until
 from support.servers.postgres import OS_USER
-from support.waiting import wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

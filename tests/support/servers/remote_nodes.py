@@ -9,15 +9,15 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.trust import recovery_kit_sealing, sealed_recovery_kit
+from support.clients.every_rpc import admin_key
 from support.clients.grpc_user import CALL_S
-from support.every_rpc import admin_key
 from support.processes.environment import clean_environment
-from support.program import FAULTS, HOST, free_port
+from support.processes.program import FAULTS, HOST, free_port
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 
 def start_remote_node(cluster: LocalCluster, node_id: str) -> None:

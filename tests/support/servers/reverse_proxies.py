@@ -17,16 +17,16 @@ from typing import TYPE_CHECKING
 
 import requests
 
-from support.installed_programs import TRAEFIK, installed, search_path
-from support.manual import PAGES, code_blocks
-from support.program import HOST, PATIENCE_S, free_port
+from support.clusters.tls_cluster import TlsCluster
+from support.docs.manual import PAGES, code_blocks
+from support.processes.installed_programs import TRAEFIK, installed, search_path
+from support.processes.program import HOST, PATIENCE_S, free_port
 from support.servers.smtp import SelfSignedCertificate
-from support.tls_cluster import TlsCluster
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from support.cluster import LocalCluster
+    from support.clusters.cluster import LocalCluster
 
 PROXY_NAMES = ("caddy", "nginx", "traefik")
 MANUAL_PAGE = "docs/running/reverse-proxy.md"

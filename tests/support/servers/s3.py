@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.chunks.bucket import Bucket
 from cloudgrpc.config import Store
-from support.program import HOST
+from support.processes.program import HOST
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

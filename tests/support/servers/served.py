@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING, Any
 import psutil
 import requests
 
-from support.dialogue import run_dialogue
+from support.processes.dialogue import run_dialogue
 from support.processes.environment import clean_environment
-from support.program import HOST, free_port, free_ports
-from support.waiting import wait_until
+from support.processes.program import HOST, free_port, free_ports
+from support.runs.waiting import wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

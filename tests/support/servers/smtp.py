@@ -19,8 +19,8 @@ from aiosmtpd.controller import Controller
 from aiosmtpd.smtp import SMTP, AuthResult, Envelope, LoginPassword, Session
 
 from cloudgrpc.config import Mail
-from support.program import HOST, PATIENCE_S, free_port
-from support.waiting import wait_until
+from support.processes.program import HOST, PATIENCE_S, free_port
+from support.runs.waiting import wait_until
 
 if TYPE_CHECKING:
     from email.message import EmailMessage

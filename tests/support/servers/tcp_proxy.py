@@ -9,7 +9,7 @@ import time
 from contextlib import suppress
 from typing import TYPE_CHECKING, Self
 
-from support.program import HOST, PATIENCE_S
+from support.processes.program import HOST, PATIENCE_S
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

@@ -15,7 +15,7 @@ from contextlib import ExitStack
 from typing import TYPE_CHECKING
 
 from support.faults.namespaces import HOME_ADDRESS
-from support.installed_programs import installed
+from support.processes.installed_programs import installed
 from support.servers import debian
 from support.servers.machines import BORROWED
 

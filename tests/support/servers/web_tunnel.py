@@ -10,9 +10,9 @@ import requests
 
 from cloudgrpc.core.nodes import join_code
 from support.clients.android import AndroidAppModel, CameraFile
-from support.installed_programs import installed, search_path
+from support.processes.installed_programs import installed, search_path
+from support.runs.waiting import wait_until
 from support.servers.smtp import SelfSignedCertificate
-from support.waiting import wait_until
 
 TUNNEL_ADDRESS = "192.168.1.50"
 TUNNEL_HOSTNAME = "nas.example.ts.net"

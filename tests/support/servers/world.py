@@ -11,7 +11,7 @@ from contextlib import closing
 from pathlib import Path
 
 from support.faults.namespaces import Internet
-from support.installed_programs import installed
+from support.processes.installed_programs import installed
 from support.servers.booted_machines import BootedMachine
 from support.servers.campay_sandbox import SandboxServer
 from support.servers.machines import DebianMachine

@@ -1,4 +1,4 @@
-/** Polyfills for browsers from 2021 onwards. tests/support/script_level.ts lists the features they lack. */
+/** Polyfills for browsers from 2021 onwards. tests/support/page/script_level.ts lists the features they lack. */
 
 function polyfill(owner: object, name: string, value: unknown): void {
   if (!(name in owner)) Object.defineProperty(owner, name, { value, writable: true, configurable: true });
