@@ -4,6 +4,8 @@
 
 from __future__ import annotations
 
+from contextlib import contextmanager
+
 import pytest
 
 from backups.test_timelines import (
@@ -22,7 +24,7 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json, start_in_terminal, warning_codes
 from support.clients.file_transfers import MIB, content
 from support.clusters.exports import export, export_args, tree
-from support.clusters.node_backups import lose_database, recover, upload_and_log
+from support.clusters.node_backups import flip_last_bit, lose_database, recover, upload_and_log
 
 pytestmark = pytest.mark.slow
 
@@ -37,6 +39,24 @@ def read_drive(user, folder_id="", prefix=""):
 
 def wait_for_warning(cluster, code):
     cluster.wait(lambda: cluster.run_round("timelines") or code in warning_codes(cluster), what=code)
+
+
+def log_and_list_pieces(user, *names):
+    """Upload each file to its own change log segment, and return those segments' files on node1."""
+    earlier = stored_pieces(user.cluster, SEGMENT_PREFIX)
+    upload_and_log(user, *names)
+    return [path for name, path in stored_pieces(user.cluster, SEGMENT_PREFIX).items() if name not in earlier]
+
+
+@contextmanager
+def hiding(paths):
+    """Make these files unavailable, as if they were only on a node that is offline."""
+    contents = {path: path.read_bytes() for path in paths}
+    for path in paths:
+        path.unlink()
+    yield
+    for path, data in contents.items():
+        path.write_bytes(data)
 
 
 def test_snapshot_that_took_an_upload_keeps_files_from_both_branches(launch_cluster, tmp_path):
@@ -128,6 +148,7 @@ def test_recovery_copies_only_missing_files_privately_and_over_quota(launch_clus
     twice, evader = cluster.enroll("twice@example.org"), cluster.enroll("evader@example.org")
 
     output = admin(cluster, "recover-files", "--yes", exit_code=Exit.FAILED)
+    assert ABANDONED_WARNING in warning_codes(cluster), "one drive's files are still only on the timeline"
     expected = {
         "Recovered/film": film,
         "old": b"edited",
@@ -251,9 +272,7 @@ def test_use_nodes_warns_that_gap_revokes_keys_and_later_files_can_be_recovered(
     cluster, alice, take_snapshot = launch_cluster()
     snapshot = take_snapshot()
     upload_and_log(alice, "a", "b")
-    earlier = stored_pieces(cluster, SEGMENT_PREFIX)
-    upload_and_log(alice, "in the gap")
-    missed = [path for name, path in stored_pieces(cluster, SEGMENT_PREFIX).items() if name not in earlier]
+    missed = log_and_list_pieces(alice, "in the gap")
     upload_and_log(alice, "after the gap")
     for path in missed:
         path.unlink()
@@ -284,3 +303,46 @@ def test_recovery_on_full_node_loses_nothing_and_finishes_with_another_node(laun
     files = read_drive(cluster.login(alice.email))
     assert sorted(files) == ["Recovered/films/film", "old"]
     assert files["Recovered/films/film"] == film
+
+
+def test_recovery_is_incomplete_and_warning_stays_while_any_of_the_timeline_is_unavailable(launch_cluster):
+    cluster, alice, take_snapshot = launch_cluster()
+    snapshot = take_snapshot()
+    first, middle, last = (log_and_list_pieces(alice, name) for name in ("first", "middle", "last"))
+    boot_from(cluster, snapshot)
+    reopen_server(cluster)
+
+    with hiding(first + middle + last):
+        assert admin_json(cluster, "recover-files", "--dry-run") == {"is_complete": False, "timelines": []}
+    with hiding(middle):
+        assert "may have more files" in admin(cluster, "recover-files", "--yes", exit_code=Exit.FAILED)
+        assert ABANDONED_WARNING in warning_codes(cluster)
+        # After a restart, the gateway doesn't remember that it has ever read the whole timeline.
+        cluster.stop_gateway()
+        cluster.start_gateway()
+        (timeline,) = admin_json(cluster, "recover-files", "--dry-run")["timelines"]
+        assert (timeline["is_partial"], timeline["files_only_there"]) == (True, 0)
+        assert ABANDONED_WARNING in warning_codes(cluster)
+
+    assert admin_json(cluster, "recover-files", "--yes")["is_complete"]
+    names = [path.rpartition("/")[2] for path in read_drive(cluster.login(alice.email))]
+    assert sorted(names) == ["first", "last", "middle", "old"]
+
+
+@pytest.mark.parametrize("fault", ["damaged segment", "unknown revocation"])
+def test_warning_says_if_timelines_payments_and_revocations_cannot_be_read(launch_cluster, fault):
+    cluster, alice, take_snapshot = launch_cluster()
+    snapshot = take_snapshot()
+    if fault == "unknown revocation":
+        alice.end_link(alice.link(alice.mkdir("public")).link_id)
+        cluster.change("UPDATE revocation SET kind = 'from a later release'")
+    pieces = log_and_list_pieces(alice, "a", "b")
+    if fault == "damaged segment":
+        flip_last_bit(pieces[-1])
+    boot_from(cluster, snapshot)
+    reopen_server(cluster, "--force")
+    cluster.run_round("timelines")
+
+    status = " ".join(admin(cluster, "--status", exit_code=Exit.MISSING).split())
+    assert "payments and revocations in these changes can't be read" in status
+    assert "aren't affected" not in status

@@ -130,6 +130,13 @@ def test_timeline_warning_stays_until_its_payments_and_revocations_are_replayed(
         database.run(abandoned_timelines.mark_replayed, LATER_POSITION, LATER_POSITION)
 
 
+def test_timeline_warning_stays_when_another_node_has_more_of_the_timeline(database):
+    writer = find_timeline(database).point.writer
+    position = "e00000010000"
+    find_timeline(database, position, point=LogPoint(position, writer, {writer: position}))
+    assert database.rows("SELECT position, is_reported FROM abandoned_timeline") == [(position, True)]
+
+
 def test_recovered_timelines_chunks_stop_blocking_garbage_collection_when_it_expires(database):
     def list_adopted_after_finding(chunk_id):
         database.sql(f"INSERT INTO stray (node_id, chunk_id, first_seen_at) VALUES ('disk', '{chunk_id}', 1)")

@@ -184,6 +184,23 @@ def test_restore_does_not_readmit_recipient_who_passed_folder_on_and_was_removed
         assert restored.read(tree.resolve_entry, editor, other).permission == "write"
 
 
+@pytest.mark.lengthy
+def test_restore_does_not_bring_back_share_that_transfer_ended(office, database, request, tmp_path):
+    blocked = office.add_member(office.clients)
+    database.run(sharing.respond, office.editor, blocked.email, "block")
+    data = back_up(database)
+
+    office.transfer()
+    records = journal_records(database)
+
+    with another_database(request, "postgres" if database.is_postgres else "sqlite", tmp_path) as restored:
+        restore(restored, data)
+        restored.run(revocation_replay.replay, records)
+        with pytest.raises(Missing):
+            restored.read(tree.resolve_entry, blocked, office.quote)
+        assert restored.read(tree.resolve_entry, office.viewer, office.quote).permission == "read"
+
+
 def test_replay_deletes_withdrawn_offer_from_rolled_back_database(office, database):
     offer_id = office.offer()
     database.sql("CREATE TABLE earlier_offer AS SELECT * FROM folder_offer")
