@@ -191,5 +191,5 @@ async function receiveSharedFiles(request: Request): Promise<Response> {
   const files = form?.getAll("files").filter((each) => each instanceof File) ?? [];
   const kept = files.map((file): KeptFile => ({ key: randomId(), file, path: file.name, isConfirmed: false }));
   const isKept = await inKeptFiles("readwrite", (store) => kept.map((each) => store.put(each)).pop());
-  return Response.redirect(isKept ? "/save" : "/save?missed", 303);
+  return Response.redirect(new URL(isKept ? "/save" : "/save?missed", request.url), 303);
 }

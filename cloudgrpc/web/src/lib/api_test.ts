@@ -1,17 +1,16 @@
-import { deepStrictEqual } from "node:assert";
-import { call } from "./api.ts";
+import { deepStrictEqual as equal } from "node:assert";
+import { call, type Method } from "./api.ts";
+import { browserTest } from "./testing/browser.ts";
+import { type FakeGateway, loseConnection } from "./testing/fake_gateway.ts";
 
 /** Return how many times a request is sent when its first response is lost. */
-async function countAttempts(calling: () => Promise<unknown>): Promise<number> {
-  const real = globalThis.fetch;
-  let count = 0;
-  globalThis.fetch = () => ++count === 1 ? Promise.reject(new TypeError("lost")) : Promise.resolve(Response.json({}));
-  await calling().catch(() => {});
-  globalThis.fetch = real;
-  return count;
+async function countAttempts(gateway: FakeGateway, method: Method): Promise<number> {
+  const requests: unknown[] = gateway.onRpc(method, () => requests.length === 1 ? loseConnection() : {});
+  await call(method, {}).catch(() => {});
+  return requests.length;
 }
 
-Deno.test("API client retries a read after a lost response, but not a write", async () => {
-  deepStrictEqual(await countAttempts(() => call("SharingService/OpenAlbum", {})), 2);
-  deepStrictEqual(await countAttempts(() => call("UploadService/CheckBackup", {})), 1);
+browserTest("API client retries a read after a lost response, but not a write", async ({ gateway }) => {
+  equal(await countAttempts(gateway, "SharingService/OpenAlbum"), 2);
+  equal(await countAttempts(gateway, "UploadService/CheckBackup"), 1);
 });

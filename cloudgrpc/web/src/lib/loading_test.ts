@@ -3,8 +3,10 @@ import { call, isConnectionError, isOnline } from "./api.ts";
 import { announceChange } from "./changes.ts";
 import { probe } from "./connection.ts";
 import { Loader, type LoadOptions } from "./loading.ts";
+import { browserTest, replaceGlobals } from "./testing/browser.ts";
+import type { FakeGateway } from "./testing/fake_gateway.ts";
 
-const real = { fetch, setTimeout, clearTimeout };
+const realSetTimeout = setTimeout;
 const realNow = Date.now;
 
 /** A network that only responds when it's told to, and a clock that only moves when it's told to. */
@@ -18,12 +20,6 @@ class FakeNetwork {
 
   globals = {
     document: this.tab,
-    fetch: (_url: string, { method, signal }: RequestInit) =>
-      new Promise<Response>((respond, reject) => {
-        signal?.addEventListener("abort", () => reject(signal.reason));
-        if (method !== "HEAD") this.requests.push({ respond, signal });
-        else if (this.answersProbes) respond(new Response());
-      }),
     setTimeout: (run: () => void, ms: number) => {
       const timer = { at: this.now + ms, run };
       this.timers.add(timer);
@@ -32,10 +28,20 @@ class FakeNetwork {
     clearTimeout: (timer: never) => this.timers.delete(timer),
   };
 
+  constructor(gateway: FakeGateway) {
+    for (const method of ["SharingService/GetAudience", "HistoryService/PreviewRewind", "FileService/CreateFolder"]) {
+      gateway.onRoute(
+        `POST /api/${method}`,
+        ({ signal }) => new Promise((respond) => this.requests.push({ respond, signal })),
+      );
+    }
+    gateway.onRoute("HEAD /static/mark.svg", () => this.answersProbes ? new Response() : new Promise(() => {}));
+  }
+
   async wait(ms: number): Promise<void> {
     const end = this.now + ms;
     while (true) {
-      await new Promise((resolve) => real.setTimeout.call(globalThis, resolve));
+      await new Promise((resolve) => realSetTimeout(resolve));
       const [next] = [...this.timers].sort((one, other) => one.at - other.at);
       this.now = Math.min(next?.at ?? end, end);
       if (!next || next.at > end) return;
@@ -57,17 +63,16 @@ class FakeNetwork {
 }
 
 function test(name: string, run: (network: FakeNetwork) => Promise<void>): void {
-  Deno.test(name, async () => {
-    const network = new FakeNetwork();
-    Object.assign(globalThis, network.globals);
+  browserTest(name, async ({ gateway }) => {
+    const network = new FakeNetwork(gateway);
+    const restoreGlobals = replaceGlobals(network.globals);
     Date.now = () => network.now;
-    isOnline.value = true;
     try {
       await run(network);
     } finally {
       network.stop();
       await network.wait(60_000);
-      Object.assign(globalThis, real);
+      restoreGlobals();
       Date.now = realNow;
     }
   });

@@ -23,8 +23,8 @@ const MAX_ROWS = 60;
 
 type Openness = "auto" | "yes" | "no";
 const openness = signal<Openness>("auto");
-const wideScreen = matchMedia("(min-width: 56rem)");
-wideScreen.onchange = notifyChanged;
+const wideScreen = globalThis.matchMedia?.("(min-width: 56rem)");
+if (wideScreen) wideScreen.onchange = notifyChanged;
 
 export function Queue(): JSX.Element {
   useEffect(watchUploads, []);
