@@ -95,7 +95,10 @@ def fill_derived() -> None:
 
 
 def fill_restored(backup_migrations: Collection[str]) -> None:
-    """Call `fill` in each migration that a restored backup lacks, for when column defaults aren't enough."""
+    """Call `fill` in each migration that a restored backup lacks, for when column defaults aren't enough.
+
+    Backups from 0.7.0 to 0.9.0 don't list migrations 0022 to 0027, none of which has a `fill`.
+    """
     for name in sorted(set(list_applied_migrations()) - set(backup_migrations)):
         spec = importlib.util.spec_from_file_location(name, schema_steps.FOLDER / f"{name}.py")
         if spec and spec.loader:

@@ -39,6 +39,9 @@ if TYPE_CHECKING:
 
 BACKUPS_TO_KEEP = 2
 
+# The last migration of 0.6.0, the only release that has a change log but no `admin rollback-database`.
+STUCK_REPLAY_MIGRATION = "0021_lasting"
+
 
 def run(args: argparse.Namespace) -> int | None:
     """Run `cloudgrpc upgrade`. Return the exit code if another release did the work, or None otherwise.
@@ -180,7 +183,7 @@ def _finish(switch: ReleaseSwitch) -> None:
         for path in sorted(BACKUPS.glob("*.backup"))[:-BACKUPS_TO_KEEP]:
             path.unlink()
     if switch.backup_to_restore:
-        _allow_writes_after_restore()
+        _allow_writes_after_restore(switch.backup_to_restore)
     environment = os.environ | {optional_programs.SKIP_VARIABLE: "1"}
     # Only the target release's own `setup` can write its version of the Caddy site.
     if server_setup.SITE.exists() and machine.try_run(str(PROGRAM), "setup", "--yes", env=environment).returncode:
@@ -207,7 +210,12 @@ def _offer_recovery_code(*, is_asking: bool) -> None:
     recovery_sheet.warn_if_no_code(config)
 
 
-def _allow_writes_after_restore() -> None:
-    allow_writes = partial(machine.try_run_cli, "admin", "reconcile", "--open", "--yes", "--json")
-    if not machine.wait_for(tr("Comparing the nodes with the backup…"), allow_writes, recovery.NODES_TIMEOUT_S):
+def _allow_writes_after_restore(backup: Path) -> None:
+    command = ("admin", "reconcile", "--open", "--yes", "--json")
+    allow_writes = partial(machine.try_run_cli, *command)
+    if machine.wait_for(tr("Comparing the nodes with the backup…"), allow_writes, recovery.NODES_TIMEOUT_S):
+        return
+    # The target would wait forever to replay a change log that it can't read. The admin has accepted that loss.
+    is_stuck = backup.stem == STUCK_REPLAY_MIGRATION
+    if not (is_stuck and machine.try_run_cli(*command, "--force")):
         print(tr("The server is still read-only. {remedy:allow_changes}"))

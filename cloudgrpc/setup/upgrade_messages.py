@@ -9,9 +9,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.admin.commands import backup_file
 from cloudgrpc.core.backups.node_backups import retention_s
 from cloudgrpc.core.clock import SECOND_US
-from cloudgrpc.meta import schema
 from cloudgrpc.meta.backups import snapshots
-from cloudgrpc.meta.payments import downgrade_check
 from cloudgrpc.setup import nightly_export, settings_file
 from cloudgrpc.setup.release_switch import BACKUPS, ReleaseSwitch, get_version, has_rollback_command, open_database
 from cloudgrpc.setup.releases import NAME
@@ -24,10 +22,6 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
 
 DAY_S = 86_400
-
-# When a release with this migration restores a backup, it fetches later revocations (disabled links, removed shares and
-# closed accounts) from the nodes, so they stay in force. It also recovers every kind of payment.
-REVOCATIONS_MIGRATION = "0020_selling"
 
 
 def describe_switch(switch: ReleaseSwitch) -> list[str]:
@@ -62,10 +56,8 @@ def _describe_restore_losses(backup: Path) -> list[str]:
         made_at = backup_file.read(backup).made_at
         made_at_us = int(datetime.fromisoformat(made_at).timestamp() * SECOND_US)
         files, accounts, payments = snapshots.count_created_since(made_at_us)
-        lost_sales = _describe_lost_sales(backup.stem)
     number = current_locale().number
-    can_replay_from_nodes = backup.stem >= REVOCATIONS_MIGRATION and config.upkeep.backup_s > 0
-    if has_rollback_command(backup) or can_replay_from_nodes:
+    if has_rollback_command(backup):
         payments_and_revocations = [tr("keep all payments, and leave disabled links and removed shares as they are")]
     else:
         payments_and_revocations = [
@@ -75,7 +67,6 @@ def _describe_restore_losses(backup: Path) -> list[str]:
     return [
         tr("roll the server back to {time} and LOSE all changes made since then:", time=render.local_time(made_at)),
         tr("  uploaded files: {files}; new accounts: {accounts}", files=number(files), accounts=number(accounts)),
-        *lost_sales,
         trn(
             "  deleted files will reappear, but any deleted more than {n} day ago will be missing their contents",
             "  deleted files will reappear, but any deleted more than {n} days ago will be missing their contents",
@@ -85,31 +76,6 @@ def _describe_restore_losses(backup: Path) -> list[str]:
         tr("  anything that has left a shared folder will be visible to its members again"),
         *payments_and_revocations,
         tr("keep device keys, but sign out all sessions and revoke all named admin keys"),
-    ]
-
-
-def _describe_lost_sales(backup_step: str) -> list[str]:
-    """Return lines warning about the sales that would be lost by going back to an older release.
-
-    That release doesn't support transfers, gifts or other currencies (see `downgrade_check`), so neither the journal
-    nor Campay can restore those sales. `backup_step` is that release's last migration. Call this inside
-    `open_database`.
-    """
-    if backup_step >= downgrade_check.MIGRATION or downgrade_check.MIGRATION not in schema.list_applied_migrations():
-        return []
-    counts = downgrade_check.count()
-    if not (counts.transfers or counts.gifts or counts.in_other_currencies):
-        return []
-    number = current_locale().number
-    return [
-        tr(
-            "  the previous release doesn't support the following sales, so those customers will lose the storage "
-            "they bought and their codes will stop working:"
-        ),
-        tr(
-            "    transfers: {transfers}; gifts: {gifts}", transfers=number(counts.transfers), gifts=number(counts.gifts)
-        ),
-        tr("    payments and vouchers in currencies other than XAF: {count}", count=number(counts.in_other_currencies)),
     ]
 
 

@@ -58,7 +58,6 @@ class BackupGateway:
             registry,
             settings,
             timelines=timelines,
-            get_earliest_rollback_time=lambda: None,
         )
         self.backups = NodeBackups(
             db,

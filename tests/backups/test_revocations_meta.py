@@ -21,11 +21,9 @@ from cloudgrpc.meta import schema
 from cloudgrpc.meta.accounts import account_admin, accounts, closed_accounts, invitations, sessions
 from cloudgrpc.meta.accounts.models import Account, Session
 from cloudgrpc.meta.backups import (
-    journal,
     money_replay,
     restore_mode,
     restored_access,
-    restoring,
     revocation_replay,
     revocations,
 )
@@ -36,13 +34,10 @@ from cloudgrpc.meta.links import albums, invitation_links, links, reports
 from cloudgrpc.meta.links.models import Report, TakenDown
 from cloudgrpc.meta.nodes import certificates
 from cloudgrpc.meta.nodes.models import Certificate
-from cloudgrpc.meta.payments import vouchers
 from cloudgrpc.meta.sharing import contacts, sharing
 from support.metadata.backups import another_database, back_up, find_faults, journal_records, read_records, restore
 from support.metadata.credentials import add_credentials
 from support.metadata.meta_database import LIMITS, session, visitor
-from support.metadata.payments import GENEROUS_POLICY
-from support.metadata.purchases import MONTH
 
 pytestmark = pytest.mark.quick
 
@@ -503,20 +498,6 @@ def test_0_4_0_journal_is_replayed_and_invited_members_are_recognised(restored_f
         assert restored.rows("SELECT state FROM payment") == [("completed",)]
         ((link_id,),) = restored.rows("SELECT link_id FROM link")
         assert restored.rows("SELECT link_id FROM share ORDER BY created_at") == [(link_id,), ("",)]
-
-
-def test_current_journal_has_layout_that_0_4_0_can_replay(database):
-    def layout(file):
-        """Return the schema that a journal requires, and the columns of the tables that a replay copies in full."""
-        parts = list(restoring.read_parts(file))
-        columns = {part.heading.table: set(part.heading.columns) for part in parts[1:]}
-        return parts[0].schema, [columns[table] for table in ("payment", "storage_grant", "voucher")]
-
-    database.run(vouchers.add, ["a" * 64], MONTH, "", "boss")
-    database.run(vouchers.redeem, database.enroll(100), "a" * 64, GENEROUS_POLICY, "")
-    current_journal = io.BytesIO()
-    database.read(journal.write, current_journal, "test", since_at=0)
-    assert layout(current_journal) == layout(io.BytesIO((RELEASE_FILES_DIR / "0.4.0.journal").read_bytes()))
 
 
 @pytest.mark.lengthy

@@ -25,7 +25,6 @@ from support.clusters.node_backups import (
     pieces,
     recover,
     recover_and_list,
-    reopen,
     rotate_master_key,
     stored_pieces,
     upload_and_log,
@@ -389,9 +388,8 @@ def test_log_stays_usable_after_upgrade_from_0_6_0_downgrade_and_second_upgrade(
     start_release(released)
     cluster.start_node("node1", capacity_gb=500)
     alice = cluster.enroll("alice@example.org")
-    link = alice.link(alice.mkdir("public"))
+    alice.mkdir("public")
     admin(cluster, "backups", "--now")
-    (code,) = add_vouchers(cluster, 1)
     alice.upload("under 0.6.0", b"old")
     # `upgrade` leaves this file in the gateway's working directory.
     rollback_backup = cluster.logs / "before-upgrade" / "0021_lasting.backup"
@@ -402,19 +400,17 @@ def test_log_stays_usable_after_upgrade_from_0_6_0_downgrade_and_second_upgrade(
     start_release(ROOT)
     alice.upload("upgraded", b"new")
     admin(cluster, "backups", "--now")
-    redeem(alice, code)
-    alice.end_link(link.link_id)
-    paid_quota = alice.quota()
+    alice.mkdir("in the newer log")
     assert not warning_codes(cluster) & {BEHIND_WARNING, ABANDONED_WARNING}
     cluster.stop_gateway()
 
     cluster.checkout = released
     lose_database(cluster)
     admin(cluster, "restore", rollback_backup, "--yes")
-    reopen(cluster)
+    # 0.6.0 can't read the newer log, so `upgrade --back` forces it to reopen.
+    cluster.wait(lambda: cluster.rows("SELECT 1 FROM node WHERE inventory_at IS NOT NULL"), what="the comparison")
+    admin(cluster, "reconcile", "--open", "--force", "--yes")
     alice = cluster.login(alice.email)
-    assert alice.quota() == paid_quota
-    assert not alice.links()
     admin(cluster, "backups", "--now")
     alice.upload("after going back", b"back")
     cluster.stop_gateway()

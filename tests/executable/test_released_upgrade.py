@@ -274,7 +274,7 @@ def roll_back(drive, version, earlier_names):
     drive.server.sh("cloudgrpc export before-going-back --yes")
     output = drive.server.sh("cloudgrpc upgrade --back --yes")
     assert "LOSE all changes" in output
-    assert "work again" not in output
+    assert "work again" in output
     wait_for_versions(drive, gateway=version, nodes=__version__)
     drive.sign_in()
 
@@ -341,7 +341,6 @@ def test_export_has_all_files_after_upgrade_rollback_reupgrade_and_server_loss(d
     code = make_recovery_code(drive.server)
     upgrade_remote_nodes(drive)
     belongings.add("upgraded")
-    belongings.end_link()
     belongings.check()
 
     dropped = roll_back(drive, version, earlier_names)
@@ -352,6 +351,7 @@ def test_export_has_all_files_after_upgrade_rollback_reupgrade_and_server_loss(d
     restore_dropped_files(drive, *dropped)
     belongings.check()
     belongings.add("upgraded-again")
+    belongings.end_link()
 
     lose_server_and_recover(drive, code)
     belongings.check()

@@ -107,7 +107,8 @@ def test_upgrade_from_0_6_0_can_roll_back_and_upgrade_again(world):
 
     output = server.sh("cloudgrpc upgrade --back --yes")
     assert "uploaded files: 1;" in output
-    assert "keep all payments" in output
+    assert "completed payments: 0" in output
+    assert "disabled links, removed shares and closed accounts will work again" in output
     assert "transferred folders will return to their former owners" in output
     assert "still read-only" not in output
     drive.stored = stored

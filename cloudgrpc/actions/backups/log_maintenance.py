@@ -52,7 +52,7 @@ RECONNECT_GRACE_S = 60.0
 
 
 class LogMaintenance:
-    """Maintains the backups and change log on the nodes. See `LogShipper` for `get_earliest_rollback_time`."""
+    """Maintains the backups and change log on the nodes."""
 
     def __init__(
         self,
@@ -63,7 +63,6 @@ class LogMaintenance:
         settings: Upkeep,
         *,
         timelines: Timelines,
-        get_earliest_rollback_time: Callable[[], int | None],
     ) -> None:
         self._timelines = timelines
         self._db = database
@@ -72,7 +71,6 @@ class LogMaintenance:
         self._nodes = nodes
         self._every_us = int(settings.backup_s * SECOND_US)
         self._settings = settings
-        self._get_earliest_rollback_time = get_earliest_rollback_time
         # The name of the full backup whose log has grown larger than the backup itself.
         self.outgrown_name = ""
         # Hold this lock to prevent merged segments from being deleted.
@@ -152,7 +150,7 @@ class LogMaintenance:
         await self._store.delete(self._store.segments, exclude_protected(is_needless_segment))
         if await self._db.read(abandoned_timelines.list_expired_positions):
             await self._db.run(rollback.expire_timelines)
-        if plan.is_past_grace and await asyncio.to_thread(self._get_earliest_rollback_time) is None:
+        if plan.is_past_grace:
             await self._store.delete(self._store.journals, lambda name, _: name <= series.log.last_name)
 
     def _read_series_and_plan(self) -> tuple[BackupSeries, BackupPruningPlan]:

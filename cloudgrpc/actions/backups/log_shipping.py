@@ -16,10 +16,10 @@ from cloudgrpc.actions.backups import spool
 from cloudgrpc.core.backups.node_backups import BackupManifest
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.errors import CloudError
-from cloudgrpc.meta.backups import change_log, change_marks, journal, node_backups, restore_mode
+from cloudgrpc.meta.backups import change_log, change_marks, node_backups, restore_mode
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Callable
+    from collections.abc import AsyncIterator
 
     from cloudgrpc.actions.backups.backup_store import BackupStore
     from cloudgrpc.actions.backups.timelines import Timelines
@@ -28,7 +28,6 @@ if TYPE_CHECKING:
     from cloudgrpc.core.backups.timelines import LogPoint
     from cloudgrpc.meta.backups.backup import BackupResult
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.nodes.nodes import NodeState
 
 log = logging.getLogger(__name__)
 
@@ -51,8 +50,7 @@ MAX_MARKS = 200_000
 class LogShipper:
     """Ships the change log to the nodes.
 
-    `get_earliest_rollback_time` returns the point in time that `upgrade --back` would restore the server to, or None.
-    It may block. With `is_testing_upgrade`, runs don't send anything, because `upgrade` may still discard the database.
+    With `is_testing_upgrade`, runs don't send anything, because `upgrade` may still discard the database.
     """
 
     def __init__(
@@ -61,7 +59,6 @@ class LogShipper:
         store: BackupStore,
         nodes: NodeRegistry,
         settings: Upkeep,
-        get_earliest_rollback_time: Callable[[], int | None],
         *,
         timelines: Timelines,
         is_testing_upgrade: bool,
@@ -74,7 +71,6 @@ class LogShipper:
         self._nodes = nodes
         self._every_us = int(settings.backup_s * SECOND_US)
         self._settings = settings
-        self._get_earliest_rollback_time = get_earliest_rollback_time
         self._lock = asyncio.Lock()
         self._flush_tasks: set[asyncio.Task[None]] = set()
         # The number of marks left after the last deduplication.
@@ -194,23 +190,9 @@ class LogShipper:
             manifest.writer = point.writer
             manifest.history = point.history
             holders = await self._store.write_copies(self._store.segments, position, manifest, file, ranked)
-        if is_forced or journal.is_changed_by(written.made):
-            await self._write_journal(position, ranked)
         has_advanced = await self._db.run(change_log.advance, written, position, [node.node_id for node in holders])
         log.debug("saved segment %s (%d bytes) to the nodes: %s", position, manifest.size_bytes, written.made.rows)
         return has_advanced
-
-    async def _write_journal(self, name: str, ranked: list[NodeState]) -> None:
-        """While a downgrade to a release that can't read the log is possible, write the journal that it would
-        replay.
-        """
-        since_at = await asyncio.to_thread(self._get_earliest_rollback_time)
-        if since_at is None:
-            return
-        with spool.open_spool(self._store.folder) as file:
-            result = await self._db.read(journal.write, file, __version__, since_at)
-            await self._store.write_copies(self._store.journals, name, await self.build_manifest(result), file, ranked)
-        await self._store.delete(self._store.journals, lambda other_name, _: other_name < name)
 
 
 def _read_backlog() -> tuple[bool, bool, int]:

@@ -246,7 +246,7 @@ class ClusterRecovery:
                     raise
         for timeline in listing.timelines:
             # Ignore an unreadable timeline that has no log segments. Its unreadable backup may be the reason why the
-            # admin restored an older one, and the journal has its payments.
+            # admin restored an older one.
             if timeline.point.position in failures and any(file.is_segment for file in timeline.replayable_files):
                 raise failures[timeline.point.position]
 

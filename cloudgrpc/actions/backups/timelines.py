@@ -214,7 +214,7 @@ class Timelines:
                         await self._replay(timeline, row)
                 except BackupUnreadable as error:
                     # A newer version's log can't be read after a rollback. The rollback copied the payments and
-                    # revocations from that version's database instead, and its journal has them too.
+                    # revocations from that version's database instead.
                     if row is not None and await self._db.read(restore_mode.was_downgraded_since, timeline.made_at):
                         await self._db.run(abandoned_timelines.mark_replayed, row.position, row.restore_name)
                         continue

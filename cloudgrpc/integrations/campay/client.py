@@ -78,8 +78,7 @@ class CampayClient:
     call normally makes one request, or up to four if the token has to be renewed. Cancelling the caller doesn't stop
     the work.
 
-    `on_answer` is called with each request's path and response. `needs_plain_ids` returns whether the server could
-    still roll back to a release that only recognises its payments if their IDs were sent without hyphens.
+    `on_answer` is called with each request's path and response.
 
     Raises: SettingsWrong if the trusted certificates can't be read.
     """
@@ -88,13 +87,11 @@ class CampayClient:
         self,
         settings: Settings,
         on_answer: Callable[[str, CampayResponse], object] = lambda *_: None,
-        needs_plain_ids: Callable[[], bool] = lambda: False,
     ) -> None:
         # Imported lazily: importing requests takes 0.1 s, and a gateway without payments doesn't need it.
         from cloudgrpc.integrations.campay.http import CampayTransport
 
         self.mode = settings.mode
-        self._needs_plain_ids = needs_plain_ids
         # Removed from Campay's error messages before they're shown or logged.
         self._secrets = (settings.password, settings.username)
         self._transport = CampayTransport(settings, on_answer)
@@ -111,8 +108,7 @@ class CampayClient:
         Raises: PhoneWrong, AmountRefused, PaymentRefused, PaymentThrottled or MobileMoneyDown if the customer
         definitely won't be charged; otherwise CollectOutcomeUnknown.
         """
-        # Campay asks for a UUID with hyphens, but an older release wouldn't recognise that ID after a rollback.
-        external_reference = payment_id if self._needs_plain_ids() else payment_ids.to_external_reference(payment_id)
+        external_reference = payment_ids.to_external_reference(payment_id)
         request = {
             "amount": str(amount_xaf),
             "currency": CURRENCY,

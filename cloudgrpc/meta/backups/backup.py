@@ -136,20 +136,6 @@ MOVE_ONLY_TABLES: list[type[Table]] = [
     FolderOffer,
 ]
 
-# Migrations that only change tables in `EXCLUDED_TABLES`, or add columns that a replay ignores. They aren't listed in
-# backup files, so that the previous release can still replay the backups and the change log after `upgrade --back`.
-EXCLUDED_MIGRATIONS = frozenset(
-    {
-        "0022_timelines",
-        "0023_oidc",
-        "0024_holds",
-        "0025_folder_offers",
-        "0026_search_index",
-        "0027_places",
-        "0028_safety_nets",
-    }
-)
-
 
 @dataclass(frozen=True)
 class BackupResult:
@@ -193,7 +179,7 @@ def write_rows(file: BinaryIO, program: str, sections: list[BackupSection], step
     header = BackupHeader(
         cloudgrpc_backup=FORMAT,
         program=program,
-        schema=[step for step in steps if step not in EXCLUDED_MIGRATIONS],
+        schema=steps,
         cluster_id=Cluster.select(Cluster.cluster_id).scalar(),
         made_at=now(),
         engine="postgres" if is_postgres() else "sqlite",

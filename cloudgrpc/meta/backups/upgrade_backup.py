@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 import peewee
 
 from cloudgrpc.core.backups.backup_format import BackupDigestCheck, BackupHeader
+from cloudgrpc.errors import BackupUnreadable
 from cloudgrpc.meta import schema, schema_steps
 from cloudgrpc.meta.backups import (
     backup,
@@ -90,23 +91,20 @@ def roll_back(file: BinaryIO, newer_tables: Collection[str]) -> restoring.Backup
     schema.cluster_id()
     restored = restoring.restore(file, restore_mode.DOWNGRADE_ADMIN)
     change_log.adopt_history(None, restored.made_at)
-    if later:
-        # Replay revocations first, because customers are looked up by email address, which a revocation may change.
-        revocation_replay.replay(later)
-        money_replay.replay(later)
+    # Replay revocations first, because customers are looked up by email address, which a revocation may change.
+    revocation_replay.replay(later)
+    money_replay.replay(later)
     snapshots.add_keys(keys)
     return restored
 
 
-def _read_later_records() -> journal.JournalRecords | None:
-    """Return the database's journal records, or None if the newer schema lacks a column that we need.
-
-    The journal on the nodes has the records too.
-    """
+def _read_later_records() -> journal.JournalRecords:
+    """Return the database's payments and revocations. Raises: BackupUnreadable if it lacks a column that we need."""
     for table in journal.KEY_COLUMNS:
         columns = {column.name for column in DATABASE.obj.get_columns(backup.get_table_name(table))}
         if not columns >= set(backup.get_column_names(table)):
-            return None
+            reason = "this version can't read the later payments and revocations; roll back one release at a time"
+            raise BackupUnreadable(reason=reason)
     return journal.read_database()
 
 

@@ -7,7 +7,6 @@ import contextlib
 import logging
 import os
 import signal
-from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc import __version__, deployment
@@ -75,9 +74,6 @@ log = logging.getLogger(__name__)
 FINAL_FLUSH_TIMEOUT_S = 10.0
 
 SHUTDOWN_GRACE_S = 2.0
-
-# Releases up to this migration require Campay's external reference to equal the payment ID, which has no hyphens.
-LAST_PLAIN_ID_MIGRATION = "0022_timelines"
 
 # The delay between attempts to connect to the database at startup.
 CONNECT_BACKOFF = Backoff(first_s=0.25, max_s=5.0)
@@ -395,9 +391,7 @@ def _build_campay(config: Config) -> CampayClient | None:
     # Importing Campay's HTTP client takes 0.1 s, so only gateways that sell storage import it.
     from cloudgrpc.integrations.campay.client import CampayClient
 
-    # Older releases only recognise payment IDs without hyphens, so send that form while a rollback is possible.
-    needs_plain_ids = partial(upgrade_backups.can_return_to, config, LAST_PLAIN_ID_MIGRATION)
-    return CampayClient(config.campay, needs_plain_ids=needs_plain_ids)
+    return CampayClient(config.campay)
 
 
 async def _print_startup_message(

@@ -18,7 +18,7 @@ from cloudgrpc import __version__
 from cloudgrpc.core.backups.node_backups import retention_s
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.errors import LocalFile, UpgradeBackupFailed
-from cloudgrpc.meta import schema, schema_steps
+from cloudgrpc.meta import schema
 from cloudgrpc.meta.backups import database_reset, recent_backups, upgrade_backup
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.servers.data_folder import UPGRADE_BACKUPS, UPGRADE_TEST_MARKER
@@ -99,27 +99,6 @@ def read_table_names(config: Config) -> list[str]:
     """Return the tables of the version that last migrated the database. Raises: LocalFile."""
     content = private_files.read(config.data_folder / TABLE_NAMES_FILE, is_secret=False) or b""
     return content.decode().split()
-
-
-def find_earliest_rollback_time(config: Config) -> int | None:
-    """Return a timestamp just before the oldest backup that a rollback could restore, if there is one.
-
-    Each file is named after its last migration. A rollback never restores a backup that has the current schema.
-    """
-    try:
-        backups = _list_backups(get_folder(config))
-    except OSError:
-        # This must not stop the change log. If the failure persists, `delete_expired` will report it.
-        return None
-    mtimes_s = [mtime_s for path, mtime_s in backups.items() if path.stem < schema_steps.list_names()[-1]]
-    if not mtimes_s:
-        return None
-    return int((min(mtimes_s) - MAX_WRITE_TIME_S) * SECOND_US)
-
-
-def can_return_to(config: Config, migration: str) -> bool:
-    """Return whether a backup is kept for going back to a release that ends with this migration or an earlier one."""
-    return any(path.stem <= migration for path in get_folder(config).glob("*.backup"))
 
 
 async def delete_expired(database: Database, config: Config) -> None:

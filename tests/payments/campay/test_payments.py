@@ -14,7 +14,6 @@ from cloudgrpc.config import MIB, load
 from cloudgrpc.errors import SettingsWrong
 from cloudgrpc.integrations.campay.webhook import sign_claims
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.servers.data_folder import UPGRADE_BACKUPS
 from cloudgrpc.servers.gateway import payment_sandbox
 from support.clients.every_rpc import admin_key
 from support.clients.grpc_user import CALL_S, rejected
@@ -80,22 +79,11 @@ def test_webhook_alone_grants_storage_exactly_once(
     )
 
 
-@pytest.mark.parametrize(
-    ("backup", "has_hyphens"), [("", True), ("0021_lasting.backup", False), ("0023_later.backup", True)]
-)
-def test_external_reference_is_a_uuid4_that_any_release_we_can_go_back_to_recognises(
-    campay: SandboxServer, shop: AnyCluster, alice: GrpcUser, backup: str, has_hyphens: bool
-) -> None:
-    backups = shop.logs / UPGRADE_BACKUPS
-    backups.mkdir(exist_ok=True)
-    (backups / (backup or "unrelated")).touch()
-    try:
-        payment = alice.buy(PAYS_IMMEDIATELY)
-    finally:
-        (backups / (backup or "unrelated")).unlink()
+def test_external_reference_is_a_uuid4(campay: SandboxServer, shop: AnyCluster, alice: GrpcUser) -> None:
+    payment = alice.buy(PAYS_IMMEDIATELY)
     sent = campay.sandbox.transactions[payment.transaction_ref].external_reference
     assert uuid.UUID(sent).version == 4
-    assert sent == (str(uuid.UUID(payment.payment_id)) if has_hyphens else payment.payment_id)
+    assert sent == str(uuid.UUID(payment.payment_id))
     shop.wait(lambda: read_state(shop, payment.payment_id) == "completed", what="the webhook's effect")
 
 

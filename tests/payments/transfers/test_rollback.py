@@ -2,6 +2,7 @@
 
 import json
 import subprocess
+import sys
 
 import pytest
 
@@ -9,7 +10,7 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json
 from support.clients.seller_phone import NAIROBI, FakeMpesaAccount, forward
 from support.files.media_files import DOUALA, jpeg
-from support.processes.program import ROOT, free_port
+from support.processes.program import ROOT, clean_environment, free_port
 
 pytestmark = pytest.mark.release
 
@@ -53,12 +54,10 @@ def test_rollback_to_0_7_0_keeps_payment_confirmed_by_number_and_holds(make_clus
     cluster.run_round("backups")
     cluster.stop_gateway()
 
-    for path in cluster.data.glob("metadata.sqlite3*"):
-        path.unlink()
+    command = [sys.executable, "-m", "cloudgrpc", "admin", "rollback-database", "--data-dir", cluster.data, "--yes"]
+    subprocess.run(command, cwd=release, env=clean_environment() | {"PYTHONPATH": str(release)}, check=True)
     cluster.checkout = release
     cluster.start_gateway()
-    (backup,) = cluster.data.glob("before-upgrade/*.backup")
-    admin(cluster, "restore", backup, "--yes")
     query = "SELECT state, operator_reference FROM payment"
     cluster.wait(lambda: cluster.rows(query) == [("completed", "ULTABCQZXB")], what="the replayed payment")
     assert cluster.rows("SELECT quota_bytes FROM account") == [(quota_bytes,)]

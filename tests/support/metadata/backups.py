@@ -67,10 +67,8 @@ def back_up(meta: Meta) -> bytes:
 
 
 def journal_records(database: Meta) -> journal.JournalRecords:
-    """Return the records that a journal would contain if it were written now."""
-    file = io.BytesIO()
-    database.read(journal.write, file, "test", since_at=0)
-    return read_records(file)
+    """Return the records that a rollback would read from this database."""
+    return database.read(journal.read_database)
 
 
 def read_records(file: io.BytesIO) -> journal.JournalRecords:

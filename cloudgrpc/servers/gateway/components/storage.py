@@ -81,7 +81,6 @@ class DatabaseComponents:
         # Decides which cluster an empty gateway recovers if nodes from several installations connect.
         self.cluster_choice = ClusterChoice(database, nodes, keys)
         store = BackupStore(nodes, keys, cluster.is_local, config.data_folder)
-        get_earliest_rollback_time = partial(upgrade_backups.find_earliest_rollback_time, config)
         is_testing_upgrade = (config.data_folder / UPGRADE_TEST_MARKER).exists()
         # Detects an outdated database by comparing it with the change log on the nodes.
         self.timelines = Timelines(database, store, nodes, shared.restore_mode, config.upkeep, keys=keys)
@@ -99,7 +98,6 @@ class DatabaseComponents:
             store,
             nodes,
             config.upkeep,
-            get_earliest_rollback_time,
             timelines=self.timelines,
             is_testing_upgrade=is_testing_upgrade,
         )
@@ -112,7 +110,6 @@ class DatabaseComponents:
             nodes,
             config.upkeep,
             timelines=self.timelines,
-            get_earliest_rollback_time=get_earliest_rollback_time,
         )
         registry.add({"backup copies": MaintenanceTask(self.log_maintenance.run_once)})
         self.backup_scrubber = BackupScrubber(store, nodes, keys, on_loss=self.log_maintenance.compare_soon)
