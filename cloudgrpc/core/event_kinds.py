@@ -338,7 +338,7 @@ class FolderTransferred(FolderOfferEvent, SizeEvent):
 class FolderReceived(FolderOfferEvent, SizeEvent):
     code = "folder.transferred/received"
     words = "ownership of {path} was transferred from {email}"
-    # The folder in the former owner's drive. See `meta.sharing.past_transfers`.
+    # The folder in the former owner's drive.
     original_id: str = ""
     original_parent_id: str = ""
     original_name: str = ""

@@ -36,7 +36,7 @@ from cloudgrpc.meta.models import ROWS_PER_STEP, limit_condition
 from cloudgrpc.meta.payments.incoming import reversals, transactions
 from cloudgrpc.meta.payments.models import Countdown, Payment, Plan
 from cloudgrpc.meta.search import index_rows
-from cloudgrpc.meta.sharing import contacts, share_names
+from cloudgrpc.meta.sharing import contacts, past_transfers, share_names
 from cloudgrpc.meta.sharing.models import Share
 from cloudgrpc.meta.transfers import uploads
 from cloudgrpc.meta.transfers.models import Original, Upload
@@ -117,6 +117,7 @@ def erase(account: Account, **cause: Unpack[events.EventCause]) -> None:
     Share.delete().where(Share.email == account.email).execute()
     share_names.release_all(account.email)
     contacts.delete_for_account(account.email)
+    past_transfers.erase_locations(account_id)
     takedowns.transfer_reports(account_id)
     # Clearing the key makes all of the account's encrypted content unreadable, wherever copies of it remain.
     Account.update(

@@ -17,7 +17,7 @@ from cloudgrpc.meta.backups import money_replay, revocations
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import actors, changes, tree
 from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.photos import hidden_filter
+from cloudgrpc.meta.photos import hidden_filter, received_photos
 from cloudgrpc.meta.transfers import upload_commit
 
 if TYPE_CHECKING:
@@ -94,11 +94,18 @@ def commit(
     _copy_marks(result.file_id, original._replace(is_hidden=True) if current and current.is_hidden else original)
     if origin.is_foreign:
         Version.update(is_foreign=True).where(Version.version_id == version_id).execute()
+    if origin.is_hidden_on_arrival and original.is_hidden and not _is_hidden_by_owner(original.entry_id):
+        Version.update(is_hidden_on_arrival=True).where(Version.version_id == version_id).execute()
     if origin.made_by != file.owner.email:
         # Don't bring back the address of an author whose account has been erased.
         made_by = origin.made_by if Account.get_or_none(Account.email == origin.made_by) else ""
         Version.update(made_by=made_by).where(Version.version_id == version_id).execute()
     return result
+
+
+def _is_hidden_by_owner(entry_id: str) -> bool:
+    is_by_owner = Entry.is_hidden & ~received_photos.is_hidden_on_arrival()
+    return Entry.select().where(Entry.entry_id == entry_id, is_by_owner).exists()
 
 
 def _copy_marks(entry_id: str, original: PathPart) -> None:

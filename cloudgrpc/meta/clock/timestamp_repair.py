@@ -51,7 +51,7 @@ These columns are only used for display, sorting and searching:
     Account.created_at, Account.last_login_at, AdminKey.created_at, Album.created_at, Cluster.created_at,
     Entry.created_at, Entry.modified_at, Invitation.created_at, Invite.created_at, Media.taken_at, Payment.refunded_at,
     RemovedNode.removed_at, Session.created_at, Session.last_used_at, Voucher.created_at, Upload.created_at,
-    Report.reported_at, FolderOffer.created_at,
+    Report.reported_at, FolderOffer.created_at, FolderTransfer.transferred_at,
     ListedNotice.created_at, Media.changed_at, Passkey.created_at, Passkey.last_used_at, SideFile.taken_at,
     OidcLink.created_at, OidcLink.last_used_at
 """

@@ -38,6 +38,9 @@ DELETED = """
     SELECT entry_id, deleted_at FROM deleted
 """
 
+# Backups up to 0.9.0 lack this column, and mark a visitor's version with `is_foreign` instead.
+IS_HIDDEN_ON_ARRIVAL = "IFNULL(is_hidden_on_arrival, is_foreign AND made_by = '' AND mode IS NULL AND link_target = '')"
+
 
 class PathPart(NamedTuple):
     entry_id: str
@@ -50,6 +53,7 @@ class VersionOrigin(NamedTuple):
     mime_type: str
     made_by: str
     is_foreign: bool
+    is_hidden_on_arrival: bool
 
 
 @dataclass(frozen=True)
@@ -85,7 +89,7 @@ class TimelineSnapshot(ExportSnapshot):
     columns: ClassVar = {
         "account": f"{COLUMNS['account']}, disabled_at, disabled_reason",
         "entry": f"{COLUMNS['entry']}, is_foreign, trashed_at, purged_at",
-        "version": f"{COLUMNS['version']}, mime_type, made_by, is_foreign",
+        "version": f"{COLUMNS['version']}, mime_type, made_by, is_foreign, is_hidden_on_arrival",
         "extent": COLUMNS["extent"],
         "chunk": COLUMNS["chunk"],
         "copy": "chunk_id, state",
@@ -152,9 +156,9 @@ class TimelineSnapshot(ExportSnapshot):
         return [digest for (digest,) in self._db.execute(query, [file.owner.account_id, file.entry.size_bytes])]
 
     def get_origin(self, version_id: str) -> VersionOrigin:
-        query = "SELECT mime_type, made_by, is_foreign FROM version WHERE version_id = ?"
-        mime_type, made_by, is_foreign = self._db.execute(query, [version_id]).fetchone()
-        return VersionOrigin(mime_type, made_by or "", bool(is_foreign))
+        query = f"SELECT mime_type, made_by, is_foreign, {IS_HIDDEN_ON_ARRIVAL} FROM version WHERE version_id = ?"
+        mime_type, made_by, is_foreign, is_hidden_on_arrival = self._db.execute(query, [version_id]).fetchone()
+        return VersionOrigin(mime_type, made_by or "", bool(is_foreign), bool(is_hidden_on_arrival))
 
     def describe_entry(self, entry: StoredEntry) -> PathPart:
         """Describe an entry. A `.nomedia` file becomes a mark on its folder, because it may not be recovered."""

@@ -175,9 +175,12 @@ class Version(Table):
     # The target of a symbolic link, which is also its content. Empty for other files.
     link_target = TextField(default="")
 
-    # Whether someone other than the owner set `mode` or `link_target`. If so, clients must not trust them. For a
-    # visitor's version with neither, see `photos.received_photos`.
+    # Whether someone other than the owner set `mode` or `link_target`. If so, clients must not trust them. Without
+    # either, it only means that the version came from someone else.
     is_foreign = BooleanField(default=False)
+
+    # Whether a file request hid the entry when this version arrived. See `photos.received_photos`.
+    is_hidden_on_arrival = BooleanField(default=False)
 
     # The account or access key that reported the digest of a direct upload. Cleared once the gateway has computed the
     # digest itself.

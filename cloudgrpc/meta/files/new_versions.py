@@ -69,6 +69,7 @@ def add_uploaded(
     mode: int | None,
     link_target: str,
     is_foreign: bool,
+    is_hidden_on_arrival: bool,
     claimed_by: str,
     checksums: str,
     is_extra: bool,
@@ -176,16 +177,16 @@ def _build_version_values(
         Version.made_by: made_by,
         Version.wrapped_key: copy.c.wrapped_key,
         Version.is_foreign: Version.is_foreign | is_foreign,
+        Version.is_hidden_on_arrival: Value(False),
         Version.is_extra: Value(False),
     }
 
 
 def _build_transfer_values() -> dict[Any, Any]:
     """Return the column values in which a transferred file differs from a copy."""
-    # Without a mode or link target, `is_foreign` has another meaning. See `photos.received_photos`.
-    has_attributes = Version.mode.is_null(False) | (Version.link_target != "")
-    kept = _keep_values([Entry.modified_at, Version.made_by, Version.created_at, Media.changed_at])
-    return kept | {Version.is_foreign: Version.is_foreign | has_attributes}
+    return _keep_values(
+        [Entry.modified_at, Version.made_by, Version.created_at, Version.is_hidden_on_arrival, Media.changed_at]
+    )
 
 
 def _keep_values(columns: Sequence[Any]) -> dict[Any, Any]:

@@ -1,13 +1,12 @@
 """Keep the photos sent to a file request out of the timeline, but not out of Recent and searches.
 
-Such a photo is marked as hidden like any other. A visitor's version starts with `is_foreign` set, and we clear that
-flag when the owner sets the mark themselves. The flag means nothing else on a version without a mode, and unlike a new
-column, it lets 0.6.0 still replay the change log.
+Such a photo is marked as hidden like any other, and its version has `is_hidden_on_arrival` set until the owner hides or
+shows it themselves. A later version or a copy doesn't inherit that flag, so it's hidden everywhere.
 """
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from peewee import SQL, Expression, fn
 
@@ -21,22 +20,18 @@ if TYPE_CHECKING:
 def hide_on_arrival(file_id: str) -> None:
     """Hide a file that a visitor has just uploaded, if it's a photo or video."""
     is_photo = fn.EXISTS(Media.select(Media.version).where(Media.version == Entry.version_id, Media.kind != "pdf"))
-    Entry.update(is_hidden=True).where(Entry.entry_id == file_id, is_photo).execute()
+    if Entry.update(is_hidden=True).where(Entry.entry_id == file_id, is_photo).execute():
+        Version.update(is_hidden_on_arrival=True).where(Version.entry == file_id).execute()
 
 
 def record_owners_choice(entry_ids: Sequence[str]) -> None:
     """Record that the owner has hidden or shown these entries, so that their marks now count everywhere."""
-    is_flagged = Version.is_foreign & _can_be_flagged(Version)
-    Version.update(is_foreign=False).where(Version.entry.in_(entry_ids), is_flagged).execute()
+    change = Version.update(is_hidden_on_arrival=False)
+    change.where(Version.entry.in_(entry_ids), Version.is_hidden_on_arrival).execute()
 
 
 def is_hidden_on_arrival() -> Expression:
     """Return the condition that `Entry` was hidden by a file request, rather than by its owner."""
     version = Version.alias("received")
-    flagged = version.select(version.is_foreign).where(version.version_id == Entry.version_id, _can_be_flagged(version))
+    flagged = version.select(version.is_hidden_on_arrival).where(version.version_id == Entry.version_id)
     return fn.COALESCE(Entry.is_hidden, SQL("FALSE")) & fn.COALESCE(flagged, SQL("FALSE"))
-
-
-def _can_be_flagged(version: Any) -> Any:
-    # The concatenation stops the database from using the author index.
-    return (version.made_by.concat("") == "") & version.mode.is_null() & (version.link_target == "")

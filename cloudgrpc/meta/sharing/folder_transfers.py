@@ -41,7 +41,7 @@ from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.links.models import Link
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.photos import hidden_filter
-from cloudgrpc.meta.sharing import folder_offers, folder_transfer_plans, share_names, transferred_access
+from cloudgrpc.meta.sharing import folder_offers, folder_transfer_plans, past_transfers, share_names, transferred_access
 from cloudgrpc.meta.sharing.models import FolderOffer, Share
 from cloudgrpc.meta.webdav import properties
 
@@ -215,6 +215,7 @@ def _copy_marks(copy: FolderCopy, copy_ids: Mapping[str, str]) -> None:
 def _record(proposal: ProposedTransfer, folder: AccessibleEntry, draft: Draft) -> None:
     """Record the transfer in both drives, and notify the former owner."""
     original = proposal.folder
+    past_transfers.record(original, folder)
     former_email = proposal.owner.email
     new_email = proposal.recipient.email
     transfer_event = kinds.FolderTransferred(

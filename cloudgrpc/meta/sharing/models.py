@@ -1,4 +1,4 @@
-"""Database tables for shares, share names, recipient consent and folder offers."""
+"""Database tables for shares, share names, recipient consent, and folder offers and transfers."""
 
 from __future__ import annotations
 
@@ -140,6 +140,30 @@ class FolderOffer(Table):
 
     class Meta:
         table_name = "folder_offer"
+
+
+class FolderTransfer(Table):
+    """A completed transfer of a folder's ownership. See `past_transfers`.
+
+    It has no foreign keys, because a bookmark may lead through folders and accounts that no longer exist.
+    """
+
+    # The folder in the new owner's drive.
+    folder_id = TextField(primary_key=True)
+    new_owner_id = TextField()
+    former_owner_id = TextField(index=True)
+
+    # The folder in the former owner's drive. It can be restored from the trash and transferred again.
+    original_id = TextField(index=True)
+
+    # Where the original was. Both are "" once the former owner's account has been erased.
+    original_parent_id = TextField(index=True)
+    original_name = TextField()
+
+    transferred_at = BigIntegerField()
+
+    class Meta:
+        table_name = "folder_transfer"
 
 
 def is_unexpired(until_at: Field[Any], moment: int) -> Expression:

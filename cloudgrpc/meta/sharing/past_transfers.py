@@ -1,46 +1,55 @@
 """Connect a transferred folder's old location with its new one.
 
-The record of a transfer is the new owner's `FolderReceived` event, which outlives the original folder and its owner's
-account. It's only used to tell people where to look: no request is ever forwarded, and it grants no access.
+The record of a transfer outlives its events, the original folder and its owner's account. It's only used to tell people
+where to look: no request is ever forwarded, and it grants no access.
 """
 
 from __future__ import annotations
 
-import json
-from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.accounts.notifications import OwnFolderTransferred
-from cloudgrpc.core.event_kinds import FolderTransferred
+from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.errors import Missing
 from cloudgrpc.meta.accounts import notifications
 from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.events.models import Event
+from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.models import Entry
+from cloudgrpc.meta.sharing.models import FolderTransfer
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+
+    from peewee import ColumnBase
 
     from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
 
 # The most transfers in a row that a bookmark is followed through.
 MAX_FOLLOWED = 10
 
-# The events in both drives have this kind.
-_IS_TRANSFER = Event.kind == FolderTransferred.code
+# After this long, a new folder at a transferred one's old location is no longer taken for unsynced changes.
+UNSYNCED_WINDOW_US = 365 * DAY_US
 
 
-@dataclass(frozen=True)
-class PastTransfer:
-    original_id: str
-    original_parent_id: str
-    original_name: str
-    folder_id: str
-    # "" if that account has been erased.
-    new_owner_email: str
+def record(original: AccessibleEntry, folder: AccessibleEntry) -> None:
+    """Record that `original` has become `folder` in another drive."""
+    FolderTransfer.insert(
+        folder_id=folder.entry_id,
+        new_owner_id=folder.owner_id,
+        former_owner_id=original.owner_id,
+        original_id=original.entry_id,
+        original_parent_id=original.parent_id or "",
+        original_name=original.name,
+        transferred_at=now(),
+    ).execute()
+
+
+def erase_locations(account_id: str) -> None:
+    """Forget the names and locations that folders had in an erased account. Bookmarks of their IDs keep working."""
+    change = FolderTransfer.update(original_parent_id="", original_name="")
+    change.where(FolderTransfer.former_owner_id == account_id).execute()
 
 
 def find_new_folder(principal: Principal, folder_id: str, names: Sequence[str]) -> AccessibleEntry | None:
@@ -70,20 +79,19 @@ def report_if_recreated(parent: AccessibleEntry, name: str, folder_id: str) -> N
     An app does this to upload the changes that it hadn't synced before the transfer.
     """
     transfer = _find_by_place(parent.entry_id, name)
-    if transfer and transfer.new_owner_email:
+    if transfer is None or transfer.transferred_at < now() - UNSYNCED_WINDOW_US:
+        return
+    if new_owner := Account.get_or_none(Account.account_id == transfer.new_owner_id, Account.root_id != ""):
         path = tree.get_owner_path(folder_id)
-        notification = OwnFolderTransferred(name=name, owner=transfer.new_owner_email, unsynced_path=path)
+        notification = OwnFolderTransferred(name=name, owner=new_owner.email, unsynced_path=path)
         notifications.add(parent.owner_email, notification)
 
 
 def list_recreated_ids(owner_id: str) -> set[str]:
     """Return the non-empty folders in a drive that have taken the place of a transferred one."""
-    is_given_away = _IS_TRANSFER & (Event.code == FolderTransferred.code)
+    is_recent = FolderTransfer.transferred_at >= now() - UNSYNCED_WINDOW_US
     folder_ids = set()
-    for (details,) in rows(Event.select(Event.details).where(is_given_away, Event.account_id == owner_id)):
-        transfer = _find_by_original(json.loads(details).get("entry_id", ""))
-        if transfer is None:
-            continue
+    for transfer in _list_newest_first((FolderTransfer.former_owner_id == owner_id) & is_recent):
         entry = tree.find_live_child(transfer.original_parent_id, transfer.original_name)
         if entry is None or entry.entry_id == transfer.original_id:
             continue
@@ -116,26 +124,15 @@ def _follow(entry_id: str, missing_names: Sequence[str]) -> tuple[str, Sequence[
     return transfer.folder_id, names
 
 
-def _find_by_original(entry_id: str) -> PastTransfer | None:
-    return next(iter(_list_with_fact("original_id", entry_id)), None)
+def _find_by_original(entry_id: str) -> FolderTransfer | None:
+    return next(iter(_list_newest_first(FolderTransfer.original_id == entry_id)), None)
 
 
-def _find_by_place(parent_id: str, name: str) -> PastTransfer | None:
-    transfers = _list_with_fact("original_parent_id", parent_id)
+def _find_by_place(parent_id: str, name: str) -> FolderTransfer | None:
+    transfers = _list_newest_first(FolderTransfer.original_parent_id == parent_id)
     return next((transfer for transfer in transfers if name_key(transfer.original_name) == name_key(name)), None)
 
 
-def _list_with_fact(fact: str, entry_id: str) -> list[PastTransfer]:
-    """Return the matching transfers, newest first. Transfers are rare, so the index of event kinds is enough."""
-    if not entry_id:
-        return []
-    owner_email = Account.select(Account.email).where(Account.account_id == Event.account_id)
-    query = Event.select(Event.event_id, Event.details, owner_email)
-    query = query.where(_IS_TRANSFER, Event.details.contains(entry_id))
-    transfers = []
-    for _, details, email in sorted(rows(query), reverse=True):
-        facts = json.loads(details)
-        if facts.get(fact) == entry_id:
-            original = facts["original_id"], facts["original_parent_id"], facts["original_name"]
-            transfers.append(PastTransfer(*original, folder_id=facts["entry_id"], new_owner_email=email or ""))
-    return transfers
+def _list_newest_first(condition: ColumnBase) -> list[FolderTransfer]:
+    transfers = FolderTransfer.select().where(condition)
+    return sorted(transfers, key=lambda transfer: transfer.transferred_at, reverse=True)

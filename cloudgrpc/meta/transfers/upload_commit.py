@@ -548,6 +548,7 @@ def _add_version(checked: _CheckedUpload, committed_at: int) -> tuple[str, int]:
         creation_s=upload.creation_s,
         mode=mode,
         is_foreign=is_mode_set_by_non_owner,
+        is_hidden_on_arrival=False,
         link_target=upload.link_target,
         wrapped_key=upload.wrapped_key,
         # Extra versions are previous ones that are kept beyond the version limit.
