@@ -15,6 +15,7 @@ from cloudgrpc.meta.export.snapshot import open_snapshot
 from cloudgrpc.meta.export.timeline_files import PathPart, TimelineSnapshot, iter_missing
 from cloudgrpc.meta.files import changes
 from cloudgrpc.meta.links import takedowns
+from cloudgrpc.meta.photos import hidden_photos
 from cloudgrpc.meta.transfers import upload_commit
 from support.metadata.backups import back_up
 from support.metadata.meta_database import KEEP, LIMITS, visitor
@@ -138,6 +139,19 @@ def test_file_and_folder_hidden_after_timelines_split_are_recovered_hidden(datab
     database.run(recovered_files.create_folder, alice, alice.root_id, folder, LIMITS)
     hidden = {name for (name,) in database.rows("SELECT name FROM entry WHERE is_hidden")}
     assert hidden == {"photo", "folder", "recovered", "recovered folder"}
+
+
+@pytest.mark.parametrize("is_hidden_by_owner", [False, True])
+def test_recovered_photo_from_file_request_keeps_mark_unless_owner_hid_it_since(database, alice, is_hidden_by_owner):
+    file_id = store(database, alice, "photo")
+    database.sql("UPDATE entry SET is_hidden = TRUE WHERE name = 'photo'")
+    database.sql("UPDATE version SET is_hidden_on_arrival = TRUE")
+    timeline = back_up(database)
+    if is_hidden_by_owner:
+        database.run(hidden_photos.set_hidden, alice, [file_id], is_hidden=True)
+    copy_id = recover(database, alice, timeline)
+    query = f"SELECT is_hidden_on_arrival FROM version WHERE entry_id = '{copy_id}'"
+    assert database.rows(query) == [(not is_hidden_by_owner,)]
 
 
 @pytest.mark.parametrize("is_erased", [False, True])

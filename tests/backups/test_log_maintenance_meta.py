@@ -48,9 +48,7 @@ class BackupGateway:
         mode = RestoreMode(db, sells=False, settings=settings)
         self.store = BackupStore(registry, get_keys, lambda _: False, folder)
         timelines = Timelines(db, self.store, registry, mode, settings, keys=get_keys)
-        self.shipper = LogShipper(
-            db, self.store, registry, settings, lambda: None, timelines=timelines, is_testing_upgrade=False
-        )
+        self.shipper = LogShipper(db, self.store, registry, settings, timelines=timelines, is_testing_upgrade=False)
         self.maintenance = LogMaintenance(
             db,
             self.store,

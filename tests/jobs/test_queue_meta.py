@@ -282,6 +282,22 @@ def test_daily_sms_limit_is_shared_round_robin_and_separate_from_email_budget(da
     assert warnings(database) == ["Some background jobs were aborted in the last 24 hours: 1 sms (expired)."]
 
 
+def test_unknown_notification_is_skipped_and_holds_up_no_email_or_sms(database):
+    create_sms_customer(database)
+    for table in ("notice", "listed_notice"):
+        database.sql(f"UPDATE {table} SET kind = 'from_a_newer_release'")
+    other = create_sms_customer(database)
+
+    # Every call either takes a message or drops one, so these are enough to empty both queues.
+    emails = [database.run(notifications.take_next, 1, None, UTC) for _ in range(6)]
+    messages = [database.run(sms.take_next, 3, UTC) for _ in range(6)]
+    assert {digest.email for digest in emails if digest} == {other.email}
+    assert [message.account_id for message in messages if message] == [other.account_id]
+    assert not database.read(notifications.is_any_due)
+    assert not database.read(sms.is_any_due)
+    assert warnings(database) == []
+
+
 def test_sms_does_not_expire_while_clock_is_unconfirmed(database):
     create_sms_customer(database)
     database.age("listed_notice", "created_at", 3 * DAY_US)

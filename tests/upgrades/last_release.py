@@ -329,10 +329,23 @@ class Office:
         self.anna.call("AuthService/EndAccessKey", keyId="tablet")
         self._devices = {"phone"}
 
-    def transfer_project(self):
-        folder_id = self.anna.find_id(PROJECT)
+    def _transfer_to_bob(self, folder_id):
         offer = self.anna.call("SharingService/OfferFolder", folderId=folder_id, recipientEmail=self.bob.email)["offer"]
         self.bob.call("SharingService/AnswerFolderOffer", offerId=offer["offerId"], answer="accept")
+
+    def transfer_archive(self):
+        """Give Bob an empty folder, and return its former ID."""
+        folder_id = self.anna.call("FileService/CreateFolder", folderName="Archive")["folderId"]
+        self.anna.share("Archive", self.bob, "write")
+        self._transfer_to_bob(folder_id)
+        return folder_id
+
+    def check_bookmark(self, former_id, path):
+        bookmark = self.bob.call("SharingService/FindTransferredFolder", folderId=former_id, path="/")
+        assert bookmark.get("ownPath") == path, bookmark
+
+    def transfer_project(self):
+        self._transfer_to_bob(self.anna.find_id(PROJECT))
         self.bob.files["Project/budget.txt"] = self.anna.files.pop(f"{PROJECT}/budget.txt")
 
     def list_readers(self, owner, folder):
@@ -375,9 +388,11 @@ def run_scenario(server):
     office.check("0.9.0")
     assert office.list_readers(office.anna, PROJECT) == ["anna", "bob", "carol", "dave", "link"]
     project_id = office.anna.find_id(PROJECT)
+    archive_id = office.transfer_archive()
 
     server.upgrade()
     office.check(__version__)
+    office.check_bookmark(archive_id, "/Archive")
     office.use_backup_key()
     office.change_access_and_pay()
     lost_files = _roll_back(server, office)
@@ -390,8 +405,8 @@ def run_scenario(server):
     _repair_recording(server, office)
     _lose_and_recover(server, office, code)
     office.wait_for_search()
-    bookmark = office.bob.call("SharingService/FindTransferredFolder", folderId=project_id, path="/")
-    assert bookmark.get("ownPath") == "/Project", bookmark
+    office.check_bookmark(project_id, "/Project")
+    office.check_bookmark(archive_id, "/Archive")
 
     _wait_for_change_log(server)
     files = {f"{person.email}/{path}": content for person in office.people for path, content in person.files.items()}

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import subprocess
-import sys
 from dataclasses import replace
 
 import pytest
@@ -16,9 +15,8 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin
 from support.clients.grpc_user import CALL_S, rejected
 from support.clusters.node_backups import reopen
-from support.processes.environment import clean_environment
 from support.processes.program import ROOT, free_port
-from support.releases.earlier_releases import check_out
+from support.releases.earlier_releases import check_out, roll_back_database
 from support.releases.executable import RELEASE_0_4_0, RELEASE_0_5_0, RELEASE_0_6_0, RELEASE_0_7_0
 from support.releases.next_version import NEXT_STEP, add_next_migration, copy_source
 from upgrades.saved_archives import unpack
@@ -111,8 +109,7 @@ def test_rollback_to_0_7_0_replays_signed_out_device(make_cluster, next_version,
     cluster.stop_gateway()
     (revocation,) = cluster.rows("SELECT kind, subject FROM revocation")
 
-    command = [sys.executable, "-m", "cloudgrpc", "admin", "rollback-database", "--data-dir", cluster.data, "--yes"]
-    subprocess.run(command, cwd=released, env=clean_environment() | {"PYTHONPATH": str(released)}, check=True)
+    roll_back_database(cluster, released)
     assert cluster.rows("SELECT kind, subject FROM revocation") == [revocation]
     switch_gateway(cluster, released)
     reopen(cluster)
@@ -152,6 +149,11 @@ def test_earlier_release_restores_backup_made_before_migration(release, make_clu
     assert run_offline(cluster, "reset-database", "--force") == 0
     switch_gateway(cluster, earlier)
     admin(cluster, "restore", backup, "--yes")
-    reopen(cluster)
+    if release == RELEASE_0_6_0:
+        # It can't read the newer change log.
+        cluster.wait(lambda: cluster.rows("SELECT 1 FROM node WHERE inventory_at IS NOT NULL"), what="the comparison")
+        admin(cluster, "reconcile", "--open", "--force", "--yes")
+    else:
+        reopen(cluster)
     alice = cluster.login(ALICE)
     assert (alice.names(), alice.download(file_id)) == ([], b"kept")

@@ -162,7 +162,7 @@ class FolderTransferNotification(Notification):
 class OwnFolderTransferred(FolderTransferNotification):
     """Sent after the transfer, and again with `unsynced_path` if a computer then uploads changes to the old location.
 
-    Both use one code, because 0.8.0 can't list a notification of an unknown kind after a rollback.
+    Both cases were released under one code.
     """
 
     code = "own_folder_transferred"
@@ -470,7 +470,7 @@ class PasskeyAddedNotification(Notification):
 class OidcLinkedNotification(Notification):
     """An identity was linked, or it created an account whose owner has now signed in with a code.
 
-    The two cases share a code because 0.7.0 can't read an unknown one after a rollback.
+    Both cases were released under one code.
     """
 
     code = "oidc_linked"

@@ -224,12 +224,15 @@ def _build_content(notice: notifications.Notification, priority: EmailPriority) 
 
 
 def _drop_unsendable(rows: list[Notice]) -> bool:
-    """Delete an email's notifications that are muted or too old to be useful. Return whether there were any."""
+    """Delete an email's notifications that are unknown, muted or too old. Return whether there were any."""
     email = rows[0].email
     kind = rows[0].kind
-    topic = notifications.NOTIFICATION_TYPES[kind].topic
-    max_age_us = notifications.NOTIFICATION_TYPES[kind].give_up_days * DAY_US
-    if topic and is_muted(topic.subscription_key(email)):
+    notification_type = notifications.NOTIFICATION_TYPES.get(kind, notifications.Notification)
+    topic = notification_type.topic
+    max_age_us = notification_type.give_up_days * DAY_US
+    # A newer release may have queued a kind that this one can't write. It mustn't hold up the other emails.
+    is_unknown = kind not in notifications.NOTIFICATION_TYPES
+    if is_unknown or (topic and is_muted(topic.subscription_key(email))):
         dropped = rows
     else:
         oldest_at = confirmed_now() - max_age_us

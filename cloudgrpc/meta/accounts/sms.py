@@ -78,7 +78,10 @@ def take_next(limit_per_day: int, default_zone: tzinfo, after_account_id: str = 
     account_id, _, number = attempt.subject.partition(" ")
     listed = ListedNotice.get_or_none(ListedNotice.account == account_id, ListedNotice.number == int(number))
     sealed_phone = get_paid_phone(account_id)
-    if listed is None or listed.is_read or not sealed_phone or not listed.account.wants_sms:
+    if listed is None or listed.kind not in notifications.NOTIFICATION_TYPES:
+        queue.remove(SMS, attempt.subject)
+        return None
+    if listed.is_read or not sealed_phone or not listed.account.wants_sms:
         queue.remove(SMS, attempt.subject)
         return None
     if listed.created_at < confirmed_now() - GIVE_UP_US:

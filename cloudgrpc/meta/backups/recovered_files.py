@@ -62,7 +62,6 @@ def create_top_folder(owner: Actor, operator: str, limits: DriveLimits) -> str:
     name = find_free_name(FOLDER_NAME, is_taken) if is_taken(FOLDER_NAME) else FOLDER_NAME
     folder = changes.make_folder(owner, owner.root_id, name, limits)
     events.record(kinds.ImportStarted(name=name), account_id=owner.account_id, operator=operator)
-    # An announcement rather than a new kind of notification, which 0.7.0 couldn't send after a rollback.
     texts = {language: _describe_folder(Locale(language), name) for language in {"en", "fr", account.language or "en"}}
     announcement = EssentialAnnouncement(text_en=texts.pop("en"), text_fr=texts.pop("fr"), translations=texts)
     if account.disabled_at is None:

@@ -72,7 +72,7 @@ def replay(records: JournalRecords, *, unseen_after_at: int = 0) -> None:
     changed = Counter[str]()
     try:
         for row in sorted(records.rows[Revocation].values(), key=_sort_key):
-            kind = RevocationKind(row["kind"])
+            kind = _read_kind(row)
             subject = row["subject"]
             local_at = revocations.get_recorded_at(kind, subject)
             if row["recorded_at"] > max(oldest_at, local_at):
@@ -106,6 +106,14 @@ def count_replayed(backup_made_at: int) -> dict[str, int]:
     for event in Event.select().where(Event.kind == kinds.RevocationsReplayed.code, Event.at > backup_made_at):
         total.update(json.loads(event.details)["by_kind"])
     return dict(total)
+
+
+def _read_kind(revocation: Row) -> RevocationKind:
+    """Return a revocation's kind. Raises: BackupUnreadable, because skipping an unknown one would restore access."""
+    try:
+        return RevocationKind(revocation["kind"])
+    except ValueError as error:
+        raise BackupUnreadable(reason="it contains a revocation that this version doesn't recognise") from error
 
 
 def _sort_key(revocation: Row) -> tuple[bool, int]:

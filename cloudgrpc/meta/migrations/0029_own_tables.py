@@ -22,7 +22,9 @@ MARK_RECEIVED_PHOTOS = """UPDATE version SET is_hidden_on_arrival = TRUE
         AND entry_id IN (SELECT entry_id FROM entry WHERE is_hidden)"""
 
 TRANSFER_EVENTS = "SELECT code, account_id, at, details FROM event WHERE kind = 'folder.transferred'"
-EXISTING_ACCOUNT = "SELECT 1 FROM account WHERE account_id = {0} AND root_id <> ''"
+# A busy drive's events are trimmed early, so the former owner is also looked up through the original's parent.
+FORMER_OWNER = """SELECT account_id FROM account WHERE root_id <> ''
+    AND (account_id = {0} OR account_id IN (SELECT account_id FROM entry WHERE entry_id = {0}))"""
 ADD_TRANSFER = """INSERT INTO folder_transfer
     (folder_id, new_owner_id, former_owner_id, original_id, original_parent_id, original_name, transferred_at)
     VALUES ({0}, {0}, {0}, {0}, {0}, {0}, {0}) ON CONFLICT DO NOTHING"""
@@ -51,9 +53,11 @@ def copy_transfers(db: Database) -> None:
         # Only the new owner's event names the original, and only since 0.9.0.
         if not (original_id := facts.get("original_id")):
             continue
-        former_owner_id = former_owner_ids.get(original_id, "")
-        account = db.execute_sql(EXISTING_ACCOUNT.format(db.param), [former_owner_id])  # type: ignore[no-untyped-call]
+        parent_id = facts["original_parent_id"]
+        clues = [former_owner_ids.get(original_id, ""), parent_id]
+        owners = db.execute_sql(FORMER_OWNER.format(db.param), clues).fetchall()  # type: ignore[no-untyped-call]
+        former_owner_id = owners[0][0] if owners else ""
         # The location in an erased account's drive isn't kept.
-        place = (facts["original_parent_id"], facts["original_name"]) if account.fetchall() else ("", "")
+        place = (parent_id, facts["original_name"]) if former_owner_id else ("", "")
         row = [facts["entry_id"], new_owner_id, former_owner_id, original_id, *place, at]
         db.execute_sql(ADD_TRANSFER.format(db.param), row)  # type: ignore[no-untyped-call]

@@ -25,5 +25,5 @@ def notify_owner(principal: Principal, source: AccessibleEntry, target_id: str) 
     target = tree.resolve_entry(principal, target_id)
     if target.owner_id == source.owner_id and not subtract(readers.list_grants(source), readers.list_grants(target)):
         return
-    # Not sent by email: after a rollback, 0.7.0 would stop at a queued email of an unknown kind. Its list skips them.
+    # This only goes to the owner's list, without an email.
     notification_lists.add(source.owner_email, MovedOutOfShare(member=principal.email, path=source.owner_path))

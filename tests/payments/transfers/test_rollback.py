@@ -2,7 +2,6 @@
 
 import json
 import subprocess
-import sys
 
 import pytest
 
@@ -10,7 +9,8 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json
 from support.clients.seller_phone import NAIROBI, FakeMpesaAccount, forward
 from support.files.media_files import DOUALA, jpeg
-from support.processes.program import ROOT, clean_environment, free_port
+from support.processes.program import ROOT, free_port
+from support.releases.earlier_releases import roll_back_database
 
 pytestmark = pytest.mark.release
 
@@ -33,7 +33,7 @@ def test_rollback_to_0_7_0_keeps_payment_confirmed_by_number_and_holds(make_clus
     cluster.checkout = ROOT
     cluster.start_gateway()
 
-    # The replay has to get past a column that 0.7.0 doesn't have.
+    # The rollback has to get past a column that 0.7.0 doesn't have.
     jane.upload("IMG_1.jpg", jpeg(position=DOUALA))
     cluster.wait(lambda: cluster.rows("SELECT 1 FROM media WHERE location != ''"), what="the photo's location")
 
@@ -54,9 +54,7 @@ def test_rollback_to_0_7_0_keeps_payment_confirmed_by_number_and_holds(make_clus
     cluster.run_round("backups")
     cluster.stop_gateway()
 
-    command = [sys.executable, "-m", "cloudgrpc", "admin", "rollback-database", "--data-dir", cluster.data, "--yes"]
-    subprocess.run(command, cwd=release, env=clean_environment() | {"PYTHONPATH": str(release)}, check=True)
-    cluster.checkout = release
+    roll_back_database(cluster, release)
     cluster.start_gateway()
     query = "SELECT state, operator_reference FROM payment"
     cluster.wait(lambda: cluster.rows(query) == [("completed", "ULTABCQZXB")], what="the replayed payment")

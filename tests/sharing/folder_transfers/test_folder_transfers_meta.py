@@ -28,6 +28,7 @@ from cloudgrpc.meta.photos import hidden_photos, timeline
 from cloudgrpc.meta.sharing import contacts, folder_offers, folder_transfers, sharing
 from cloudgrpc.meta.transfers import revoked_uploads
 from cloudgrpc.meta.webdav import properties
+from photos.test_received_photos_meta import list_searchable, receive
 from support.metadata.meta_database import HOUR, LIMITS, put_file, session, visitor
 from support.metadata.office import LINK_POLICY
 
@@ -452,3 +453,9 @@ def test_transfer_revokes_every_key_and_invitation_at_or_below_the_folder(office
 
     assert database.rows("SELECT name FROM access_key") == []
     assert office.link_states(office.owner) == office.link_states(office.editor) == {}
+
+
+def test_photo_from_file_request_stays_searchable_after_transfer(office, database):
+    receive(database, office.owner, office.clients)
+    office.transfer()
+    assert "homework.jpg" in list_searchable(database, office.editor)

@@ -6,13 +6,16 @@ import pytest
 
 from cloudgrpc.core.accounts.access_keys import AccessKeyOptions
 from cloudgrpc.core.accounts.notifications import from_stored
+from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES
 from cloudgrpc.errors import DavRefused, Missing, ShareEnded
-from cloudgrpc.meta.accounts import access_keys, notification_lists
+from cloudgrpc.meta.accounts import access_keys, closed_accounts, notification_lists
+from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.files import changes, favourites, file_search
 from cloudgrpc.meta.sharing import dependent_folders, folder_transfers, past_transfers, sharing
 from cloudgrpc.meta.webdav import write_operations
 from cloudgrpc.meta.webdav.path_lookup import DavRequest
+from support.metadata.backups import another_database, back_up, restore
 from support.metadata.meta_database import LIMITS
 
 pytestmark = pytest.mark.quick
@@ -70,6 +73,60 @@ def test_bookmark_leads_to_transferred_folder_only_for_those_who_can_open_it(off
     offered = database.run(folder_transfers.offer, office.editor, clients, office.owner.email, "")
     returned = office.accept(offered.offer.offer_id, person=office.owner)
     assert find(office.viewer, office.clients) == returned.entry_id
+
+
+def find_by_bookmarks(database, office):
+    """Return where the former owner's bookmarks of the folder's ID and of its path lead."""
+    bookmarks = [(office.clients, []), ("", ["Office", "Clients"])]
+    folders = [database.read(past_transfers.find_new_folder, office.owner, *bookmark) for bookmark in bookmarks]
+    return [folder and folder.entry_id for folder in folders]
+
+
+def test_bookmarks_work_after_events_have_expired(office, database):
+    folder_id = office.transfer().entry_id
+    database.sql("DELETE FROM event")
+    database.age("folder_transfer", "transferred_at", 400 * DAY_US)
+    assert find_by_bookmarks(database, office) == [folder_id, folder_id]
+
+
+def test_folder_created_over_a_year_after_transfer_is_not_reported_as_unsynced(office, database):
+    office.transfer()
+    database.age("folder_transfer", "transferred_at", 400 * DAY_US)
+    request = DavRequest(office.owner, ("Office", "Clients"), is_by_app=True)
+    database.run(write_operations.make_folder, request, NO_ATTRIBUTES, LIMITS)
+    database.put(office.owner, "new.txt", 1, parent_id=office.find(office.owner, "Office/Clients").entry_id)
+    assert "unsynced" not in read_notifications(database, office.owner)
+    assert list_items(office) == []
+
+
+def test_erasing_former_owner_forgets_folder_name_but_keeps_members_bookmarks(office, database):
+    folder_id = office.transfer().entry_id
+    database.run(lambda: closed_accounts.erase(Account.get_by_id(office.owner.account_id)))
+    database.sweep()
+    assert database.rows("SELECT original_parent_id, original_name FROM folder_transfer") == [("", "")]
+    assert database.read(past_transfers.find_new_folder, office.viewer, office.clients, []).entry_id == folder_id
+
+
+@pytest.mark.lengthy
+@pytest.mark.parametrize("history", ["complete", "trimmed", "erased"])
+def test_restoring_0_9_0_backup_copies_transfers_from_events(office, database, request, tmp_path, history):
+    folder_id = office.transfer().entry_id
+    if history == "trimmed":
+        database.sql(f"DELETE FROM event WHERE account_id = '{office.owner.account_id}'")
+    if history == "erased":
+        database.run(lambda: closed_accounts.erase(Account.get_by_id(office.owner.account_id)))
+    query = "SELECT folder_id, new_owner_id, original_id, original_parent_id, original_name FROM folder_transfer"
+    transfers = database.rows(query)
+    database.sql("DELETE FROM folder_transfer")
+    database.sql("DELETE FROM schema_step WHERE name >= '0028'")
+    data = back_up(database)
+    with another_database(request, "postgres" if database.is_postgres else "sqlite", tmp_path / "new") as restored:
+        restore(restored, data)
+        assert restored.rows(query) == transfers
+        if history != "erased":
+            restored.sql("DELETE FROM event")
+            assert find_by_bookmarks(restored, office) == [folder_id, folder_id]
+            assert restored.rows("SELECT former_owner_id FROM folder_transfer") == [(office.owner.account_id,)]
 
 
 def test_deleting_old_copy_removes_only_that_users_tombstone(office, database):

@@ -1,0 +1,136 @@
+"""Test the payments and revocations that a rollback carries over, and what the previous release needs for that."""
+
+from __future__ import annotations
+
+import io
+import sqlite3
+from contextlib import closing
+from dataclasses import replace
+
+import pytest
+
+from cloudgrpc.core.backups.revocations import RevocationKind
+from cloudgrpc.core.payments.offers import StorageOffer
+from cloudgrpc.core.payments.payment_states import CampayHistoryEntry
+from cloudgrpc.errors import BackupUnreadable
+from cloudgrpc.meta.backups import backup, journal, money_replay, revocation_replay, upgrade_backup
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.models import get_fields
+from cloudgrpc.meta.payments import claims, gifts, payment_rebuild, vouchers
+from cloudgrpc.meta.payments.claims import ClaimConfirmation
+from cloudgrpc.meta.payments.models import Payment, Voucher
+from support.metadata.backups import another_database, back_up, journal_records, read_records, restore
+from support.metadata.meta_database import visitor
+from support.metadata.payments import GENEROUS_POLICY
+from support.metadata.purchases import MONTH, buy, order_transfer
+from support.releases.earlier_releases import unpack_database
+
+pytestmark = pytest.mark.quick
+
+# The last migration of the previous release, and the revocations that it knows.
+PREVIOUS_MIGRATION = "0027_places"
+PREVIOUS_REVOCATION_KINDS = {
+    *("takedown", "account", "link", "linked_file", "share", "shared_file", "block_list", "album_member"),
+    *("access_key", "passkey", "certificate", "invitation"),
+}
+
+FREE_BYTES = 100
+PERMANENT_OFFER = StorageOffer("ever", "Ever", "", 20_000, 500, 500)
+SHILLING_OFFER = replace(PERMANENT_OFFER, currency="KES")
+
+
+def make_basic_sales(database, customer):
+    """Make a Campay sale and a voucher sale in XAF, and return both payment IDs.
+
+    A second voucher is left unused.
+    """
+    bought_id = buy(database, customer, MONTH)
+    database.run(vouchers.add, ["1" * 64, "2" * 64], PERMANENT_OFFER, "", "boss")
+    return bought_id, database.run(vouchers.redeem, customer, "1" * 64, GENEROUS_POLICY, "").payment_id
+
+
+def make_newer_sales(database, customer):
+    """Make transfer, gift and shilling sales, and rebuild a payment whose storage amount is unknown."""
+    transfer_id = order_transfer(database, customer, PERMANENT_OFFER)
+    database.run(claims.claim, customer, transfer_id, "SGH7K2LM9P", "", visitor())
+    database.run(claims.confirm, ClaimConfirmation(transfer_id, "SGH7K2LM9P", 500), visitor(), "boss")
+
+    giver = database.enroll(FREE_BYTES)
+    for digest in ("3" * 64, "4" * 64):
+        gift_id = buy(database, giver, replace(PERMANENT_OFFER, is_gift=True))
+        database.run(gifts.issue_voucher, giver, gift_id, digest)
+    database.run(vouchers.redeem, customer, "3" * 64, GENEROUS_POLICY, "")
+
+    database.run(vouchers.add, ["5" * 64, "6" * 64], SHILLING_OFFER, "", "boss")
+    database.run(vouchers.redeem, customer, "5" * 64, GENEROUS_POLICY, "")
+    database.run(payment_rebuild.add, CampayHistoryEntry("reference", "a" * 32, 500, "SUCCESSFUL"), "production")
+
+
+@pytest.mark.lengthy
+def test_current_release_recovers_every_column_of_every_sale(database, alice, request, tmp_path):
+    queries = ["SELECT * FROM payment WHERE account_id <> '' ORDER BY 1", "SELECT * FROM voucher ORDER BY 1"]
+    data = back_up(database)
+    make_basic_sales(database, alice)
+    make_newer_sales(database, alice)
+    sales = [database.rows(query) for query in queries]
+    records = journal_records(database)
+    with another_database(request, "postgres" if database.is_postgres else "sqlite", tmp_path / "restored") as restored:
+        restore(restored, data)
+        restored.run(money_replay.replay, records)
+        assert [restored.rows(query) for query in queries] == sales
+        assert restored.rows("SELECT storage_bytes FROM payment WHERE account_id = ''") == [(0,)]
+
+
+def test_both_sections_of_an_earlier_journal_are_read(database, alice):
+    make_basic_sales(database, alice)
+    sections = [
+        backup.BackupSection("payment_0020", get_fields(Payment), Payment.select()),
+        backup.BackupSection("voucher", get_fields(Voucher), Voucher.select().where(Voucher.payment_id == "")),
+        backup.BackupSection("voucher_0020", get_fields(Voucher), Voucher.select().where(Voucher.payment_id != "")),
+    ]
+    database.read(backup.write_rows, file := io.BytesIO(), "0.9.0", sections, ["0001_first"])
+    records = read_records(file)
+    assert len(records.rows[Payment]) == 2
+    assert sorted(records.rows[Voucher]) == ["1" * 64, "2" * 64]
+
+
+def test_previous_release_knows_every_revocation_and_finds_its_columns(tmp_path):
+    assert set(RevocationKind) == PREVIOUS_REVOCATION_KINDS
+    with closing(sqlite3.connect(unpack_database(PREVIOUS_MIGRATION, tmp_path))) as previous:
+        for table in journal.KEY_COLUMNS:
+            columns = previous.execute("SELECT name FROM pragma_table_info(?)", [backup.get_table_name(table)])
+            assert set() < {name for (name,) in columns} <= set(backup.get_column_names(table))
+
+
+def test_backup_lists_every_migration(database):
+    header = upgrade_backup.verify(io.BytesIO(back_up(database)))
+    assert header.schema == [name for (name,) in database.rows("SELECT name FROM schema_step ORDER BY name")]
+
+
+def add_unknown_revocation(database):
+    recorded_at = database.run(now)
+    database.sql(f"INSERT INTO revocation (kind, subject, recorded_at) VALUES ('newer_kind', 'id', {recorded_at})")
+
+
+def test_replay_rejects_unknown_revocation(database):
+    add_unknown_revocation(database)
+    records = read_records(io.BytesIO(back_up(database)))
+    database.sql("DELETE FROM revocation")
+    with pytest.raises(BackupUnreadable, match="revocation that this version doesn't recognise"):
+        database.run(revocation_replay.replay, records)
+
+
+def remove_voucher_column(database):
+    database.sql("ALTER TABLE voucher RENAME COLUMN is_revoked TO is_cancelled")
+
+
+@pytest.mark.lengthy
+@pytest.mark.parametrize("change", [add_unknown_revocation, remove_voucher_column])
+def test_rollback_changes_nothing_if_it_would_skip_a_revocation_or_payment(request, tmp_path, change):
+    with another_database(request, "sqlite", tmp_path) as database:
+        data = back_up(database)
+        later = database.enroll()
+        change(database)
+        with pytest.raises(BackupUnreadable, match="revocation"):
+            database.run(upgrade_backup.roll_back, io.BytesIO(data), [])
+        assert database.rows("SELECT email FROM account") == [(later.email,)]
