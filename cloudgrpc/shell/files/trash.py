@@ -65,6 +65,7 @@ class ShellTrash:
         Entries with an `owner_email` were deleted from someone else's shared folder, so they stay in the trash.
         """
         empty = partial(history.empty_trash, self._session)
+        has_kept_items = self._has_kept_items()
         if is_confirmed or not terminal.can_ask():
             emptied: pb.EmptyTrashResponse | None = empty()
         else:
@@ -73,6 +74,8 @@ class ShellTrash:
         if emptied is None:
             print("Nothing was deleted.")
             return
+        if has_kept_items:
+            print("Permanently deleted the items that backup keys had deleted or replaced.")
         if emptied.entries:
             print(f"Permanently deleted {format_item_count(emptied.entries)} and freed {format_size(emptied.bytes)}.")
         elif next(self.entries(), None):
@@ -123,6 +126,11 @@ class ShellTrash:
         """Yield the items in the trash, newest first."""
         return (entry for page in history.iter_trash_pages(self._session, kept=self._kept) for entry in page)
 
+    def _has_kept_items(self) -> bool:
+        with suppress(NotOffered):
+            return bool(next(history.iter_trash_pages(self._session, size=1, kept=True), None))
+        return False
+
     def _list_hints(self, *, has_rows: bool) -> list[str]:
         if self._kept:
             return ["To restore an item, run: restore --kept NAME_OR_ID"] if has_rows else []
@@ -130,9 +138,8 @@ class ShellTrash:
         if has_rows:
             hints.append("To restore an item, run: restore NAME_OR_ID")
             hints.append(f"To permanently delete everything ({format_size(self._get_total_bytes())}), run: trash empty")
-        with suppress(NotOffered):
-            if next(history.iter_trash_pages(self._session, size=1, kept=True), None):
-                hints.append("To list what backup keys have deleted or replaced, run: trash --kept")
+        if self._has_kept_items():
+            hints.append("To list what backup keys have deleted or replaced, run: trash --kept")
         return hints
 
     def _resolve_one(self, query: str, entries: Sequence[pb.TrashEntry]) -> pb.TrashEntry | None:
