@@ -49,6 +49,8 @@ class PaymentFilter:
     only_attention: bool = False
     id_begins: str = ""
     reference: str = ""
+    # Whether `since` and `until` apply to the date paid instead of the date started.
+    by_date_paid: bool = False
 
 
 @dataclass(frozen=True)
@@ -374,6 +376,7 @@ class AdminClient:
             only_attention=payment_filter.only_attention,
             payment_id=payment_filter.id_begins,
             reference=payment_filter.reference,
+            by_date_paid=payment_filter.by_date_paid,
             page_size=page_size,
         )
         for reply in paging.iter_pages(self._gateway, self._admin.ListPayments, request):
@@ -382,7 +385,11 @@ class AdminClient:
     def get_payment_totals(self, payment_filter: PaymentFilter) -> pb.PaymentTotalsResponse:
         """Return payment totals across all statuses. Only the filter's user and time range apply."""
         request = pb.PaymentTotalsRequest(
-            admin_key=self._key, user=payment_filter.user, since=payment_filter.since, until=payment_filter.until
+            admin_key=self._key,
+            user=payment_filter.user,
+            since=payment_filter.since,
+            until=payment_filter.until,
+            by_date_paid=payment_filter.by_date_paid,
         )
         # Use a long timeout, because the gateway fetches the balance from Campay.
         return self._gateway.call(self._admin.GetPaymentTotals, request, CAMPAY_TIMEOUT_S)
@@ -405,6 +412,11 @@ class AdminClient:
     def close_payment(self, payment_id: str, reason: str) -> pb.ClosePaymentResponse:
         request = pb.ClosePaymentRequest(admin_key=self._key, payment_id=payment_id, reason=reason)
         return self._gateway.call(self._admin.ClosePayment, request)
+
+    def preview_refund(self, payment_id: str) -> pb.RefundPreview:
+        """Return what a refund would leave. The preview is empty if it wouldn't change any account."""
+        request = pb.ListPaymentsRequest(admin_key=self._key, payment_id=payment_id, preview_refund=True)
+        return self._gateway.call(self._admin.ListPayments, request).refund_preview
 
     def refund_payment(self, payment_id: str, reason: str) -> pb.RefundPaymentResponse:
         request = pb.RefundPaymentRequest(admin_key=self._key, payment_id=payment_id, reason=reason)
@@ -550,11 +562,11 @@ class AdminClient:
         request = pb.RevokeInvitationRequest(admin_key=self._key, email=email)
         self._gateway.call(self._admin.RevokeInvitation, request, VIEW_TIMEOUT_S)
 
-    def create_vouchers(self, tier_id: str, count: int, note: str, *, is_gift: bool) -> Sequence[pb.VoucherInfo]:
+    def create_vouchers(self, tier_id: str, count: int, note: str, *, is_gift: bool) -> pb.CreateVouchersResponse:
         request = pb.CreateVouchersRequest(
             admin_key=self._key, tier_id=tier_id, count=count, note=note, is_gift=is_gift
         )
-        return self._gateway.call(self._admin.CreateVouchers, request, COUNT_TIMEOUT_S).vouchers
+        return self._gateway.call(self._admin.CreateVouchers, request, COUNT_TIMEOUT_S)
 
     def vouchers(self) -> Iterator[pb.VoucherInfo]:
         request = pb.ListVouchersRequest(admin_key=self._key)

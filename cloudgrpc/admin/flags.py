@@ -177,6 +177,9 @@ make changes ask for confirmation unless you pass --yes.""",
     filters.add_argument(
         "--until", metavar="T", help="only payments started before this time; a date includes the whole day"
     )
+    filters.add_argument(
+        "--paid", action="store_true", help="only payments that were paid; --since and --until then use the date paid"
+    )
     filters.add_argument("--attention", action="store_true", help="only payments that need attention, with the reason")
     filters.add_argument(
         "--type",

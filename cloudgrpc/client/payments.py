@@ -124,7 +124,7 @@ def build_order(
 ) -> pb.InitiatePaymentRequest:
     """Build an idempotent purchase request: resending it doesn't charge the customer again.
 
-    The amount in `tier` must be the total for the whole quantity.
+    The amount and size in `tier` must be the totals for the whole quantity.
     """
     return pb.InitiatePaymentRequest(
         session_token=session.token,
@@ -133,6 +133,8 @@ def build_order(
         phone_number=phone,
         request_id=uuid.uuid4().hex,
         expected_amount_xaf=tier.amount_xaf,
+        expected_storage_bytes=tier.storage_bytes,
+        expected_days=tier.days,
         currency=tier.currency,
         quantity=quantity,
         is_gift=is_gift,

@@ -248,6 +248,14 @@ class NotRefundable(NotNow):
     status_: str
 
 
+class RefundNeedsGiftPurchase(NotNow):
+    code = "refund_needs_gift_purchase"
+    words = "This storage was a gift, so its recipient paid nothing. Refund payment {purchase_id} instead."
+    hint = "To refund the buyer, run: {cloudgrpc:admin payment refund $purchase_id --reason TEXT}"
+    shown_in = Shown.CONSOLE
+    purchase_id: str
+
+
 class NotClosable(NotNow):
     code = "not_closable"
     words = "This payment is {status_} and can't be closed."
@@ -393,6 +401,13 @@ class PriceChanged(Conflict):
     now: str
     expected: str
     currency: str
+
+
+class PlanChanged(Conflict):
+    code = "plan_changed"
+    words = "This plan's size or duration has changed. You haven't been charged."
+    hint = "See the current plans with: cloudgrpc pay tiers"
+    customer_words = "This plan's size or duration has changed. Check it before you pay."
 
 
 class CurrencyChanged(Conflict):

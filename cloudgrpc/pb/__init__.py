@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 47c6ee553ac6d5a19cadd571207fb67a832c66368e5202d469319a287fb63ea2
+# sha256 of the proto: 31c703d9f7ee4e86bfe2775c599a3e1c0c34f744d7d246185b5af887a4f88889

@@ -10202,6 +10202,7 @@ class GetStorageTiersResponse(_message.Message):
     OPERATOR_CONTACT_FIELD_NUMBER: _builtins.int
     OPERATOR_NAME_FIELD_NUMBER: _builtins.int
     HAS_UNUSED_VOUCHERS_FIELD_NUMBER: _builtins.int
+    PAID_BYTES_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     quota_bytes: _builtins.int
     """the caller's quota"""
@@ -10228,6 +10229,8 @@ class GetStorageTiersResponse(_message.Message):
     """only with has_no_shop and a session: the admin's name, or "" """
     has_unused_vouchers: _builtins.bool
     """only with has_no_shop and a session: vouchers from when the server sold storage can still be redeemed"""
+    paid_bytes: _builtins.int
+    """the caller's storage from purchases, gifts and vouchers; an admin may have set the quota below it"""
     @_builtins.property
     def tiers(self) -> _containers.RepeatedCompositeFieldContainer[Global___StorageTier]: ...
     @_builtins.property
@@ -10270,10 +10273,11 @@ class GetStorageTiersResponse(_message.Message):
         operator_contact: _builtins.str = ...,
         operator_name: _builtins.str = ...,
         has_unused_vouchers: _builtins.bool = ...,
+        paid_bytes: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["plan", b"plan"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["country", b"country", "currency", b"currency", "has_campay", b"has_campay", "has_no_shop", b"has_no_shop", "has_unused_vouchers", b"has_unused_vouchers", "is_freeing_enough", b"is_freeing_enough", "mode", b"mode", "mtn_prefixes", b"mtn_prefixes", "needed_bytes", b"needed_bytes", "operator_contact", b"operator_contact", "operator_name", b"operator_name", "orange_prefixes", b"orange_prefixes", "places", b"places", "plan", b"plan", "quota_bytes", b"quota_bytes", "sources", b"sources", "success", b"success", "tiers", b"tiers", "used_bytes", b"used_bytes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["country", b"country", "currency", b"currency", "has_campay", b"has_campay", "has_no_shop", b"has_no_shop", "has_unused_vouchers", b"has_unused_vouchers", "is_freeing_enough", b"is_freeing_enough", "mode", b"mode", "mtn_prefixes", b"mtn_prefixes", "needed_bytes", b"needed_bytes", "operator_contact", b"operator_contact", "operator_name", b"operator_name", "orange_prefixes", b"orange_prefixes", "paid_bytes", b"paid_bytes", "places", b"places", "plan", b"plan", "quota_bytes", b"quota_bytes", "sources", b"sources", "success", b"success", "tiers", b"tiers", "used_bytes", b"used_bytes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -10445,6 +10449,7 @@ class StoragePlan(_message.Message):
     IS_EXTENDED_FIELD_NUMBER: _builtins.int
     PLACE_NAME_FIELD_NUMBER: _builtins.int
     PAYER_NUMBER_FIELD_NUMBER: _builtins.int
+    TIER_NAME_FIELD_NUMBER: _builtins.int
     storage_bytes: _builtins.int
     """the plan's current share of the quota"""
     until: _builtins.str
@@ -10454,7 +10459,7 @@ class StoragePlan(_message.Message):
     is_ending: _builtins.bool
     """it's time to remind the customer that the plan is expiring"""
     tier_id: _builtins.str
-    """this and the next three fields describe the last purchase; the tier may no longer exist, and the number may be "" """
+    """this and the next three fields describe the last purchase (a gift only if there is no other); the tier may no longer exist, and the number may be "" """
     quantity: _builtins.int
     provider: _builtins.str
     phone_number: _builtins.str
@@ -10464,6 +10469,8 @@ class StoragePlan(_message.Message):
     """name of the payment number used, if the last purchase was a transfer; it may no longer exist"""
     payer_number: _builtins.str
     """the phone number given with that transfer's order, or "" """
+    tier_name: _builtins.str
+    """the name that tier_id had when it was bought"""
     def __init__(
         self,
         *,
@@ -10478,10 +10485,11 @@ class StoragePlan(_message.Message):
         is_extended: _builtins.bool = ...,
         place_name: _builtins.str = ...,
         payer_number: _builtins.str = ...,
+        tier_name: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["ended_at", b"ended_at", "is_ending", b"is_ending", "is_extended", b"is_extended", "payer_number", b"payer_number", "phone_number", b"phone_number", "place_name", b"place_name", "provider", b"provider", "quantity", b"quantity", "storage_bytes", b"storage_bytes", "tier_id", b"tier_id", "until", b"until"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["ended_at", b"ended_at", "is_ending", b"is_ending", "is_extended", b"is_extended", "payer_number", b"payer_number", "phone_number", b"phone_number", "place_name", b"place_name", "provider", b"provider", "quantity", b"quantity", "storage_bytes", b"storage_bytes", "tier_id", b"tier_id", "tier_name", b"tier_name", "until", b"until"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -10759,7 +10767,10 @@ class CreateVouchersResponse(_message.Message):
 
     SUCCESS_FIELD_NUMBER: _builtins.int
     VOUCHERS_FIELD_NUMBER: _builtins.int
+    SHORTFALL_BYTES_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
+    shortfall_bytes: _builtins.int
+    """the capacity that would be missing if all unused vouchers were redeemed"""
     @_builtins.property
     def vouchers(self) -> _containers.RepeatedCompositeFieldContainer[Global___VoucherInfo]: ...
     def __init__(
@@ -10767,10 +10778,11 @@ class CreateVouchersResponse(_message.Message):
         *,
         success: _builtins.bool = ...,
         vouchers: _abc.Iterable[Global___VoucherInfo] | None = ...,
+        shortfall_bytes: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["success", b"success", "vouchers", b"vouchers"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["shortfall_bytes", b"shortfall_bytes", "success", b"success", "vouchers", b"vouchers"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -11066,6 +11078,8 @@ class InitiatePaymentRequest(_message.Message):
     CURRENCY_FIELD_NUMBER: _builtins.int
     EXPECTED_AMOUNT_FIELD_NUMBER: _builtins.int
     CHECK_PHONE_NUMBER_FIELD_NUMBER: _builtins.int
+    EXPECTED_STORAGE_BYTES_FIELD_NUMBER: _builtins.int
+    EXPECTED_DAYS_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     tier_id: _builtins.str
     provider: _builtins.str
@@ -11088,6 +11102,10 @@ class InitiatePaymentRequest(_message.Message):
     """replaces expected_amount_xaf"""
     check_phone_number: _builtins.bool
     """for a transfer: reject an invalid phone_number instead of ignoring it"""
+    expected_storage_bytes: _builtins.int
+    """the total size that the customer saw; any other size is rejected; 0 skips the check"""
+    expected_days: _builtins.int
+    """the duration that the customer saw, or 0 for no expiry; any other duration is rejected"""
     def __init__(
         self,
         *,
@@ -11103,12 +11121,16 @@ class InitiatePaymentRequest(_message.Message):
         currency: _builtins.str = ...,
         expected_amount: _builtins.int = ...,
         check_phone_number: _builtins.bool = ...,
+        expected_storage_bytes: _builtins.int = ...,
+        expected_days: _builtins.int | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_expected_days", b"_expected_days", "expected_days", b"expected_days"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["check_phone_number", b"check_phone_number", "currency", b"currency", "expected_amount", b"expected_amount", "expected_amount_xaf", b"expected_amount_xaf", "is_gift", b"is_gift", "phone_number", b"phone_number", "place_id", b"place_id", "provider", b"provider", "quantity", b"quantity", "request_id", b"request_id", "session_token", b"session_token", "tier_id", b"tier_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_expected_days", b"_expected_days", "check_phone_number", b"check_phone_number", "currency", b"currency", "expected_amount", b"expected_amount", "expected_amount_xaf", b"expected_amount_xaf", "expected_days", b"expected_days", "expected_storage_bytes", b"expected_storage_bytes", "is_gift", b"is_gift", "phone_number", b"phone_number", "place_id", b"place_id", "provider", b"provider", "quantity", b"quantity", "request_id", b"request_id", "session_token", b"session_token", "tier_id", b"tier_id"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    def WhichOneof(self, oneof_group: _Never) -> None: ...
+    _WhichOneofReturnType__expected_days: _TypeAlias = _typing.Literal["expected_days"]  # noqa: Y015
+    _WhichOneofArgType__expected_days: _TypeAlias = _typing.Literal["_expected_days", b"_expected_days"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__expected_days) -> _WhichOneofReturnType__expected_days | None: ...
 
 Global___InitiatePaymentRequest: _TypeAlias = InitiatePaymentRequest  # noqa: Y015
 
@@ -13269,6 +13291,7 @@ class SetQuotaRequest(_message.Message):
     QUOTA_BYTES_FIELD_NUMBER: _builtins.int
     EXPECTED_BYTES_FIELD_NUMBER: _builtins.int
     FOLLOWS_DISKS_FIELD_NUMBER: _builtins.int
+    FREE_BYTES_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     user: _builtins.str
     """an ID or email address"""
@@ -13277,6 +13300,8 @@ class SetQuotaRequest(_message.Message):
     """the request is rejected if the current quota is different, e.g. after a purchase"""
     follows_disks: _builtins.bool
     """use instead of quota_bytes on a server with shared space"""
+    free_bytes: _builtins.int
+    """use instead of quota_bytes to set the free part and keep all paid storage"""
     def __init__(
         self,
         *,
@@ -13285,14 +13310,20 @@ class SetQuotaRequest(_message.Message):
         quota_bytes: _builtins.int = ...,
         expected_bytes: _builtins.int | None = ...,
         follows_disks: _builtins.bool = ...,
+        free_bytes: _builtins.int | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_expected_bytes", b"_expected_bytes", "expected_bytes", b"expected_bytes"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_expected_bytes", b"_expected_bytes", "_free_bytes", b"_free_bytes", "expected_bytes", b"expected_bytes", "free_bytes", b"free_bytes"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_expected_bytes", b"_expected_bytes", "admin_key", b"admin_key", "expected_bytes", b"expected_bytes", "follows_disks", b"follows_disks", "quota_bytes", b"quota_bytes", "user", b"user"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_expected_bytes", b"_expected_bytes", "_free_bytes", b"_free_bytes", "admin_key", b"admin_key", "expected_bytes", b"expected_bytes", "follows_disks", b"follows_disks", "free_bytes", b"free_bytes", "quota_bytes", b"quota_bytes", "user", b"user"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__expected_bytes: _TypeAlias = _typing.Literal["expected_bytes"]  # noqa: Y015
     _WhichOneofArgType__expected_bytes: _TypeAlias = _typing.Literal["_expected_bytes", b"_expected_bytes"]  # noqa: Y015
+    _WhichOneofReturnType__free_bytes: _TypeAlias = _typing.Literal["free_bytes"]  # noqa: Y015
+    _WhichOneofArgType__free_bytes: _TypeAlias = _typing.Literal["_free_bytes", b"_free_bytes"]  # noqa: Y015
+    @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__expected_bytes) -> _WhichOneofReturnType__expected_bytes | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__free_bytes) -> _WhichOneofReturnType__free_bytes | None: ...
 
 Global___SetQuotaRequest: _TypeAlias = SetQuotaRequest  # noqa: Y015
 
@@ -16835,6 +16866,8 @@ class ListPaymentsRequest(_message.Message):
     PAGE_TOKEN_FIELD_NUMBER: _builtins.int
     PAYMENT_ID_FIELD_NUMBER: _builtins.int
     REFERENCE_FIELD_NUMBER: _builtins.int
+    BY_DATE_PAID_FIELD_NUMBER: _builtins.int
+    PREVIEW_REFUND_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     status: _builtins.str
     """"" for all"""
@@ -16852,6 +16885,10 @@ class ListPaymentsRequest(_message.Message):
     """full ID or ID prefix"""
     reference: _builtins.str
     """Campay's reference, or the one in the payer's SMS"""
+    by_date_paid: _builtins.bool
+    """only payments that were paid, with since and until applied to completed_at"""
+    preview_refund: _builtins.bool
+    """if exactly one payment matches, show what refunding it would do"""
     def __init__(
         self,
         *,
@@ -16865,10 +16902,12 @@ class ListPaymentsRequest(_message.Message):
         page_token: _builtins.str = ...,
         payment_id: _builtins.str = ...,
         reference: _builtins.str = ...,
+        by_date_paid: _builtins.bool = ...,
+        preview_refund: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "only_attention", b"only_attention", "page_size", b"page_size", "page_token", b"page_token", "payment_id", b"payment_id", "reference", b"reference", "since", b"since", "status", b"status", "until", b"until", "user", b"user"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "by_date_paid", b"by_date_paid", "only_attention", b"only_attention", "page_size", b"page_size", "page_token", b"page_token", "payment_id", b"payment_id", "preview_refund", b"preview_refund", "reference", b"reference", "since", b"since", "status", b"status", "until", b"until", "user", b"user"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -16883,24 +16922,66 @@ class ListPaymentsResponse(_message.Message):
     SUCCESS_FIELD_NUMBER: _builtins.int
     PAYMENTS_FIELD_NUMBER: _builtins.int
     NEXT_PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    REFUND_PREVIEW_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     next_page_token: _builtins.str
     @_builtins.property
     def payments(self) -> _containers.RepeatedCompositeFieldContainer[Global___PaymentRecord]: ...
+    @_builtins.property
+    def refund_preview(self) -> Global___RefundPreview:
+        """absent if the refund wouldn't change any account"""
+
     def __init__(
         self,
         *,
         success: _builtins.bool = ...,
         payments: _abc.Iterable[Global___PaymentRecord] | None = ...,
         next_page_token: _builtins.str = ...,
+        refund_preview: Global___RefundPreview | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["refund_preview", b"refund_preview"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["next_page_token", b"next_page_token", "payments", b"payments", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["next_page_token", b"next_page_token", "payments", b"payments", "refund_preview", b"refund_preview", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___ListPaymentsResponse: _TypeAlias = ListPaymentsResponse  # noqa: Y015
+
+@_typing.final
+class RefundPreview(_message.Message):
+    """What a refund would leave the account that has the storage, which for a gift is its recipient."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    EMAIL_FIELD_NUMBER: _builtins.int
+    QUOTA_BYTES_FIELD_NUMBER: _builtins.int
+    UNTIL_FIELD_NUMBER: _builtins.int
+    FORMER_UNTIL_FIELD_NUMBER: _builtins.int
+    GIFT_PURCHASE_ID_FIELD_NUMBER: _builtins.int
+    email: _builtins.str
+    quota_bytes: _builtins.int
+    until: _builtins.str
+    """when its last paid period would end; "" if none would be left"""
+    former_until: _builtins.str
+    """the same without the refund"""
+    gift_purchase_id: _builtins.str
+    """set instead of the other fields if the payment redeemed a gift: refund this one"""
+    def __init__(
+        self,
+        *,
+        email: _builtins.str = ...,
+        quota_bytes: _builtins.int = ...,
+        until: _builtins.str = ...,
+        former_until: _builtins.str = ...,
+        gift_purchase_id: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["email", b"email", "former_until", b"former_until", "gift_purchase_id", b"gift_purchase_id", "quota_bytes", b"quota_bytes", "until", b"until"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___RefundPreview: _TypeAlias = RefundPreview  # noqa: Y015
 
 @_typing.final
 class PaymentStatsRequest(_message.Message):
@@ -17031,6 +17112,7 @@ class PaymentTotalsRequest(_message.Message):
     SINCE_FIELD_NUMBER: _builtins.int
     UNTIL_FIELD_NUMBER: _builtins.int
     CURRENCY_FIELD_NUMBER: _builtins.int
+    BY_DATE_PAID_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     user: _builtins.str
     """see ListPaymentsRequest"""
@@ -17038,6 +17120,8 @@ class PaymentTotalsRequest(_message.Message):
     until: _builtins.str
     currency: _builtins.str
     """the currency to total; "" for the server's currency"""
+    by_date_paid: _builtins.bool
+    """see ListPaymentsRequest"""
     def __init__(
         self,
         *,
@@ -17046,10 +17130,11 @@ class PaymentTotalsRequest(_message.Message):
         since: _builtins.str = ...,
         until: _builtins.str = ...,
         currency: _builtins.str = ...,
+        by_date_paid: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "currency", b"currency", "since", b"since", "until", b"until", "user", b"user"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "by_date_paid", b"by_date_paid", "currency", b"currency", "since", b"since", "until", b"until", "user", b"user"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -19320,6 +19405,8 @@ class UserInfo(_message.Message):
     RESERVED_BYTES_FIELD_NUMBER: _builtins.int
     SESSIONS_FIELD_NUMBER: _builtins.int
     CHANGE_TOKEN_FIELD_NUMBER: _builtins.int
+    PAID_BYTES_FIELD_NUMBER: _builtins.int
+    FREE_BYTES_FIELD_NUMBER: _builtins.int
     user_id: _builtins.str
     email: _builtins.str
     name: _builtins.str
@@ -19336,6 +19423,10 @@ class UserInfo(_message.Message):
     sessions: _builtins.int
     change_token: _builtins.str
     """for if_match in RemoveUser"""
+    paid_bytes: _builtins.int
+    """storage from purchases, gifts and vouchers; an admin may have set the quota below it"""
+    free_bytes: _builtins.int
+    """the quota that would remain without any paid storage"""
     def __init__(
         self,
         *,
@@ -19353,10 +19444,12 @@ class UserInfo(_message.Message):
         reserved_bytes: _builtins.int = ...,
         sessions: _builtins.int = ...,
         change_token: _builtins.str = ...,
+        paid_bytes: _builtins.int = ...,
+        free_bytes: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["change_token", b"change_token", "closes_at", b"closes_at", "created_at", b"created_at", "disabled_at", b"disabled_at", "disabled_reason", b"disabled_reason", "email", b"email", "file_count", b"file_count", "last_login", b"last_login", "name", b"name", "reserved_bytes", b"reserved_bytes", "sessions", b"sessions", "storage_allocated", b"storage_allocated", "storage_used", b"storage_used", "user_id", b"user_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["change_token", b"change_token", "closes_at", b"closes_at", "created_at", b"created_at", "disabled_at", b"disabled_at", "disabled_reason", b"disabled_reason", "email", b"email", "file_count", b"file_count", "free_bytes", b"free_bytes", "last_login", b"last_login", "name", b"name", "paid_bytes", b"paid_bytes", "reserved_bytes", b"reserved_bytes", "sessions", b"sessions", "storage_allocated", b"storage_allocated", "storage_used", b"storage_used", "user_id", b"user_id"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -19654,6 +19747,8 @@ class UserDetailsResponse(_message.Message):
     DEPENDENT_FOLDER_COUNT_FIELD_NUMBER: _builtins.int
     DEPENDENT_ITEMS_FIELD_NUMBER: _builtins.int
     DEPENDENT_ITEM_COUNT_FIELD_NUMBER: _builtins.int
+    PAID_SOURCES_FIELD_NUMBER: _builtins.int
+    UNREDEEMED_GIFTS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     trash_bytes: _builtins.int
     version_bytes: _builtins.int
@@ -19682,6 +19777,12 @@ class UserDetailsResponse(_message.Message):
 
     @_builtins.property
     def dependent_items(self) -> _containers.RepeatedCompositeFieldContainer[Global___DependentItem]: ...
+    @_builtins.property
+    def paid_sources(self) -> _containers.RepeatedCompositeFieldContainer[Global___StorageSource]:
+        """the purchases that provide storage now or later"""
+
+    @_builtins.property
+    def unredeemed_gifts(self) -> _containers.RepeatedCompositeFieldContainer[Global___UnredeemedGift]: ...
     def __init__(
         self,
         *,
@@ -19698,14 +19799,42 @@ class UserDetailsResponse(_message.Message):
         dependent_folder_count: _builtins.int = ...,
         dependent_items: _abc.Iterable[Global___DependentItem] | None = ...,
         dependent_item_count: _builtins.int = ...,
+        paid_sources: _abc.Iterable[Global___StorageSource] | None = ...,
+        unredeemed_gifts: _abc.Iterable[Global___UnredeemedGift] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["user", b"user"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["dependent_folder_count", b"dependent_folder_count", "dependent_folders", b"dependent_folders", "dependent_item_count", b"dependent_item_count", "dependent_items", b"dependent_items", "events", b"events", "files", b"files", "folder_count", b"folder_count", "payments", b"payments", "sessions", b"sessions", "success", b"success", "trash_bytes", b"trash_bytes", "user", b"user", "version_bytes", b"version_bytes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dependent_folder_count", b"dependent_folder_count", "dependent_folders", b"dependent_folders", "dependent_item_count", b"dependent_item_count", "dependent_items", b"dependent_items", "events", b"events", "files", b"files", "folder_count", b"folder_count", "paid_sources", b"paid_sources", "payments", b"payments", "sessions", b"sessions", "success", b"success", "trash_bytes", b"trash_bytes", "unredeemed_gifts", b"unredeemed_gifts", "user", b"user", "version_bytes", b"version_bytes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___UserDetailsResponse: _TypeAlias = UserDetailsResponse  # noqa: Y015
+
+@_typing.final
+class UnredeemedGift(_message.Message):
+    """A gift that the account has paid for. Removing the account releases its storage, unless it has a code."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    PURCHASE_FIELD_NUMBER: _builtins.int
+    HAS_CODE_FIELD_NUMBER: _builtins.int
+    has_code: _builtins.bool
+    """the buyer has fetched its code, which keeps working"""
+    @_builtins.property
+    def purchase(self) -> Global___PaymentRecord: ...
+    def __init__(
+        self,
+        *,
+        purchase: Global___PaymentRecord | None = ...,
+        has_code: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["purchase", b"purchase"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["has_code", b"has_code", "purchase", b"purchase"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___UnredeemedGift: _TypeAlias = UnredeemedGift  # noqa: Y015
 
 @_typing.final
 class DirectNode(_message.Message):

@@ -77,11 +77,17 @@ class UserAdmin:
         return await self._db.read(users.get_details, user, MAX_RECENT_FILES, MAX_RECENT_PAYMENTS, MAX_RECENT_EVENTS)
 
     async def set_quota(
-        self, user: str, quota_bytes: int | None, expected_bytes: int | None, admin: AdminIdentity
+        self,
+        user: str,
+        quota_bytes: int | None,
+        expected_bytes: int | None,
+        admin: AdminIdentity,
+        *,
+        is_free_part: bool = False,
     ) -> QuotaChangeResult:
         """Set an account's quota, provided that `expected_bytes` is None or matches the current quota.
 
-        If `quota_bytes` is None, the quota tracks disk capacity.
+        If `quota_bytes` is None, the quota tracks disk capacity. With `is_free_part`, it excludes the paid storage.
 
         Raises: InvalidField, UserUnknown, QuotaMoved.
         """
@@ -102,6 +108,7 @@ class UserAdmin:
             admin.name,
             CURRENT_PEER.get(),
             follows_disks=follows_disks,
+            is_free_part=is_free_part and not follows_disks,
         )
         promised = await self._db.read(overcommit.sum_quota_bytes)
         return QuotaChangeResult(await self._db.read(users.get_user, account_id), limit, promised)

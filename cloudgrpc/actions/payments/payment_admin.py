@@ -91,12 +91,15 @@ class PaymentAdmin:
         await self._reconciler.attach_reference(payment_id, checked, CURRENT_PEER.get(), admin.name)
         return await self._db.read(payments.get_payment, payment_id)
 
+    async def preview_refund(self, payment_id: str) -> payment_admin.RefundPreview | None:
+        return await self._db.read(payment_admin.preview_refund, payment_id)
+
     async def refund(self, admin: AdminIdentity, payment_id: str, reason: str) -> tuple[Payment, int, int]:
         """Remove the storage that a refunded payment bought.
 
         Return the payment, and the account's new quota and usage in bytes.
 
-        Raises: InvalidField, PaymentUnknown, NotRefundable.
+        Raises: InvalidField, PaymentUnknown, NotRefundable, RefundNeedsGiftPurchase.
         """
         return await self._db.run(
             payment_admin.refund, payment_id, _clean_reason(reason), CURRENT_PEER.get(), admin.name
@@ -119,7 +122,14 @@ class PaymentAdmin:
 
 
 def parse_filter(
-    status: str, user: str, since: str, until: str, *, only_attention: bool = False, id_begins: str = ""
+    status: str,
+    user: str,
+    since: str,
+    until: str,
+    *,
+    only_attention: bool = False,
+    id_begins: str = "",
+    by_date_paid: bool = False,
 ) -> PaymentListFilter:
     """Validate a request's fields and return them as a filter. Raises: InvalidField."""
     if len(user) > MAX_USER_LENGTH or not user.isprintable():
@@ -135,6 +145,7 @@ def parse_filter(
         until=parse_timestamp_us(until, "until") if until else None,
         only_attention=only_attention,
         id_begins=id_begins,
+        by_date_paid=by_date_paid,
     )
 
 

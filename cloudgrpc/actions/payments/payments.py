@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import asynccontextmanager
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
@@ -22,16 +23,20 @@ from cloudgrpc.errors import (
     ListTooLong,
     NotSelling,
     PaymentsOff,
+    PlanChanged,
     PriceChanged,
     RequestIdReused,
+    SoldOut,
     TierUnknown,
 )
 from cloudgrpc.meta.accounts import site
 from cloudgrpc.meta.accounts.quota import get_shortage
-from cloudgrpc.meta.payments import payment_lists, payments, plans
+from cloudgrpc.meta.payments import paid_storage, payment_lists, payments, plans, rejected_sales
 from cloudgrpc.meta.payments.payments import PaymentOrder
 
 if TYPE_CHECKING:
+    from collections.abc import AsyncIterator
+
     from cloudgrpc.actions.payments.payment_reconciliation import PaymentReconciler
     from cloudgrpc.config import Config, Tier
     from cloudgrpc.core.accounts.quota import QuotaShortage
@@ -69,6 +74,7 @@ class Storefront:
     last_phone: str
     shortage: QuotaShortage
     is_renewal_claimed: bool
+    paid_bytes: int
 
 
 class CustomerPayments:
@@ -139,7 +145,8 @@ class CustomerPayments:
         last_phone = decrypt_text(self._key, caller.account_id, plan.sealed_phone)
         shortage = await self._db.read(get_shortage, caller.account_id, waiting_bytes)
         # The customer says that they have paid for a renewal by transfer, and an admin has yet to review it.
-        is_renewal_claimed = bool(await self._db.read(plans.list_claimed_renewals, caller.account_id))
+        is_renewal_claimed = bool(await self._db.read(paid_storage.list_claimed_renewals, caller.account_id))
+        paid = await self._db.read(paid_storage.get, caller.account_id)
         offers = await self.list_offers()
         return Storefront(
             offers,
@@ -154,6 +161,7 @@ class CustomerPayments:
             last_phone,
             shortage,
             is_renewal_claimed,
+            paid.total_bytes,
         )
 
     async def buy(
@@ -165,6 +173,8 @@ class CustomerPayments:
         request_id: str,
         *,
         agreed_xaf: int = 0,
+        agreed_bytes: int = 0,
+        agreed_days: int | None = None,
         quantity: int = 1,
         currency: str = "",
         place_id: str = "",
@@ -177,11 +187,13 @@ class CustomerPayments:
         the tier. `currency` is the currency in which the customer saw the price ("" from older clients). With
         `is_gift`, the customer buys a voucher.
 
+        `agreed_bytes` and `agreed_days` are the size and duration that the customer saw. Older clients send neither.
+
         `provider` is the payment method, and `phone` is the payer's number. For a direct transfer, `place_id` picks the
         seller's payment number, and `check_phone` rejects an invalid `phone` (older clients may send anything).
 
-        Raises: NotSelling, PaymentsOff, TierUnknown, InvalidField, PriceChanged, RequestIdReused, TooManyPayments,
-        SoldOut, CurrencyUnsupported, CurrencyChanged, and anything that the provider raises.
+        Raises: NotSelling, PaymentsOff, TierUnknown, InvalidField, PriceChanged, PlanChanged, RequestIdReused,
+        TooManyPayments, SoldOut, CurrencyUnsupported, CurrencyChanged, and anything that the provider raises.
         """
         settings = await self.settings()
         # A retry must find its payment, even if an admin has since changed the tier or stopped selling.
@@ -201,6 +213,8 @@ class CustomerPayments:
         terms = await payment_provider.terms(choice)
         if agreed_xaf not in (0, offer.amount_xaf):
             raise PriceChanged(now=f"{offer.amount_xaf:,}", expected=f"{agreed_xaf:,}", currency=offer.currency)
+        if agreed_bytes not in (0, offer.storage_bytes) or agreed_days not in (None, offer.days):
+            raise PlanChanged
         order = PaymentOrder(
             offer,
             mode,
@@ -214,14 +228,24 @@ class CustomerPayments:
         )
         rate_limits = [per_hour(f"payments of {caller.account_id}", self._payments_per_hour), *terms.rate_limits]
         client_info = CURRENT_PEER.get()
-        payment, is_new = await self._db.run(
-            payments.begin, caller, order, self._overcommit_policy, rate_limits, client_info
-        )
+        async with self.record_if_sold_out(caller):
+            payment, is_new = await self._db.run(
+                payments.begin, caller, order, self._overcommit_policy, rate_limits, client_info
+            )
         # An existing payment can also be pending, if its caller disconnected or its gateway crashed before starting it.
         # A retry may specify a different provider from the first attempt, and that provider must not start the payment.
         if payment.state == PaymentState.PENDING and payment.provider in payment_provider.methods:
             await payment_provider.start(payment, choice)
         return await self._db.read(payments.get_payment, payment.payment_id), not is_new
+
+    @asynccontextmanager
+    async def record_if_sold_out(self, caller: Caller) -> AsyncIterator[None]:
+        """Record a sale that the block rejects for lack of capacity, so that the admin is warned."""
+        try:
+            yield
+        except SoldOut:
+            await self._db.run(rejected_sales.record, caller.account_id, self._overcommit_policy)
+            raise
 
     async def check(self, caller: Caller, payment_id: str) -> tuple[Payment, int]:
         """Refresh a payment through its provider, and return it with the customer's quota.

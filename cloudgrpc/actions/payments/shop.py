@@ -14,11 +14,12 @@ from cloudgrpc.core.accounts.anonymous_limits import build_guess_limits
 from cloudgrpc.core.accounts.notifications import IDLE, OVER_QUOTA
 from cloudgrpc.core.accounts.rate_limit import ceil_seconds, per_hour
 from cloudgrpc.core.accounts.site import from_config
+from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, CountdownsCancelled
 from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.core.payments import voucher_codes
 from cloudgrpc.errors import InvalidField, TooManyTries, VoucherUnknown
 from cloudgrpc.meta.accounts import overcommit, rate_limits, site
-from cloudgrpc.meta.payments import deletion_countdowns, plans, shop_report, vouchers
+from cloudgrpc.meta.payments import deletion_countdowns, payment_numbers, plans, rejected_sales, shop_report, vouchers
 from cloudgrpc.system import clock
 from cloudgrpc.text.invisible_characters import is_one_line
 
@@ -85,10 +86,26 @@ class Shop:
     def _countdown_days(self) -> dict[str, float]:
         """Map each kind of countdown to how long its condition must last, or to 0 if it's disabled.
 
-        No one can renew on a server that isn't selling storage, so such a server never deletes over-quota files.
+        Over-quota files are never deleted while their owner has no way to pay for them.
         """
-        excess_days = self._settings.remove_excess_days if site.get_current(self._site).sells else 0
+        excess_days = self._settings.remove_excess_days if self._can_customers_pay() else 0
         return {OVER_QUOTA: excess_days, IDLE: self._settings.expire_idle_days}
+
+    def _can_customers_pay(self) -> bool:
+        settings = site.get_current(self._site)
+        has_campay = bool(self._payments.mode) and settings.is_campay_country
+        return settings.sells and bool(settings.tiers) and (has_campay or bool(payment_numbers.get_current()))
+
+    async def get_warnings(self) -> list[AdminWarning]:
+        return await self._db.read(self._list_warnings)
+
+    def _list_warnings(self) -> list[AdminWarning]:
+        warnings: list[AdminWarning] = []
+        if self._settings.remove_excess_days and site.get_current(self._site).sells and not self._can_customers_pay():
+            warnings.append(CountdownsCancelled())
+        if rejected := rejected_sales.get_warning(self._overcommit_policy):
+            warnings.append(rejected)
+        return warnings
 
     def _advance_countdown(self, account_id: str, kind: str) -> bool:
         # Changing the site settings also takes this lock, so nothing is deleted after the admin has stopped selling.
@@ -102,7 +119,7 @@ class Shop:
 
     async def redeem(self, caller: Caller, code: str) -> Payment:
         """Redeem a voucher code. Raises: VoucherUnknown, VoucherUsed, TooManyTries, SoldOut."""
-        async with self._limit_guesses(caller):
+        async with self._limit_guesses(caller), self._payments.record_if_sold_out(caller):
             digest = voucher_codes.hash_code(code)
             seller = await self._payments.get_seller()
             payment = await self._db.run(vouchers.redeem, caller, digest, self._overcommit_policy, seller)
@@ -144,6 +161,9 @@ class Shop:
         created = await self._db.run(vouchers.add, [*map(voucher_codes.hash_code, codes)], sold, note, admin.name)
         await self._save_changes()
         return list(zip(created, codes, strict=True))
+
+    async def compute_voucher_shortfall_bytes(self) -> int:
+        return await self._db.read(vouchers.compute_shortfall_bytes, self._overcommit_policy)
 
     async def list_vouchers(self, page_token: str) -> tuple[list[Voucher], str]:
         results = await self._db.read(vouchers.get_page, read_token(page_token, int, str), PAGE)

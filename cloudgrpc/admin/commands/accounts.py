@@ -175,6 +175,8 @@ def _set_quota(client: AdminClient, args: argparse.Namespace) -> None:
     follows_disks = args.size == [DISKS]
     quota = client.status().promisable_bytes if follows_disks else args.quota_change.after(before.storage_allocated)
     preview = [] if args.yes else format_quota_preview(before, quota, client.status())
+    if args.yes:
+        common.print_warnings(_describe_cut(before, quota))
     if not common.confirm_unless_yes(args, preview, "Change the quota?"):
         return
     reply = client.set_quota(before.user_id, quota, before.storage_allocated, follows_disks=follows_disks)
@@ -192,10 +194,24 @@ def _set_quota(client: AdminClient, args: argparse.Namespace) -> None:
 
 def format_quota_preview(user: pb.UserInfo, quota: int, status: pb.SystemStatusResponse) -> list[str]:
     increase = quota - user.storage_allocated
+    paid = f"This account has paid for {format_size(user.paid_bytes)}, which is part of its quota."
     return [
+        *([paid] if user.paid_bytes else []),
         f"{_format_user(user)}: {format_size(user.storage_allocated)} -> {format_size(quota)}, {_format_usage(user)}",
         _format_quota_total(status.promised_bytes + increase, status),
         *([WILL_BE_READ_ONLY] if user.storage_used > quota else []),
+        *_describe_cut(user, quota),
+    ]
+
+
+def _describe_cut(user: pb.UserInfo, quota: int) -> list[str]:
+    if quota >= min(user.paid_bytes, user.storage_allocated):
+        return []
+    shortfall = format_size(user.paid_bytes - quota)
+    total = format_size(user.paid_bytes + quota)
+    return [
+        f"The new quota is {shortfall} less than the customer paid for. They'll be notified.",
+        f"To give them {format_size(quota)} on top of their paid storage, set the quota to {total}.",
     ]
 
 
@@ -283,11 +299,14 @@ def _remove(client: AdminClient, args: argparse.Namespace) -> None:
     summary = f"{_format_user(user)}: {_format_usage(user)}, {render.count(user.file_count, 'file')}"
     if args.yes:
         lost = dependents.format_lines(details)
-        common.print_warnings([summary, *(["Other people were using these items:", *lost] if lost else [])])
+        common.print_warnings(
+            [summary, *_describe_purchases(details), *(["Other people were using these items:", *lost] if lost else [])]
+        )
     else:
         for line in folder_offers.describe_dependents(details):
             print(line)
-        common.print_status(summary)
+        for line in (summary, *_describe_purchases(details)):
+            common.print_status(line)
         print(
             "This account's files, shares, links and quota will be permanently deleted. To keep them, use `user "
             "disable` instead."
@@ -296,6 +315,18 @@ def _remove(client: AdminClient, args: argparse.Namespace) -> None:
             return
     client.remove_user(user, if_match="" if args.yes else user.change_token)
     common.print_status(f"Removed {user.email} and deleted their files.")
+
+
+def _describe_purchases(details: pb.UserDetailsResponse) -> list[str]:
+    """List what a customer has paid for and would lose with their account."""
+    lines = []
+    for source in details.paid_sources:
+        validity = f"until {render.local_time(source.valid_until)}" if source.valid_until else "forever"
+        lines.append(f"  {source.tier_name}: {format_size(source.storage_bytes)} {validity}")
+    for gift in details.unredeemed_gifts:
+        outcome = "its code will keep working" if gift.has_code else "it has no code yet, so it will be lost"
+        lines.append(f"  Unredeemed gift of {format_size(gift.purchase.storage_bytes)}: {outcome}")
+    return ["These purchases won't be refunded automatically:", *lines] if lines else []
 
 
 def _format_user(user: pb.UserInfo) -> str:

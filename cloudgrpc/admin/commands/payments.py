@@ -8,10 +8,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.commands import claims
+from cloudgrpc.admin.commands import claims, common
 from cloudgrpc.client.payments import short
+from cloudgrpc.core.payments.payment_ids import SHORT_ID_DIGITS
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.core.units import format_size
+from cloudgrpc.errors import RefundNeedsGiftPurchase
 from cloudgrpc.terminal import receipt, render, terminal
 from cloudgrpc.terminal.flags import add_yes
 from cloudgrpc.terminal.parser import CommandParser
@@ -44,12 +46,32 @@ def _run(client: AdminClient, args: argparse.Namespace) -> None:
     """
     terminal.check_can_ask(args)
     payment = client.payment(args.payment_id)
-    if not args.yes:
-        print(render.printable(f"{payment.email}  {receipt.format_summary(payment)}"))
+    effect = _describe_refund(client.preview_refund(payment.payment_id)) if args.name == "refund" else []
+    if args.yes:
+        common.print_warnings(effect)
+    else:
+        for line in (f"{payment.email}  {receipt.format_summary(payment)}", *effect):
+            print(render.printable(line))
         if not terminal.confirm(QUESTIONS[args.name]):
             print("Nothing was changed.")
             return
     args.change(client, payment, args)
+
+
+def _describe_refund(preview: pb.RefundPreview) -> list[str]:
+    """Describe what a refund would leave. Raises: RefundNeedsGiftPurchase."""
+    if preview.gift_purchase_id:
+        raise RefundNeedsGiftPurchase(purchase_id=preview.gift_purchase_id[:SHORT_ID_DIGITS])
+    if not preview.email:
+        return []
+    lines = [f"After the refund, {preview.email} will have {format_size(preview.quota_bytes)} of storage."]
+    if preview.until:
+        lines.append(f"Their plan will end on {render.local_time(preview.until)}.")
+    elif preview.former_until:
+        lines.append("Their plan will end immediately.")
+    if preview.former_until not in {"", preview.until}:
+        lines.append(f"Without the refund, it would end on {render.local_time(preview.former_until)}.")
+    return lines
 
 
 def build_parser(_subcommand: str) -> CommandParser:
@@ -119,11 +141,8 @@ def _refund(client: AdminClient, before: pb.PaymentRecord, args: argparse.Namesp
         print(render.printable(f"Marked payment {short(payment)} from {payment.email} as refunded and {outcome}."))
         print(REFUND_REMINDER)
         return
-    print(
-        render.printable(
-            f"Marked payment {short(payment)} from {payment.email} as refunded and removed {removed} of storage."
-        )
-    )
+    outcome = "cancelled its period" if payment.days else f"removed {removed} of storage"
+    print(render.printable(f"Marked payment {short(payment)} from {payment.email} as refunded and {outcome}."))
     print(f"The customer's quota is now {format_size(reply.quota_bytes)}, with {format_size(reply.used_bytes)} used.")
     if reply.used_bytes > reply.quota_bytes:
         print(READ_ONLY_WARNING)

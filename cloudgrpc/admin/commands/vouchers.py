@@ -68,7 +68,14 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
 def _add(client: AdminClient, args: argparse.Namespace) -> None:
     if not common.confirm_unless_yes(args, [], f"Create {render.count(args.count, 'voucher')} for {args.tier}?"):
         return
-    created = client.create_vouchers(args.tier, args.count, args.note, is_gift=args.gift)
+    reply = client.create_vouchers(args.tier, args.count, args.note, is_gift=args.gift)
+    created = reply.vouchers
+    if reply.shortfall_bytes:
+        warning = (
+            f"Your unused vouchers need {format_size(reply.shortfall_bytes)} more storage than you have left to sell. "
+            "Sold vouchers can always be redeemed, so add a node before you sell them."
+        )
+        common.print_warnings([warning])
     if args.json:
         render.print_json_list(_to_json(voucher) | {"code": voucher.code} for voucher in created)
         return

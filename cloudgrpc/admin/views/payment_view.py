@@ -60,7 +60,13 @@ def parse_options(args: argparse.Namespace, now: datetime | None = None) -> Paym
     # `until` is exclusive, so the last included second is one second earlier.
     last = min(now, datetime.fromisoformat(until) - timedelta(seconds=1)) if until else now
     payment_filter = PaymentFilter(
-        args.status or "", args.user or "", since, until, args.attention, reference=args.search or ""
+        args.status or "",
+        args.user or "",
+        since,
+        until,
+        args.attention,
+        reference=args.search or "",
+        by_date_paid=args.paid,
     )
     lines = DEFAULT_LINES if args.lines is None else args.lines
     return PaymentsOptions(payment_filter, lines, args.json, last.astimezone(UTC).date())
@@ -94,18 +100,19 @@ def _show_payments(client: AdminClient, options: PaymentsOptions) -> None:
         return
     # Fetch one extra payment to find out whether there are more.
     payments = list(client.payments(options.wanted, options.lines + 1 if options.lines else 0))
+    shown = payments[: options.lines] if options.lines else payments
     table = StreamTable(TITLES, right=["Amount"])
-    table.add([_format_row(payment) for payment in (payments[: options.lines] if options.lines else payments)])
+    table.add([_format_row(payment, by_date_paid=options.wanted.by_date_paid) for payment in shown])
     if not payments:
         print("No payments found.")
     elif options.lines and len(payments) > options.lines:
         print(f"Showing only the latest {options.lines}. Use -n 0 to show all.")
 
 
-def _format_row(payment: pb.PaymentRecord) -> list[str]:
+def _format_row(payment: pb.PaymentRecord, *, by_date_paid: bool = False) -> list[str]:
     return [
         short(payment),
-        render.local_time(payment.created_at),
+        render.local_time(payment.completed_at if by_date_paid else payment.created_at),
         render.printable(payment.tier_name),
         format_money(payment.amount_xaf, payment.currency),
         receipt.format_status(payment) + (" !" if payment.attention else ""),

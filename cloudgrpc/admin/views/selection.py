@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 # Options that always select a view, unlike --status and --user, which can also be filters for another view.
 VIEW_ONLY_FLAGS = ("payments", "users", "nodes", "events", "monitor")
-FLAGS = (*VIEW_ONLY_FLAGS, "status", "user", "search", "since", "until", "attention", "type", "lines", "json")
+FLAGS = (*VIEW_ONLY_FLAGS, "status", "user", "search", "since", "until", "paid", "attention", "type", "lines", "json")
 
 
 @dataclass(frozen=True)
@@ -32,7 +32,7 @@ VIEWS = {
     "nodes": AdminView("nodes_view", frozenset({"json"})),
     "user": AdminView("user_view", frozenset({"json"})),
     "payments": AdminView(
-        "payment_view", frozenset({"status", "user", "since", "until", "attention", "search", "lines", "json"})
+        "payment_view", frozenset({"status", "user", "since", "until", "paid", "attention", "search", "lines", "json"})
     ),
     "events": AdminView("events_view", frozenset({"user", "since", "type", "lines", "json"})),
     "monitor": AdminView("monitor_view", frozenset({"user", "since", "type", "json"})),

@@ -47,6 +47,8 @@ def iter_notes(user: pb.UserInfo) -> Iterator[str]:
         yield f"closed, files will be deleted on {local_time(user.closes_at)}"
     if user.storage_used > user.storage_allocated:
         yield "over quota, read-only"
+    if user.storage_allocated < user.paid_bytes:
+        yield f"has less than the {format_size(user.paid_bytes)} paid for"
 
 
 def iter_details(reply: pb.UserDetailsResponse, now: datetime) -> Iterator[tuple[str, str]]:
@@ -58,6 +60,8 @@ def iter_details(reply: pb.UserDetailsResponse, now: datetime) -> Iterator[tuple
     full = format_percent(user.storage_used, user.storage_allocated)
     used = f"{charts.format_usage(user.storage_used, user.storage_allocated)}, {full}"
     yield "Used", f"{charts.draw_meter(user.storage_used, user.storage_allocated, 10)} {used}"
+    if user.paid_bytes:
+        yield "Paid for", f"{format_size(user.paid_bytes)}, plus {format_size(user.free_bytes)} of free storage"
     parts = [(reply.trash_bytes, "in the trash"), (reply.version_bytes, "in previous versions")]
     parts += [(user.reserved_bytes, "reserved for uploads in progress")]
     if breakdown := ", ".join(f"{format_size(size)} {where}" for size, where in parts if size):
@@ -77,12 +81,15 @@ def to_json(user: pb.UserInfo) -> dict[str, object]:
     """Return an account as JSON data. Sizes are in bytes, times are in UTC, and null means never.
 
     reserved_bytes: space reserved for uploads in progress.
+    paid_bytes, free_bytes: the parts of the quota, which is less than their sum if an admin took paid storage away.
     """
     return {
         "user_id": user.user_id,
         "email": user.email,
         "name": user.name,
         "quota_bytes": user.storage_allocated,
+        "paid_bytes": user.paid_bytes,
+        "free_bytes": user.free_bytes,
         "used_bytes": user.storage_used,
         "reserved_bytes": user.reserved_bytes,
         "files": user.file_count,

@@ -607,12 +607,38 @@ class GiftReceipt(Notification):
 
 class GiftRefunded(Notification):
     code = "gift_refunded"
-    words = "{tier_name}, {bytes:size}"
+    words = "{tier_name}, {bytes:size}[. Your plan now lasts until {until_at:minute}.]"
     page = "/storage"
     subject = "Your gifted storage was removed"
     closing = "The person who bought the gift received a refund. None of your files were deleted."
     tier_name: str
     bytes: int
+    until_at: int = 0
+
+
+class PurchaseRefunded(Notification):
+    code = "refunded"
+    words = (
+        "{tier_name}, {bytes:size}. You now have {quota_bytes:size} of storage.[ Your plan lasts until "
+        "{until_at:minute}.]"
+    )
+    page = "/storage"
+    subject = "Your purchase was refunded"
+    closing = "The purchase has been cancelled. None of your files were deleted."
+    tier_name: str
+    bytes: int
+    quota_bytes: int
+    until_at: int = 0
+
+
+class PaidStorageReduced(Notification):
+    code = "paid_storage_reduced"
+    words = "You now have {quota_bytes:size} of storage, although you paid for {paid_bytes:size}."
+    page = "/storage"
+    subject = "The admin reduced your storage"
+    closing = "None of your files were deleted. If you think this is a mistake, contact the admin."
+    quota_bytes: int
+    paid_bytes: int
 
 
 class OrderPlaced(Notification):
@@ -668,7 +694,7 @@ class ClaimRejected(Notification):
 
 class PlanExpiring(Notification):
     code = "plan_ending"
-    words = "{bytes:size} until {until_at:minute}"
+    words = "{bytes:size} until {until_at:minute}[. Your usual plan: {renewal_name}]"
     page = "/buy?renew=1"
     is_costly = True
     give_up_days = 7
@@ -681,11 +707,13 @@ class PlanExpiring(Notification):
     page_without_shop = "/storage"
     bytes: int
     until_at: int
+    # The tier that the link renews. It can differ from the expiring one, which may have been a gift.
+    renewal_name: str = ""
 
 
 class PlanExpiredNotification(PlanExpiring):
     code = "plan_ended"
-    words = "Your {bytes:size} plan expired on {until_at:minute}"
+    words = "Your {bytes:size} plan expired on {until_at:minute}[. Your usual plan: {renewal_name}]"
     subject = "Your storage plan has expired"
     closing = (
         "You still have all your files. If they exceed your storage limit, you can view and delete them, but you can't "

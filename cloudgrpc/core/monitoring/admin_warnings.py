@@ -832,6 +832,21 @@ class ClaimsWaiting(RecurringWarning):
     url: str = ""
 
 
+class SalesRejected(RecurringWarning):
+    code = "sales_rejected"
+    words = "{count} customers couldn't buy storage in the last 7 days because it was sold out."
+    singular_words = "{count} customer couldn't buy storage in the last 7 days because it was sold out."
+    counted_by = "count"
+    hint = "Add a node to sell more."
+    count: int
+
+
+class CountdownsCancelled(AdminWarning):
+    code = "countdowns_cancelled"
+    words = "Customers can't pay, so files over quota won't be deleted."
+    hint = "Set up a plan, and a payment number or Campay. Deletion countdowns will then start from the beginning."
+
+
 class MoneyMissing(RecurringWarning):
     code = "money_missing"
     words = "Some confirmed payments were reversed or are missing from your statement ({count} in total)."

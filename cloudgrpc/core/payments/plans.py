@@ -1,12 +1,15 @@
 """Calculate an account's plan: how much storage its time-limited purchases provide, and until when.
 
-The plan depends only on the purchases that haven't been refunded, taken in order. As a result, no sequence of renewals,
-refunds and restores can count a purchase twice.
+The plan depends only on the purchases and refunds, taken in order. As a result, no sequence of renewals, refunds and
+restores can count a purchase twice. Larger periods always come first. Compared with the running plan:
 
-    same size       extends the plan
+    same size       extends it; smaller purchases that are queued follow in full
     smaller size    starts when the larger purchases expire
     larger size     starts immediately; the value of time left on smaller purchases is converted to extra days
     larger gift     starts immediately; time left on smaller purchases follows it in full
+
+After a refund, a period that has started keeps its dates, less any days converted from the refunded purchase. A queued
+period starts earlier, but not before the refund. Periods that the refunded purchase converted get their dates back.
 """
 
 from __future__ import annotations
@@ -24,16 +27,24 @@ if TYPE_CHECKING:
 # How many days before expiry the owner is reminded.
 REMINDER_DAYS = (7, 1)
 
+# How long after a plan expires a purchase still counts as a renewal.
+RENEWAL_WINDOW_US = 30 * DAY_US
+
 
 @dataclass(frozen=True)
 class PlanPurchase:
     payment_id: str
     storage_bytes: int
+    # 0 for permanent storage, which isn't part of a timeline.
     days: int
     price_xaf: int
     granted_at: int
     is_gift: bool = False
     currency: str = DEFAULT_CURRENCY
+    # False for a purchase made in 0.9.0 or earlier, which converts smaller periods even if it isn't an upgrade.
+    keeps_queued_plans: bool = True
+    ordered_at: int | None = None
+    refunded_at: int | None = None
 
 
 @dataclass(frozen=True)
@@ -43,10 +54,16 @@ class PlanPeriod:
     purchase: PlanPurchase
     from_at: int
     until_at: int
+    # The smaller periods that became extra time at the end of this one, with the dates that they had then.
+    converted: tuple[PlanPeriod, ...] = ()
 
     @property
     def storage_bytes(self) -> int:
         return self.purchase.storage_bytes
+
+    @property
+    def length_us(self) -> int:
+        return self.until_at - self.from_at
 
 
 @dataclass(frozen=True)
@@ -64,30 +81,25 @@ class PlanExtension:
 
 
 def build_timeline(purchases: Iterable[PlanPurchase]) -> list[PlanPeriod]:
-    """Return all periods in order, including those that have ended. Periods never overlap.
-
-    Each purchase cuts short any smaller periods that haven't ended, and `remainders` collects their remaining time. The
-    value of that time is converted to extra time on the new period. If the new purchase is a gift, the remaining time
-    follows it unchanged instead.
-    """
+    """Return the periods of all unrefunded purchases in order, including those that have ended. They never overlap."""
+    steps = []
+    for purchase in purchases:
+        steps.append((purchase.granted_at, False, purchase))
+        if purchase.refunded_at is not None:
+            steps.append((max(purchase.granted_at, purchase.refunded_at), True, purchase))
     timeline: list[PlanPeriod] = []
-    for new in sorted(purchases, key=lambda purchase: (purchase.granted_at, purchase.payment_id)):
-        at = new.granted_at
-        kept = []
-        remainders = []
-        for period in timeline:
-            if period.until_at <= at or period.storage_bytes >= new.storage_bytes:
-                kept.append(period)
-                continue
-            remainders.append((period.purchase, period.until_at - max(period.from_at, at)))
-            if period.from_at < at:
-                kept.append(replace(period, until_at=at))
-        from_at = max([at, *(period.until_at for period in kept[-1:])])
-        credit_us = 0 if new.is_gift else sum(_convert_time_us(left_us, old, new) for old, left_us in remainders)
-        timeline = [*kept, PlanPeriod(new, from_at, from_at + new.days * DAY_US + credit_us)]
-        for old, left_us in remainders if new.is_gift else ():
-            timeline.append(PlanPeriod(old, timeline[-1].until_at, timeline[-1].until_at + left_us))
+    for at, is_refund, purchase in sorted(steps, key=lambda step: (step[0], step[1], step[2].payment_id)):
+        timeline = _apply_refund(timeline, purchase, at) if is_refund else _apply_purchase(timeline, purchase)
     return timeline
+
+
+def find_period_to_renew(timeline: Sequence[PlanPeriod]) -> PlanPeriod | None:
+    """Return the last period of the purchase that the customer last paid for, or else of their latest gift."""
+    return max(
+        timeline,
+        key=lambda period: (not period.purchase.is_gift, period.purchase.granted_at, period.until_at),
+        default=None,
+    )
 
 
 def find_current_period(timeline: Sequence[PlanPeriod], at: int) -> PlanPeriod | None:
@@ -117,12 +129,99 @@ def list_reminder_times(period: PlanPeriod) -> list[int]:
     return [period.until_at - days * DAY_US for days in REMINDER_DAYS if 2 * days <= period.purchase.days]
 
 
-def _convert_time_us(left_us: int, old: PlanPurchase, new: PlanPurchase) -> int:
-    """Convert time left on `old` to time on `new` using their daily prices.
+def _apply_purchase(timeline: Sequence[PlanPeriod], new: PlanPurchase) -> list[PlanPeriod]:
+    at = new.granted_at
+    past, remaining = _split(timeline, at)
+    converted: tuple[PlanPeriod, ...] = ()
+    if _converts_smaller_periods(new, timeline):
+        converted = tuple(period for period in remaining if period.storage_bytes < new.storage_bytes)
+        remaining = [period for period in remaining if period.storage_bytes >= new.storage_bytes]
+    until_at = at + new.days * DAY_US + _convert_time_us(converted, new)
+    return _schedule(past, [*remaining, PlanPeriod(new, at, until_at, converted)], at)
 
-    The result never exceeds the time that was left, even if the larger tier is cheaper per day.
+
+def _converts_smaller_periods(new: PlanPurchase, timeline: Sequence[PlanPeriod]) -> bool:
+    if new.is_gift:
+        return False
+    if not new.keeps_queued_plans:
+        return True
+    # An order that extended the running plan doesn't become an upgrade if that plan expires before it's confirmed.
+    ordered_at = new.granted_at if new.ordered_at is None else min(new.ordered_at, new.granted_at)
+    return all(period.storage_bytes < new.storage_bytes for period in timeline if period.until_at > ordered_at)
+
+
+def _apply_refund(timeline: Sequence[PlanPeriod], refunded: PlanPurchase, at: int) -> list[PlanPeriod]:
+    kept, unconverted = _remove_purchase(timeline, refunded)
+    past, remaining = _split(kept, at)
+    _, restored = _split(unconverted, at)
+    running = [period for period in remaining if period.from_at == at]
+    queued = [period for period in remaining if period.from_at > at]
+    return _schedule(past, [*running, *restored, *queued], at)
+
+
+def _remove_purchase(
+    periods: Sequence[PlanPeriod], refunded: PlanPurchase
+) -> tuple[list[PlanPeriod], list[PlanPeriod]]:
+    """Return the periods without any time that came from a purchase, and the periods that this purchase converted."""
+    kept = []
+    unconverted: list[PlanPeriod] = []
+    for period in periods:
+        if period.purchase == refunded:
+            unconverted += period.converted
+            continue
+        # The refunded purchase may have been converted more than once, by a series of upgrades.
+        still_converted, released = _remove_purchase(period.converted, refunded)
+        unconverted += released
+        purchase = period.purchase
+        lost_us = _convert_time_us(period.converted, purchase) - _convert_time_us(still_converted, purchase)
+        # A period may shrink to nothing. It stays, because a refund of its own purchase releases `still_converted`.
+        until_at = max(period.from_at, period.until_at - lost_us)
+        kept.append(PlanPeriod(purchase, period.from_at, until_at, tuple(still_converted)))
+    return kept, unconverted
+
+
+def _split(periods: Sequence[PlanPeriod], at: int) -> tuple[list[PlanPeriod], list[PlanPeriod]]:
+    """Return the time before `at` and the time after it, cutting the running period in two."""
+    past = []
+    remaining = []
+    for period in periods:
+        if period.until_at <= at:
+            past.append(period)
+        elif period.from_at >= at:
+            remaining.append(period)
+        else:
+            past.append(PlanPeriod(period.purchase, period.from_at, at))
+            remaining.append(replace(period, from_at=at))
+    return past, remaining
+
+
+def _schedule(past: Sequence[PlanPeriod], remaining: Sequence[PlanPeriod], at: int) -> list[PlanPeriod]:
+    """Return a timeline in which the remaining periods follow each other from `at`, largest first."""
+    timeline = list(past)
+    start_at = at
+    for period in sorted(remaining, key=lambda period: -period.storage_bytes):
+        moved = replace(period, from_at=start_at, until_at=start_at + period.length_us)
+        is_continued = timeline and (timeline[-1].purchase, timeline[-1].until_at) == (period.purchase, start_at)
+        if is_continued:
+            first_part = timeline.pop()
+            moved = replace(moved, from_at=first_part.from_at, converted=first_part.converted + moved.converted)
+        timeline.append(moved)
+        start_at = moved.until_at
+    return timeline
+
+
+def _convert_time_us(periods: Iterable[PlanPeriod], new: PlanPurchase) -> int:
+    """Convert periods to time on `new` using their daily prices.
+
+    A period never yields more than its own length, even if the larger tier is cheaper per day.
     """
-    # Prices in different currencies can't be compared, so convert by storage size instead.
-    if old.currency != new.currency:
-        return left_us * old.storage_bytes // new.storage_bytes
-    return min(left_us, left_us * old.price_xaf * new.days // (old.days * new.price_xaf))
+    total_us = 0
+    for period in periods:
+        old = period.purchase
+        left_us = period.length_us
+        if old.currency == new.currency:
+            total_us += min(left_us, left_us * old.price_xaf * new.days // (old.days * new.price_xaf))
+        else:
+            # Prices in different currencies can't be compared, so convert by storage size instead.
+            total_us += left_us * old.storage_bytes // new.storage_bytes
+    return total_us

@@ -6,7 +6,11 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core import field_errors
-from cloudgrpc.core.accounts.notifications import AccountCreatedNotification, AccountRemovedNotification
+from cloudgrpc.core.accounts.notifications import (
+    AccountCreatedNotification,
+    AccountRemovedNotification,
+    PaidStorageReduced,
+)
 from cloudgrpc.core.accounts.smoke_test_account import is_smoke_test_address
 from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.core.payments.offers import TRANSFER
@@ -29,6 +33,7 @@ from cloudgrpc.meta.backups import revocations
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import preconditions
+from cloudgrpc.meta.payments import paid_storage
 from cloudgrpc.meta.payments.models import Payment
 
 if TYPE_CHECKING:
@@ -56,12 +61,15 @@ def create(
     overcommit.lock_quotas()
     email_change.check_available(email)
     follows_disks = quota_bytes is None and overcommit.tracks_capacity(policy)
+    is_quota_set = quota_bytes is not None
     if quota_bytes is None:
         quota_bytes = overcommit.get_new_quota_bytes(policy)
     # A sold-out server must still pass an upgrade's smoke test, whose account only exists briefly.
     if not is_smoke_test_address(email):
         overcommit.check(quota_bytes, policy, PoolPromised)
-    account_id: str = accounts.create(email, full_name, quota_bytes, follows_disks=follows_disks).account_id
+    account_id: str = accounts.create(
+        email, full_name, quota_bytes, follows_disks=follows_disks, is_quota_set_by_admin=is_quota_set
+    ).account_id
     events.record(kinds.AccountCreated(email=email), account_id=account_id, operator=operator, peer=peer)
     if notify:
         notifications.add(email, AccountCreatedNotification(email=email))
@@ -126,12 +134,14 @@ def set_quota(
     peer: PeerInfo,
     *,
     follows_disks: bool = False,
+    is_free_part: bool = False,
 ) -> str:
     """Set an account's quota and return the account's ID. `user` is the ID or email address.
 
     The quota can be lower than the current usage, in which case the account can't store anything more. If
     `expected_bytes` isn't None, the current quota must equal it. The new quota stays fixed unless `follows_disks` is
-    set.
+    set. With `is_free_part`, the paid storage is added to `quota_bytes`. Otherwise `quota_bytes` is the total, and the
+    owner is told if it takes away paid storage.
 
     Raises: UserUnknown, QuotaMoved.
     """
@@ -139,10 +149,15 @@ def set_quota(
     before = account.quota_bytes
     if expected_bytes is not None and before != expected_bytes:
         raise QuotaMoved(user=account.email, now=format_size(before), expected=format_size(expected_bytes))
-    change = Account.update(quota_bytes=quota_bytes, follows_disks=follows_disks)
+    former = paid_storage.get_quota_parts(account)
+    parts = former.with_free(quota_bytes) if is_free_part else former.with_total(quota_bytes)
+    paid_storage.save_quota(account, parts)
+    change = Account.update(follows_disks=follows_disks, is_quota_set_by_admin=not follows_disks)
     change.where(Account.account_id == account.account_id).execute()
-    if before != quota_bytes:
-        changed = kinds.QuotaChanged(email=account.email, before_bytes=before, after_bytes=quota_bytes)
+    if parts.total_bytes < min(before, parts.paid_bytes):
+        notifications.add(account.email, PaidStorageReduced(quota_bytes=parts.total_bytes, paid_bytes=parts.paid_bytes))
+    if before != parts.total_bytes:
+        changed = kinds.QuotaChanged(email=account.email, before_bytes=before, after_bytes=parts.total_bytes)
         events.record(changed, account_id=account.account_id, peer=peer, operator=operator)
     return str(account.account_id)
 

@@ -365,7 +365,13 @@ def sign_up(email: str, full_name: str, session: NewSession, policy: OvercommitP
 
 
 def create(
-    email: str, full_name: str, quota_bytes: int, account_id: str = "", *, follows_disks: bool = False
+    email: str,
+    full_name: str,
+    quota_bytes: int,
+    account_id: str = "",
+    *,
+    follows_disks: bool = False,
+    is_quota_set_by_admin: bool | None = False,
 ) -> Account:
     """Create an account with its root folder, and consume its invitation.
 
@@ -382,6 +388,7 @@ def create(
         full_name=full_name,
         quota_bytes=quota_bytes,
         follows_disks=follows_disks,
+        is_quota_set_by_admin=is_quota_set_by_admin,
         root_id=root_id,
         created_at=now_us,
     )

@@ -34,7 +34,7 @@ from cloudgrpc.meta.links import takedowns
 from cloudgrpc.meta.links.models import Album
 from cloudgrpc.meta.models import ROWS_PER_STEP, limit_condition
 from cloudgrpc.meta.payments.incoming import reversals, transactions
-from cloudgrpc.meta.payments.models import Countdown, Payment, Plan
+from cloudgrpc.meta.payments.models import Countdown, Payment, Plan, RejectedSale
 from cloudgrpc.meta.search import index_rows
 from cloudgrpc.meta.sharing import contacts, past_transfers, share_names
 from cloudgrpc.meta.sharing.models import Share
@@ -104,7 +104,7 @@ def erase(account: Account, **cause: Unpack[events.EventCause]) -> None:
     erase_contents(account_id, account.root_id)
     Session.delete().where(Session.account == account_id).execute()
     AccessKey.delete().where(AccessKey.account == account_id).execute()
-    for table in (Mailbox, OidcLink, OperatorLink, Passkey, Plan, Countdown, ListedNotice):
+    for table in (Mailbox, OidcLink, OperatorLink, Passkey, Plan, Countdown, RejectedSale, ListedNotice):
         table.delete().where(table.account == account_id).execute()
     Payment.update(sealed_phone="", payer="").where(Payment.account_id == account_id).execute()
     Payment.update(phone="").where(Payment.account_id == account_id, Payment.mode == TRANSFER).execute()
@@ -126,6 +126,7 @@ def erase(account: Account, **cause: Unpack[events.EventCause]) -> None:
         full_name="",
         root_id="",
         quota_bytes=0,
+        cut_free_bytes=None,
         wrapped_key="",
     ).where(Account.account_id == account_id).execute()
     index_rows.delete_key(account_id)

@@ -73,6 +73,10 @@ class Account(Table):
     are_links_suspended = BooleanField(default=False)
     # Whether the quota tracks the cluster's capacity. Null for accounts from release 0.5.0 or earlier.
     follows_disks = BooleanField(null=True)
+    # Whether an admin chose the quota. Null if that isn't known, for some accounts from release 0.9.0 or earlier.
+    is_quota_set_by_admin = BooleanField(null=True)
+    # The free part of a quota that an admin has set below the paid part. See `core.payments.paid_storage`.
+    cut_free_bytes = BigIntegerField(null=True)
 
 
 class OtpChallenge(Table):

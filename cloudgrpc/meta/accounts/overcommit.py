@@ -18,7 +18,7 @@ from cloudgrpc.meta.accounts.models import AccessKey, Account, Session
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.models import DATABASE, Cluster
 from cloudgrpc.meta.payments import payment_numbers
-from cloudgrpc.meta.payments.models import Payment
+from cloudgrpc.meta.payments.models import Payment, Voucher
 from cloudgrpc.meta.prepared import Sum
 from cloudgrpc.meta.replication.spread import load_members
 
@@ -95,19 +95,29 @@ def check_sale(account_id: str, quota_bytes: int, policy: OvercommitPolicy) -> N
     Raises: SoldOut.
     """
     lock_quotas()
-    is_dormant = is_free(policy.new_account_bytes) & ((Account.used_bytes == 0) | is_idle(now() - IDLE_US))
-    unused = Account.select(fn.SUM(Account.quota_bytes - Account.used_bytes))
-    unused = unused.where(is_dormant, Account.quota_bytes > Account.used_bytes, Account.account_id != account_id)
     limit = compute_limit_bytes(policy)
     promised = sum_quota_bytes()
     customer = Account.get_by_id(account_id)
     needed = quota_bytes - max(customer.quota_bytes, customer.used_bytes)
     if promised + needed > limit:
-        promised -= int(unused.scalar() or 0)
+        promised -= _sum_dormant_bytes(policy, except_id=account_id)
     if promised + needed > limit:
         raise SoldOut(
             needed=SizeFact(size_bytes=needed), promised=SizeFact(size_bytes=promised), limit=SizeFact(size_bytes=limit)
         )
+
+
+def compute_sellable_bytes(policy: OvercommitPolicy) -> int:
+    """Return how much more storage `check_sale` would allow. It's negative if too much has been promised."""
+    return compute_limit_bytes(policy) - sum_quota_bytes() + _sum_dormant_bytes(policy)
+
+
+def _sum_dormant_bytes(policy: OvercommitPolicy, except_id: str = "") -> int:
+    """Return the unused quota of free accounts that are empty or idle."""
+    is_dormant = is_free(policy.new_account_bytes) & ((Account.used_bytes == 0) | is_idle(now() - IDLE_US))
+    unused = Account.select(fn.SUM(Account.quota_bytes - Account.used_bytes))
+    unused = unused.where(is_dormant, Account.quota_bytes > Account.used_bytes, Account.account_id != except_id)
+    return int(unused.scalar() or 0)
 
 
 def get_free_quota(email: str, policy: OvercommitPolicy) -> int:
@@ -130,9 +140,13 @@ def get_free_quota(email: str, policy: OvercommitPolicy) -> int:
 
 
 def is_free(free_bytes: int) -> Expression:
-    """Return an SQL condition for accounts that have never paid and have no more than the free quota."""
+    """Return an SQL condition for accounts that have never paid, and whose quota wasn't set by an admin.
+
+    If it isn't known who set a quota, it counts as free up to `free_bytes`, the current quota for new accounts.
+    """
     paid = Payment.select(SQL("1")).where(Payment.account_id == Account.account_id, Payment.completed_at.is_null(False))
-    return (Account.quota_bytes <= free_bytes) & ~fn.EXISTS(paid)
+    is_set_by_admin = fn.COALESCE(Account.is_quota_set_by_admin, Account.quota_bytes > free_bytes)
+    return ~fn.EXISTS(paid) & ~is_set_by_admin
 
 
 def is_idle(since_at: int) -> Expression:
@@ -192,14 +206,17 @@ def _get_promised_sums() -> Select:
 
     An open payment counts as one tier and an open transfer doesn't count, so that unpaid orders can't block all sales.
     """
+    has_buyer = Account.select(SQL("1")).where(Account.account_id == Payment.account_id, Account.root_id != "")
+    has_code = Voucher.select(SQL("1")).where(Voucher.purchase_id == Payment.payment_id)
     sums = [
         Account.select(fn.SUM(Case(None, [(_IS_OVER, Account.used_bytes)], Account.quota_bytes))),
         Payment.select(fn.SUM(Payment.storage_bytes / Payment.quantity)).where(
             SQL("state IN ('pending', 'processing') AND mode <> 'transfer'")
         ),
-        # Gifts that are paid for but not yet redeemed. Their recipients must be able to redeem them.
+        # Gifts that are paid for but not yet redeemed. Their recipients must be able to redeem them. Only the buyer
+        # can get a gift's code, so one without a code is released when the buyer's account is removed.
         Payment.select(fn.SUM(Payment.storage_bytes)).where(
-            SQL("is_gift AND state = 'completed' AND redemption_id = ''")
+            SQL("is_gift AND state = 'completed' AND redemption_id = ''"), fn.EXISTS(has_buyer) | fn.EXISTS(has_code)
         ),
     ]
     return Select(columns=sums).bind(DATABASE)

@@ -28,7 +28,7 @@ def list_outdated(policy: OvercommitPolicy) -> list[str]:
 def update_quota(account_id: str, policy: OvercommitPolicy) -> None:
     """Set an account's quota to the cluster's capacity, but never below its used and reserved bytes."""
     size_bytes = overcommit.compute_limit_bytes(policy)
-    change = Account.update(quota_bytes=_target_bytes(size_bytes), follows_disks=True)
+    change = Account.update(quota_bytes=_target_bytes(size_bytes), follows_disks=True, cut_free_bytes=None)
     change.where(Account.account_id == account_id, _is_outdated(policy, size_bytes)).execute()
 
 

@@ -15,16 +15,20 @@ from cloudgrpc.meta.db import now, prefer_indexes, rows
 from cloudgrpc.meta.events import event_lists
 from cloudgrpc.meta.files import change_tokens, descriptions, preconditions, storage_use, totals, tree
 from cloudgrpc.meta.files.models import DriveTotal, Entry
+from cloudgrpc.meta.payments import gifts, paid_storage, plans
 from cloudgrpc.meta.payments.models import Payment
 from cloudgrpc.text.collation import fold
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from cloudgrpc.core.payments.paid_storage import QuotaParts
     from cloudgrpc.meta.accounts.sessions import ActiveSession
     from cloudgrpc.meta.events.event_lists import EventRecord
     from cloudgrpc.meta.files.descriptions import File
     from cloudgrpc.meta.files.storage_use import StorageBreakdown
+    from cloudgrpc.meta.payments.gifts import UnredeemedGift
+    from cloudgrpc.meta.payments.plans import QuotaSource
 
 # Number of accounts read per query during a search.
 USER_BATCH_SIZE = 1000
@@ -54,6 +58,7 @@ class UserSummary:
     files: int
     sessions: int
     change_token: str
+    quota: QuotaParts
 
 
 @dataclass(frozen=True)
@@ -66,6 +71,9 @@ class UserDetails:
     payments: list[Payment]
     events: list[EventRecord]
     usage: StorageBreakdown
+    # The purchases that provide storage now or later.
+    paid_sources: list[QuotaSource]
+    unredeemed_gifts: list[UnredeemedGift]
 
 
 @dataclass(frozen=True)
@@ -128,9 +136,15 @@ def get_change_tokens(accounts: Sequence[Account]) -> dict[str, str]:
     root_stamps = dict[str, int]()
     for batch in tree.split_batches([account.root_id for account in accounts]):
         root_stamps |= dict(rows(Entry.select(Entry.entry_id, Entry.stamp).where(Entry.entry_id.in_(batch))))
+    paid_counts = dict[str, int]()
+    for batch in tree.split_batches([account.account_id for account in accounts]):
+        paid = Payment.select(Payment.account_id, fn.COUNT(Payment.completed_at)).where(Payment.account_id.in_(batch))
+        paid_counts |= dict(rows(paid.group_by(Payment.account_id)))
     fingerprint = change_tokens.get_fingerprint()
     return {
-        account.account_id: preconditions.make_account_token(account, root_stamps.get(account.root_id, 0), fingerprint)
+        account.account_id: preconditions.make_account_token(
+            account, root_stamps.get(account.root_id, 0), paid_counts.get(account.account_id, 0), fingerprint
+        )
         for account in accounts
     }
 
@@ -147,6 +161,8 @@ def get_details(user: str, max_files: int, max_payments: int, max_events: int) -
         payments=list(payments.order_by(Payment.created_at.desc(), Payment.payment_id.desc()).limit(max_payments)),
         events=event_lists.list_for_account(account_id, max_events),
         usage=storage_use.get_breakdown(AccountOwner(account_id, account.email, account.root_id)),
+        paid_sources=[source for source in plans.list_sources(account_id) if source.payment_id],
+        unredeemed_gifts=gifts.list_unredeemed(account_id),
     )
 
 
@@ -166,6 +182,7 @@ def _build_users(accounts: Sequence[Account]) -> list[UserSummary]:
     session_counts = dict[str, int]()
     file_counts = dict[str, int]()
     trashed_counts = dict[str, int]()
+    paid_bytes = dict[str, int]()
     moment = now()
     for batch in tree.split_batches(ids):
         is_active = Session.account.in_(batch) & (Session.expires_at > moment)
@@ -174,6 +191,7 @@ def _build_users(accounts: Sequence[Account]) -> list[UserSummary]:
         )
         file_counts |= _count_files(batch)
         trashed_counts |= _count_trashed_files(batch)
+        paid_bytes |= {account_id: paid.total_bytes for account_id, paid in paid_storage.get_many(batch).items()}
     tokens = get_change_tokens(accounts)
     return [
         UserSummary(
@@ -181,6 +199,7 @@ def _build_users(accounts: Sequence[Account]) -> list[UserSummary]:
             file_counts.get(user.account_id, 0) - trashed_counts.get(user.account_id, 0),
             session_counts.get(user.account_id, 0),
             tokens[user.account_id],
+            paid_storage.split_quota(user, paid_bytes[user.account_id]),
         )
         for user in accounts
     ]

@@ -38,7 +38,7 @@ from cloudgrpc.meta.jobs.models import Job
 from cloudgrpc.meta.models import DATABASE, Cluster, Lease, NamedLock, Table, get_fields
 from cloudgrpc.meta.monitoring.models import AlertLog, OverloadWarning
 from cloudgrpc.meta.nodes.models import Invite
-from cloudgrpc.meta.payments.models import Countdown
+from cloudgrpc.meta.payments.models import Countdown, RejectedSale
 from cloudgrpc.meta.photos.models import Thumbnail
 from cloudgrpc.meta.replication.models import AuditNote, AuditRange, RangeTally, Stray, TotalTally
 from cloudgrpc.meta.retention.models import GatewayRetention, RetentionReduction
@@ -64,7 +64,8 @@ BATCH = 2_000
 # setting starts again too, and gateways report their own values again.
 #
 # A restore aborts unfinished uploads and rewinds, so upload tails are useless. All totals are recalculated. Locks, the
-# overload warning and used challenges only matter for a few minutes. The search index is rebuilt from the files.
+# overload warning and used challenges only matter for a few minutes, and rejected sales for a few days. The search
+# index is rebuilt from the files.
 EXCLUDED_TABLES: frozenset[type[Table]] = frozenset(
     {
         Pace,
@@ -99,6 +100,7 @@ EXCLUDED_TABLES: frozenset[type[Table]] = frozenset(
         NodeBackup,
         AlertLog,
         Countdown,
+        RejectedSale,
         ChangeMark,
         ChangeLog,
         AbandonedTimeline,

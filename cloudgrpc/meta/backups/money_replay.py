@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.payments.offers import TRANSFER
+from cloudgrpc.core.payments.paid_storage import QuotaParts
 from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
 from cloudgrpc.core.payments.reasons import PaymentUsedTwice
 from cloudgrpc.errors import BackupUnreadable
@@ -24,7 +25,7 @@ from cloudgrpc.meta.accounts.models import Account, SiteSetting
 from cloudgrpc.meta.backups import journal, restoring
 from cloudgrpc.meta.db import disable_timeouts, now, rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.payments import payment_numbers, plans, receipt_numbers
+from cloudgrpc.meta.payments import paid_storage, payment_numbers, plans, receipt_numbers
 from cloudgrpc.meta.payments.models import (
     IncomingReversal,
     IncomingTransaction,
@@ -223,6 +224,8 @@ def _store_grant(theirs: Row, account_id: str) -> None:
     """Replace a payment's storage grant, and adjust the account's quota by the difference."""
     is_same_payment = StorageGrant.payment == theirs["payment_id"]
     ours = StorageGrant.get_or_none(is_same_payment)
+    if ours is None:
+        paid_storage.end_cut(account_id)
     StorageGrant.delete().where(is_same_payment).execute()
     StorageGrant.create(**{**theirs, "account_id": account_id})
     # Time-limited storage is counted through the account's plan, which `settle` recalculates from all grants.
@@ -231,7 +234,7 @@ def _store_grant(theirs: Row, account_id: str) -> None:
         return
     is_in_quota = ours is not None and ours.taken_back_at is None
     counted_bytes = theirs["storage_bytes"] if is_in_quota else 0
-    plans.add_quota(account_id, _permanent_bytes(theirs) - counted_bytes)
+    paid_storage.apply_permanent_change(account_id, _permanent_bytes(theirs) - counted_bytes)
 
 
 def _ensure_customer_account(customer_id: str, records: JournalRecords) -> str:
@@ -253,9 +256,14 @@ def recreate_account(account_id: str, records: JournalRecords) -> None:
     """Create an account that only the file has, with its restrictions but without its files or credentials."""
     theirs = records.rows[Account][account_id]
     # Start with only the free storage, because replaying the account's payments adds the rest.
-    free_bytes = max(0, theirs["quota_bytes"] - _sum_purchased_bytes(account_id, records))
+    quota = QuotaParts(theirs["quota_bytes"], _sum_purchased_bytes(account_id, records), theirs.get("cut_free_bytes"))
     accounts.create(
-        theirs["email"], theirs["full_name"], free_bytes, account_id, follows_disks=bool(theirs.get("follows_disks"))
+        theirs["email"],
+        theirs["full_name"],
+        quota.free_bytes,
+        account_id,
+        follows_disks=bool(theirs.get("follows_disks")),
+        is_quota_set_by_admin=theirs.get("is_quota_set_by_admin"),
     )
     Account.update(
         created_at=theirs["created_at"],

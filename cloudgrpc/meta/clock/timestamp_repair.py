@@ -24,6 +24,7 @@ a limit, because a future value has only the following effect:
     IncomingTransaction.created_at, IncomingReversal.created_at keep their rows for longer
     IncomingTransaction.occurred_at, IncomingReversal.latest_at come from the mobile network
     IncomingTransaction.changed_at causes the row's next change to be dated after it
+    RejectedSale.rejected_at    keeps its warning until the customer buys or the capacity grows
     LastDelivery.delivered_at   is replaced by the next delivery
     Payment.from_at, Payment.until_at record what the receipt said
     Plan.until_at, Plan.ended_at, Plan.settled_at are recalculated at Plan.check_at
@@ -43,7 +44,7 @@ a limit, because a future value has only the following effect:
 For these columns, all that matters is whether they are set:
 
     Account.disabled_at, AdminKey.revoked_at, Certificate.revoked_at, Cluster.sealing_since_at, Entry.purged_at,
-    Node.draining_at, Node.scrub_asked_at, StorageGrant.taken_back_at, Stray.doomed_at, AccessKey.deletion_emailed_at
+    Node.draining_at, Node.scrub_asked_at, Stray.doomed_at, AccessKey.deletion_emailed_at
 
 These columns are only used for display, sorting and searching:
 
@@ -279,6 +280,8 @@ def _build_lifetime_limits(max_durations: MaxDurations) -> list[TimestampLimit]:
     return [
         # A purchase would last longer.
         TimestampLimit(StorageGrant.granted_at, rows=StorageGrant.is_timed),
+        # Later purchases would be dated after the refund.
+        TimestampLimit(StorageGrant.taken_back_at, rows=StorageGrant.is_timed),
         # The email about a phone that has stopped backing up would be delayed.
         TimestampLimit(AccessKey.last_photo_at),
         # A lower retention setting would wait for longer.

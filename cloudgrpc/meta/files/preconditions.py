@@ -70,13 +70,13 @@ def make_versions_token(versions: Iterable[tuple[str, str]]) -> str:
     return change_tokens.hash_state(sorted(versions))
 
 
-def make_account_token(account: Account, root_stamp: int, fingerprint: str) -> str:
-    """Return the token for deleting an account. It covers the files and any sign that the account is in use."""
+def make_account_token(account: Account, root_stamp: int, purchase_count: int, fingerprint: str) -> str:
+    """Return the token for deleting an account. It covers its files, its purchases and any sign of use."""
     # A quota that tracks disk capacity can change even if no one is using the account.
     quota_bytes = None if account.follows_disks else account.quota_bytes
     status = account.email, account.last_login_at, account.disabled_at, account.closes_at
     return change_tokens.hash_state(
-        account.account_id, root_stamp, account.used_bytes, quota_bytes, status, fingerprint
+        account.account_id, root_stamp, account.used_bytes, quota_bytes, purchase_count, status, fingerprint
     )
 
 

@@ -12,9 +12,9 @@ from cloudgrpc.core.payments.offers import REAL_MODES
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.meta.accounts import notifications, overcommit
 from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import locked, now
-from cloudgrpc.meta.payments import plans, receipt_numbers
-from cloudgrpc.meta.payments.models import Countdown, Payment, Plan, StorageGrant
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.payments import paid_storage, plans, receipt_numbers
+from cloudgrpc.meta.payments.models import Countdown, Payment, Plan, RejectedSale, StorageGrant
 from cloudgrpc.meta.payments.payment_changes import change
 
 
@@ -28,8 +28,7 @@ def complete(payment_id: str, account_id: str) -> bool:
     # Assigning the receipt number requires this lock.
     overcommit.lock_quotas()
     # Lock the account so that it can't be removed between the payment update and the quota update.
-    # An account that has already been removed has no root folder.
-    account = locked(Account.select().where(Account.account_id == account_id, Account.root_id != "")).first()
+    account = paid_storage.lock_account(account_id)
     if account is None or not change(
         payment_id,
         Payment.state.in_(states.CREDITABLE),
@@ -44,6 +43,7 @@ def complete(payment_id: str, account_id: str) -> bool:
     ):
         return False
     payment = Payment.get_by_id(payment_id)
+    RejectedSale.delete().where(RejectedSale.account == account_id).execute()
     if not payment.is_gift:
         _grant_storage(payment, account)
     # Test payments (sandbox and demo) don't use up a receipt number.
@@ -59,15 +59,17 @@ def _grant_storage(payment: Payment, account: Account) -> None:
     """Add a payment's storage to a locked account and set the period on `payment`, which the caller saves."""
     payment_id = payment.payment_id
     account_id = account.account_id
+    paid_storage.end_cut(account_id)
     StorageGrant.create(
         payment=payment_id,
         account_id=account_id,
         storage_bytes=payment.storage_bytes,
         # Time-limited purchases must stay in order, even if the clock went back.
-        granted_at=plans.compute_next_granted_at(account_id) if payment.days else payment.completed_at,
+        granted_at=plans.compute_next_change_at(account_id) if payment.days else payment.completed_at,
         is_timed=bool(payment.days),
         # On a grant, this means storage from a free voucher. It's unrelated to `Payment.is_gift`.
         is_gift=not payment.amount_xaf,
+        keeps_queued_plans=True,
     )
     if payment.days:
         # Recalculate the plan and quota, to find out when this purchase starts and ends.
@@ -76,10 +78,10 @@ def _grant_storage(payment: Payment, account: Account) -> None:
         payment.from_at = period.from_at
         payment.until_at = period.until_at
     else:
-        plans.add_quota(account_id, payment.storage_bytes)
+        paid_storage.apply_permanent_change(account_id, payment.storage_bytes)
         # If permanent storage brings the account back under its quota, it replaces any expired plan, so forget that
         # expiry.
-        if account.quota_bytes + payment.storage_bytes > account.used_bytes:
+        if Account.get_by_id(account_id).quota_bytes > account.used_bytes:
             Plan.update(ended_at=None).where(Plan.account == account_id).execute()
     # A purchase cancels any deletion countdowns. They start again if their condition still applies.
     Countdown.delete().where(Countdown.account == account_id).execute()

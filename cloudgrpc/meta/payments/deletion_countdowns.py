@@ -28,6 +28,7 @@ from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import changes, holds, trash_and_versions, tree
 from cloudgrpc.meta.files.models import Entry, Version
+from cloudgrpc.meta.payments import paid_storage
 from cloudgrpc.meta.payments.models import Countdown, Payment
 from cloudgrpc.meta.sharing.models import Share
 
@@ -72,7 +73,8 @@ def advance(account_id: str, kind: str, days: float, free_bytes: int) -> bool:
     account = locked(
         Account.select().where(Account.account_id == account_id, _build_account_condition(kind, days, free_bytes))
     ).first()
-    if account is None or not days:
+    excess_bytes = _compute_excess_bytes(account) if account else 0
+    if account is None or not days or (kind == OVER_QUOTA and excess_bytes <= 0):
         Countdown.delete().where(is_match).execute()
         return False
     countdown = Countdown.get_or_none(is_match) or Countdown.create(
@@ -92,7 +94,6 @@ def advance(account_id: str, kind: str, days: float, free_bytes: int) -> bool:
         pass
     elif countdown.warnings < len(WARNING_DAYS):
         due_at = current_time + WARNING_DAYS[countdown.warnings] * DAY_US
-        excess_bytes = account.used_bytes - account.quota_bytes
         warning = OverQuota(bytes=excess_bytes, due_at=due_at, needed_bytes=quota.get_shortage(account_id).needed_bytes)
         notifications.add(account.email, IdleAccountClosing(due_at=due_at) if kind == IDLE else warning)
         Countdown.update(warnings=countdown.warnings + 1, stepped_at=current_time).where(is_match).execute()
@@ -100,11 +101,16 @@ def advance(account_id: str, kind: str, days: float, free_bytes: int) -> bool:
         closed_accounts.erase(account, by="")
     # An account that's in use doesn't lose files until a few days after its owner has read a warning.
     elif _is_unused(account_id) or (countdown.seen_at or current_time) <= current_time - WARNING_DAYS[-1] * DAY_US:
-        return _delete_excess(account)
+        return _delete_excess(account, excess_bytes)
     elif countdown.seen_at is None:
         # Repeat the final warning with a new date.
         Countdown.update(warnings=len(WARNING_DAYS) - 1).where(is_match).execute()
     return False
+
+
+def _compute_excess_bytes(account: Account) -> int:
+    """Return how much an account stores beyond its quota, or beyond its paid storage if that's more."""
+    return int(account.used_bytes - paid_storage.get_quota_parts(account).protected_bytes)
 
 
 def _is_paying(account_id: str, *, do_claims_count: bool) -> bool:
@@ -140,17 +146,17 @@ def _build_account_condition(kind: str, days: float, free_bytes: int) -> Express
         & is_empty
         & ~is_member
         & overcommit.is_free(free_bytes)
+        & (Account.quota_bytes <= free_bytes)
         & overcommit.is_idle(uptime.compute_time_before(now(), int(days * DAY_US)))
     )
 
 
-def _delete_excess(account: Account) -> bool:
+def _delete_excess(account: Account, excess_bytes: int) -> bool:
     """Delete one batch of over-quota data: trash and previous versions first, then the newest files.
 
     Return whether anything was deleted, in which case the caller checks the account again.
     """
     account_id = account.account_id
-    excess_bytes = account.used_bytes - account.quota_bytes
     # A hold preserves previous versions after a mass change. Release it, or current files would be deleted before those
     # versions.
     holds.release_all(account_id)

@@ -8,6 +8,7 @@ voucher without updating the voucher's own row.
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.payments.payment_states import PaymentState
@@ -15,10 +16,26 @@ from cloudgrpc.errors import NoGiftToSend, VoucherUsed
 from cloudgrpc.meta.accounts import overcommit
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.payments import payments
-from cloudgrpc.meta.payments.models import Voucher
+from cloudgrpc.meta.payments.models import Payment, Voucher
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.accounts import Caller
+
+
+@dataclass(frozen=True)
+class UnredeemedGift:
+    purchase: Payment
+    has_code: bool
+
+
+def list_unredeemed(account_id: str) -> list[UnredeemedGift]:
+    """Return the gifts that an account has paid for and that no one has redeemed, oldest first."""
+    is_unredeemed = Payment.is_gift & (Payment.state == PaymentState.COMPLETED) & (Payment.redemption_id == "")
+    purchases = Payment.select().where(Payment.account_id == account_id, is_unredeemed).order_by(Payment.created_at)
+    return [
+        UnredeemedGift(purchase, Voucher.select().where(Voucher.purchase_id == purchase.payment_id).exists())
+        for purchase in purchases
+    ]
 
 
 def issue_voucher(caller: Caller, payment_id: str, digest: str) -> bool:

@@ -67,7 +67,7 @@ class Payment(Table):
     # Why the payment needs admin review, or "" if it doesn't.
     attention = TextField(default="")
     # The code and parameters for `reason` and `attention`, as JSON (see core.payments.reasons). Each is only valid
-    # while its text column isn't empty.
+    # while its text column isn't empty, except that a closed payment keeps the `attention_coded` that was resolved.
     reason_coded = TextField(default="")
     attention_coded = TextField(default="")
     # How many times Campay has been polled for this payment. Determines the next polling interval.
@@ -159,6 +159,10 @@ class StorageGrant(Table):
     is_gift = BooleanField(default=False)
     # When a refund removed the storage from the quota.
     taken_back_at = BigIntegerField(null=True)
+    # Whether the purchase and its refund follow the current rules in `core.payments.plans`. They're false for what
+    # 0.9.0 or earlier recorded or replayed, so that an upgrade never changes a plan's dates.
+    keeps_queued_plans = BooleanField(default=False)
+    refund_keeps_dates = BooleanField(default=False)
 
 
 class Plan(Table):
@@ -225,6 +229,15 @@ class Countdown(Table):
 
     class Meta:
         primary_key = CompositeKey("account", "kind")
+
+
+class RejectedSale(Table):
+    """A customer who was told that storage is sold out, and hasn't bought any since."""
+
+    account = ForeignKeyField(Account, primary_key=True, on_delete="CASCADE")
+    # The limit on the total of all quotas at that time.
+    limit_bytes = BigIntegerField()
+    rejected_at = BigIntegerField()
 
 
 class IncomingTransaction(Table):

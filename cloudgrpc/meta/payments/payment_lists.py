@@ -15,8 +15,8 @@ from cloudgrpc.meta.payments.models import IS_REAL_MONEY, JoinedRequest, Payment
 
 DAY_US = 86_400_000_000
 
-# A redeemed gift is counted through its redemption, so its purchase must not be counted as well.
-_SOLD_BYTES = Case(None, [(Payment.redemption_id == "", Payment.storage_bytes)], 0)
+# Like revenue, this leaves out test payments and free vouchers. A gift counts through its purchase.
+_SOLD_BYTES = Case(None, [(IS_REAL_MONEY & (Payment.amount_xaf > 0), Payment.storage_bytes)], 0)
 
 # The creation time and ID of the last payment on a page. The next page starts after it.
 PageCursor = tuple[int, str]
@@ -39,6 +39,8 @@ class PaymentListFilter:
     id_begins: str = ""
     # A reference from either Campay or the mobile network.
     reference: str = ""
+    # Whether `since` and `until` apply to the date paid, as in the shop report, instead of the date started.
+    by_date_paid: bool = False
 
     def build_condition(self) -> Expression:
         clause = Payment.payment_id != ""
@@ -50,10 +52,13 @@ class PaymentListFilter:
             clause &= (Payment.account_id == (owner_id or self.user)) | (Payment.email == self.user.lower())
         if self.state:
             clause &= Payment.state == self.state
+        dated_at = Payment.completed_at if self.by_date_paid else Payment.created_at
+        if self.by_date_paid:
+            clause &= Payment.completed_at.is_null(False)
         if self.since is not None:
-            clause &= Payment.created_at >= self.since
+            clause &= dated_at >= self.since
         if self.until is not None:
-            clause &= Payment.created_at < self.until
+            clause &= dated_at < self.until
         if self.only_attention:
             # Written exactly as in the partial index, or SQLite wouldn't use the index.
             clause &= SQL("attention <> ''")
@@ -81,7 +86,7 @@ class PaymentTotals:
     `days` maps the start of each day, in microseconds since 1970, to its revenue and number of completed payments.
     """
 
-    # The amounts only include payments in this currency. The counts and `sold_bytes` include all payments.
+    # The amounts only include payments in this currency. The counts and `sold_bytes` include all currencies.
     currency: str
     # Any other currencies that the selected payments were paid in.
     other_currencies: list[str]

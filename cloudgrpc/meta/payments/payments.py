@@ -6,6 +6,7 @@ Each change is a single conditional UPDATE that records its event in the same tr
 
 from __future__ import annotations
 
+import json
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -19,6 +20,7 @@ from cloudgrpc.core.payments import payment_ids, reasons
 from cloudgrpc.core.payments import payment_states as states
 from cloudgrpc.core.payments.offers import TRANSFER, StorageOffer
 from cloudgrpc.core.payments.payment_states import PaymentState
+from cloudgrpc.core.payments.plans import RENEWAL_WINDOW_US, find_period_to_renew
 from cloudgrpc.core.units import SizeFact
 from cloudgrpc.errors import InvalidField, PaymentEnded, PaymentUnknown, RequestIdReused, SoldOut, TooManyPayments
 from cloudgrpc.meta import prepared
@@ -27,7 +29,7 @@ from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.models import Cluster, Columns, new_id
-from cloudgrpc.meta.payments import crediting, plans
+from cloudgrpc.meta.payments import crediting, paid_storage, plans
 from cloudgrpc.meta.payments.models import JoinedRequest, Payment
 from cloudgrpc.meta.payments.payment_changes import change, record
 
@@ -148,20 +150,27 @@ def _build_order_notification(offer: StorageOffer, payment_number: PaymentNumber
     )
 
 
-def check_available(account_id: str, storage_bytes: int, days: int, overcommit_policy: OvercommitPolicy) -> None:
+def check_available(
+    account_id: str, storage_bytes: int, days: int, overcommit_policy: OvercommitPolicy, *, is_prepaid: bool = False
+) -> None:
     """Check that this storage can be sold. Raises: SoldOut.
 
-    A renewal is always allowed, even a late one while the account is over quota. So is a purchase that only covers
-    files that are already stored.
+    Capacity never blocks a voucher that `is_prepaid`, a purchase that only covers files that are already stored, or a
+    renewal. A late renewal counts for `RENEWAL_WINDOW_US`, or for as long as the account is over quota.
     """
     account = Account.get_by_id(account_id)
     quota = account.quota_bytes
+    paid = paid_storage.get(account_id)
     # A purchase with `days` replaces the current plan's storage; any other purchase adds to the quota.
-    new_quota = quota + storage_bytes - (plans.get_plan(account_id).storage_bytes if days else 0)
-    purchase_to_renew = plans.find_purchase_to_renew(account_id) if days and account.used_bytes > quota else None
-    is_late_renewal = purchase_to_renew is not None and storage_bytes <= purchase_to_renew.storage_bytes
+    new_quota = quota + storage_bytes - (paid.plan_bytes if days else 0)
+    renewed = find_period_to_renew(paid.timeline) if days else None
+    is_renewal = (
+        renewed is not None
+        and storage_bytes <= renewed.storage_bytes
+        and (account.used_bytes > quota or now() < renewed.until_at + RENEWAL_WINDOW_US)
+    )
     needs_more_capacity = new_quota > max(quota, account.used_bytes)
-    if needs_more_capacity and not is_late_renewal:
+    if needs_more_capacity and not is_renewal and not is_prepaid:
         overcommit.check_sale(account_id, new_quota, overcommit_policy)
     if new_quota > MAX_QUOTA:
         raise SoldOut(
@@ -309,6 +318,10 @@ def fail_if_unsent(payment_id: str) -> bool:
 def record_transaction_details(payment_id: str, operator_reference: str, fee_cents: int | None) -> None:
     """Store the mobile network's transaction ID, and Campay's fee if it's known."""
     details: Columns = {Payment.operator_reference: operator_reference}
+    payment = get_payment(payment_id)
+    # A new transaction ID means that money has moved, which an admin who has closed the payment can't have known.
+    if operator_reference != payment.operator_reference and not payment.attention:
+        details[Payment.attention_coded] = ""
     if fee_cents is not None:
         details[Payment.fee_cents] = fee_cents
     Payment.update(details).where(Payment.payment_id == payment_id).execute()
@@ -343,8 +356,11 @@ def fail(payment_id: str, reason: reasons.PaymentFailureReason) -> bool:
 def flag(payment_id: str, review_reason: reasons.PaymentReviewReason, *, is_fallback: bool = False) -> bool:
     """Flag a payment for admin review. Return False if it was already flagged for this reason.
 
+    That includes a flag that an admin resolved by closing the payment, who might otherwise return the money twice.
     With `is_fallback`, a payment that's already flagged keeps its existing, more specific reason.
     """
+    if _was_closed_for(get_payment(payment_id), review_reason):
+        return False
     # `attention` is the current reason for review, or "" if there is none.
     needs_flag = Payment.attention == "" if is_fallback else Payment.attention != str(review_reason)
     return change(
@@ -353,6 +369,13 @@ def flag(payment_id: str, review_reason: reasons.PaymentReviewReason, *, is_fall
         kinds.PaymentFlagged,
         attention=review_reason,
     )
+
+
+def _was_closed_for(payment: Payment, review_reason: reasons.PaymentReviewReason) -> bool:
+    if payment.attention or not (payment.reason and payment.reason_coded and payment.attention_coded):
+        return False
+    is_closed = json.loads(payment.reason_coded)["code"] == reasons.ClosedByAdmin.code
+    return bool(is_closed and json.loads(payment.attention_coded) == review_reason.serialize())
 
 
 def clear_flag(payment_id: str) -> None:

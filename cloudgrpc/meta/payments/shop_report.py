@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from peewee import ColumnBase, fn
 
 from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.core.payments.plans import RENEWAL_WINDOW_US
 from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.meta.accounts import overcommit
 from cloudgrpc.meta.accounts.models import Account
@@ -15,9 +16,6 @@ from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.payments.models import IS_REAL_MONEY, Payment, Plan, is_test_sale
 
 EXPIRING_SOON_US = 14 * DAY_US
-
-# How long after a plan expires a purchase still counts as a renewal.
-RENEWAL_WINDOW_US = 30 * DAY_US
 
 YEAR_US = 365 * DAY_US
 MAX_EXPIRING_PLANS = 200

@@ -8,6 +8,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from peewee import fn
+
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.payments.offers import VOUCHER
 from cloudgrpc.core.payments.payment_states import PaymentState
@@ -72,6 +74,12 @@ def has_unused() -> bool:
     return Voucher.select().where(Voucher.payment_id == "", ~Voucher.is_revoked).exists()
 
 
+def compute_shortfall_bytes(policy: OvercommitPolicy) -> int:
+    """Return how much capacity would be missing if all the admin's unused vouchers were redeemed."""
+    unused = Voucher.select(fn.SUM(Voucher.storage_bytes)).where(Voucher.payment_id == "", _IS_ADMIN_VOUCHER)
+    return max(0, int(unused.scalar() or 0) - overcommit.compute_sellable_bytes(policy))
+
+
 def revoke(voucher_id: str, operator: str) -> None:
     """Revoke an unused voucher, identified by its digest prefix. Raises: VoucherUnknown, VoucherUsed."""
     overcommit.lock_quotas()
@@ -91,15 +99,16 @@ def redeem(caller: Caller, digest: str, overcommit_policy: OvercommitPolicy, sel
     If this account has already redeemed it, return the earlier payment. `overcommit_policy` is the policy that limits
     the sum of all quotas, and `seller` is the seller text for the receipt.
 
-    Raises: VoucherUnknown, VoucherUsed, SoldOut (in which case the voucher stays valid).
+    Raises: VoucherUnknown, VoucherUsed, SoldOut (for a free voucher, which stays valid).
     """
     overcommit.lock_quotas()
     voucher = _get_usable(caller, digest)
     if voucher.payment_id:
         return payments.get_payment(voucher.payment_id)
-    # A gift's storage was already reserved when it was paid for.
-    if not voucher.purchase_id:
-        payments.check_available(caller.account_id, voucher.storage_bytes, voucher.days, overcommit_policy)
+    is_prepaid = bool(voucher.purchase_id or voucher.amount_xaf)
+    payments.check_available(
+        caller.account_id, voucher.storage_bytes, voucher.days, overcommit_policy, is_prepaid=is_prepaid
+    )
     # A renewal reuses the quantity, which is only stored on a gift's purchase, not on the voucher.
     quantity = payments.get_payment(voucher.purchase_id).quantity if voucher.purchase_id else 1
     names = ("tier_id", "tier_name", "storage_bytes", "days", "price_xaf", "amount_xaf", "currency")
@@ -138,7 +147,7 @@ def preview(caller: Caller, digest: str) -> VoucherPreview:
     account_id = caller.account_id
     if voucher.payment_id or not voucher.days:
         return VoucherPreview(voucher, [], None)
-    at = plans.compute_next_granted_at(account_id)
+    at = plans.compute_next_change_at(account_id)
     purchase = PlanPurchase(
         "",
         voucher.storage_bytes,

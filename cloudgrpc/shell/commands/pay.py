@@ -336,7 +336,7 @@ def _describe_next_step(reply: pb.CheckPaymentStatusResponse) -> str:
 _BUY_HELP = "Buy storage. Asks for any missing details, shows the price and waits for you to confirm on your phone."
 _CLAIM_HELP = "Submit or correct the transaction details for a payment you sent to the admin."
 _GIFT_HELP = "Show the link and code for a gift you've paid for."
-_RENEW_HELP = "Renew your most recent time-limited plan with the same payment method."
+_RENEW_HELP = "Renew the plan that you last paid for, with the same payment method."
 _TIERS_EXAMPLES = "pay tiers\npay tiers --need 6.35GB\npay tiers --json"
 _BUY_EXIT_CODES = """exit codes: 0 paid   15 declined, failed or cancelled   17 not confirmed yet or
 status unknown, check later   130 interrupted, payment still in progress"""

@@ -73,12 +73,16 @@ def _build_advice(offer: pb.GetStorageTiersResponse) -> list[str]:
     """
     notes = []
     plan = offer.plan
+    if offer.quota_bytes < offer.paid_bytes:
+        notes.append(
+            f"The admin has limited your storage to {format_size(offer.quota_bytes)}, although you paid for "
+            f"{format_size(offer.paid_bytes)}."
+        )
+    advice = "" if offer.has_no_shop else f" To renew {render.printable(plan.tier_name) or 'it'}, run: pay renew"
     if plan.ended_at:
-        advice = "" if offer.has_no_shop else " To renew it, run: pay renew"
         notes.append(f"Your paid storage expired on {render.local_time(plan.ended_at)}.{advice}")
     elif plan.is_ending:
         size = format_size(plan.storage_bytes)
-        advice = "" if offer.has_no_shop else " To renew it, run: pay renew"
         notes.append(f"Your {size} plan expires on {render.local_time(plan.until)}.{advice}")
     if (excess := offer.used_bytes - offer.quota_bytes) > 0:
         notes.append(

@@ -103,7 +103,7 @@ def test_plan_reminder_renewal_expiry_and_late_payment_over_one_year(shop, visit
     assert saved.read_bytes() == (tmp_path / "mariage").read_bytes()
     tab.give(tmp_path / "baptême")
     expect(tab.page.locator(".queue")).to_contain_text(tab.say("Your paid storage has expired"))
-    tab.press("Renew", "link")
+    tab.press("Renew {plan}", "link", plan="Photos")
     tab.sees("Your previous plan is no longer available.")
     tab.sees("This plan will start as soon as you pay and last until {until}.", until=day(395))
     pay("51 Mo")

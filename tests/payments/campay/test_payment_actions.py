@@ -34,6 +34,7 @@ from cloudgrpc.errors import (
     PaymentRefused,
     PaymentUnknown,
     PhoneWrong,
+    PlanChanged,
     PriceChanged,
     QuotaExceeded,
     ReferenceKnown,
@@ -358,12 +359,14 @@ def test_crash_at_any_purchase_step_never_charges_without_granting_storage(
 def test_purchase_beyond_pool_capacity_is_rejected(buying: SandboxCustomer) -> None:
     capacity = int(buying.database.rows("SELECT SUM(capacity_bytes) FROM node")[0][0])
     promised = int(buying.database.rows("SELECT SUM(quota_bytes) FROM account")[0][0])
+    buying.database.sql("UPDATE account SET is_quota_set_by_admin = TRUE")
     only_one_tier = OvercommitPolicy(1, 1, (promised + TIER_BYTES) / capacity)
     small = PaymentHarness(buying.database.database, buying.campay.settings(), only_one_tier)
     payment, _ = small.run(small.payments.buy(buying.alice, TIER, "mtn_momo", WAITING, ""))
     bob = buying.database.enroll(quota=0)
     with pytest.raises(SoldOut, match=r"another 250\.0 MB"):
         small.run(small.payments.buy(bob, TIER, "mtn_momo", WAITING, ""))
+    assert [warning.code for warning in small.run(small.actions.get_warnings())] == ["sales_rejected"]
     small.run(small.payments.cancel(buying.alice, payment.payment_id))
     assert small.run(small.payments.buy(bob, TIER, "mtn_momo", WAITING, ""))[0].state == "processing"
     small.close()
@@ -494,7 +497,7 @@ def test_admin_payment_list_is_paginated_filtered_and_totalled(buying: SandboxCu
             break
     assert [payment.state for payment in listed] == ["refunded", "failed", "completed"]
     totals = buying.shop.run(desk.get_totals(everything))
-    assert (totals.revenue_xaf, totals.refunded_xaf, totals.sold_bytes) == (0, 0, TIER_BYTES)
+    assert (totals.revenue_xaf, totals.refunded_xaf, totals.sold_bytes) == (0, 0, 0)
     buying.database.sql("UPDATE payment SET mode = 'production'")
     totals = buying.shop.run(desk.get_totals(everything))
     assert (totals.revenue_xaf, totals.refunded_xaf) == (10, 10)
@@ -537,6 +540,13 @@ def test_purchases_are_rate_limited_and_retries_do_not_count(buying: SandboxCust
 def test_purchase_is_rejected_if_price_changed_after_agreement(buying: SandboxCustomer) -> None:
     with pytest.raises(PriceChanged, match="The price is now 10 XAF instead of 500 XAF"):
         buying.shop.run(buying.shop.payments.buy(buying.alice, TIER, "mtn_momo", SUCCEEDS, "", agreed_xaf=500))
+    assert len(buying.campay.sandbox.transactions) == 0
+
+
+@pytest.mark.parametrize("agreed", [{"agreed_bytes": 2 * TIER_BYTES}, {"agreed_days": 30}])
+def test_purchase_is_rejected_if_size_or_duration_changed(buying: SandboxCustomer, agreed: dict[str, int]) -> None:
+    with pytest.raises(PlanChanged):
+        buying.shop.run(buying.shop.payments.buy(buying.alice, TIER, "mtn_momo", SUCCEEDS, "", **agreed))
     assert len(buying.campay.sandbox.transactions) == 0
 
 

@@ -19,6 +19,7 @@ from cloudgrpc.meta.payments import (
     claim_lists,
     claims,
     gifts,
+    paid_storage,
     payment_admin,
     payment_lists,
     payment_rebuild,
@@ -110,7 +111,7 @@ def test_claimed_gift_does_not_block_or_replace_purchasers_renewal(database, fam
     child, parent = family
     gift_id = order_transfer(database, child, GIFT)
     database.run(claims.claim, child, gift_id, "TLA1000001", "", visitor())
-    assert database.read(plans.list_claimed_renewals, child.account_id) == []
+    assert database.read(paid_storage.list_claimed_renewals, child.account_id) == []
     own_id = order_transfer(database, child)
     database.run(claims.claim, child, own_id, "TLA1000002", "", visitor())
     assert database.read(payment_lists.summarise_purchases, child.account_id) == ({}, {"month": own_id}, {})

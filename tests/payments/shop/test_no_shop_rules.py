@@ -18,7 +18,15 @@ FAMILY = SiteSettings(sells=False, seller_name="Marie", contact_phone="+237 670 
 PAGE = "https://drive.example.org"
 
 # Notifications that are only sent to people who have bought storage.
-CUSTOMER_ONLY_CODES = {"receipt", "gift_receipt", "gift_refunded", "ordered", "claim_refused"}
+CUSTOMER_ONLY_CODES = {
+    "receipt",
+    "gift_receipt",
+    "gift_refunded",
+    "refunded",
+    "paid_storage_reduced",
+    "ordered",
+    "claim_refused",
+}
 
 
 def is_payment_error(kind):

@@ -8,10 +8,10 @@ import pytest
 
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.errors import SoldOut
-from cloudgrpc.meta.accounts import overcommit
+from cloudgrpc.meta.accounts import account_admin, overcommit
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.meta.payments import payments, plans, vouchers
-from support.metadata.meta_database import GB
+from support.metadata.meta_database import GB, visitor
 from support.metadata.payments import GENEROUS_POLICY
 from support.metadata.purchases import MONTH, begin, buy, order_transfer
 
@@ -36,7 +36,7 @@ def check_largest_sale(database, customer, size_bytes, days=0, policy=POLICY):
         pytest.param(100, 0, 0, 0, id="empty"),
         pytest.param(100, 10, 29, 100, id="in use"),
         pytest.param(100, 10, 31, 10, id="idle"),
-        pytest.param(101, 0, 31, 101, id="more than the free quota"),
+        pytest.param(101, 0, 31, 0, id="from before the free quota was lowered"),
         pytest.param(100, 150, 31, 150, id="over quota"),
     ],
 )
@@ -48,6 +48,12 @@ def test_only_other_dormant_free_accounts_storage_is_resold(
     for table, column in (("account", "created_at"), ("account", "last_login_at"), ("session", "last_used_at")):
         database.age(table, column, idle_days * DAY_US)
     check_largest_sale(database, database.enroll(FREE_BYTES), LIMIT_BYTES - FREE_BYTES - counted_bytes)
+
+
+def test_quota_set_by_admin_is_not_resold(database):
+    database.run(account_admin.set_quota, database.enroll(FREE_BYTES).account_id, 60, None, "boss", visitor())
+    database.run(account_admin.create, "a@example.org", "A", POLICY, "boss", visitor(), notify=False, quota_bytes=7)
+    check_largest_sale(database, database.enroll(0), LIMIT_BYTES - 67)
 
 
 def test_paid_and_pending_storage_is_not_resold_but_unpaid_transfers_reserve_none(database):
@@ -64,7 +70,7 @@ def test_sold_out_pool_only_sells_renewal_or_storage_for_existing_files(database
     database.put(customer, "film", 500)
     check_largest_sale(database, customer, MONTH.storage_bytes, MONTH.days, SOLD_OUT)
     check_largest_sale(database, customer, 0, policy=SOLD_OUT)
-    database.age("storage_grant", "granted_at", 31 * DAY_US)
+    database.age("storage_grant", "granted_at", 61 * DAY_US)
     database.run(plans.settle, customer.account_id)
     check_largest_sale(database, customer, MONTH.storage_bytes, MONTH.days, SOLD_OUT)
     check_largest_sale(database, customer, 500 - FREE_BYTES, policy=SOLD_OUT)
@@ -72,8 +78,15 @@ def test_sold_out_pool_only_sells_renewal_or_storage_for_existing_files(database
     check_largest_sale(database, customer, 0, MONTH.days, SOLD_OUT)
 
 
-def test_voucher_is_rejected_while_pool_is_sold_out_and_stays_valid(database, alice):
-    database.run(vouchers.add, ["a" * 64], MONTH, "", "boss")
+def test_sold_voucher_is_honoured_while_pool_is_sold_out(database):
+    customer = database.enroll(0)
+    database.run(vouchers.add, list("abcde"), MONTH, "", "boss")
+    assert database.read(vouchers.compute_shortfall_bytes, POLICY) == 5000 - LIMIT_BYTES
+    assert database.run(vouchers.redeem, customer, "a", SOLD_OUT, "").state == "completed"
+
+
+def test_free_voucher_is_rejected_while_pool_is_sold_out_and_stays_valid(database, alice):
+    database.run(vouchers.add, ["a" * 64], replace(MONTH, amount_xaf=0), "", "boss")
     with pytest.raises(SoldOut):
         database.run(vouchers.redeem, alice, "a" * 64, SOLD_OUT, "")
     assert database.run(vouchers.redeem, alice, "a" * 64, GENEROUS_POLICY, "").state == "completed"

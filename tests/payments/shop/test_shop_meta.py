@@ -42,26 +42,9 @@ from cloudgrpc.meta.payments.models import Payment
 from support.metadata.backups import another_database, back_up, find_faults, journal_records, read_records, restore
 from support.metadata.meta_database import session, visitor
 from support.metadata.payments import GENEROUS_POLICY
-from support.metadata.purchases import MONTH, begin, buy
+from support.metadata.purchases import MONTH, advance_days, begin, buy
 
 pytestmark = pytest.mark.quick
-
-TIMESTAMP_COLUMNS = {
-    "storage_grant": ["granted_at"],
-    "plan": ["until_at", "ended_at", "settled_at", "check_at"],
-    "payment": ["completed_at", "until_at"],
-    "countdown": ["stepped_at", "seen_at"],
-    "account": ["created_at", "last_login_at"],
-    "session": ["last_used_at"],
-}
-
-
-def advance_days(database, days):
-    for table, columns in TIMESTAMP_COLUMNS.items():
-        for column in columns:
-            database.age(table, column, int(days * DAY_US))
-    for account_id in database.read(plans.list_due, 100):
-        database.run(plans.settle, account_id)
 
 
 def take_emails(database, person):

@@ -66,7 +66,7 @@ def test_plan_over_a_year_with_reminder_renewal_expiry_and_late_payment(shop, tm
     aicha.run_in_process("upload", str(photo))
 
     turn_to(24, "reminders > 0")
-    says("To renew it, run: pay renew", "storage")
+    says("To renew Month, run: pay renew", "storage")
     assert [plan["email"] for plan in admin_json(shop, "sales")["ending"]] == [EMAIL]
     second = facts("pay", "renew", "--yes")
     assert (second["valid_from"], second["quota_bytes"]) == (first["valid_until"], 4 * MIB)

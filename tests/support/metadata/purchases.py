@@ -2,16 +2,34 @@
 
 import secrets
 
+from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments.offers import StorageOffer
 from cloudgrpc.core.payments.payment_numbers import PaymentNumber
 from cloudgrpc.core.payments.phone import mask
-from cloudgrpc.meta.payments import payments
+from cloudgrpc.meta.payments import payments, plans
 from cloudgrpc.meta.payments.payments import PaymentOrder
 from support.metadata.meta_database import visitor
 from support.metadata.payments import GENEROUS_POLICY
 
 MONTH = StorageOffer("month", "Month", "", 1000, 500, 500, days=30)
 TILL = PaymentNumber("M-Pesa till", "5123456", "Wanjiru Shop")
+
+TIMESTAMP_COLUMNS = {
+    "storage_grant": ["granted_at", "taken_back_at"],
+    "plan": ["until_at", "ended_at", "settled_at", "check_at"],
+    "payment": ["created_at", "completed_at", "until_at"],
+    "countdown": ["stepped_at", "seen_at"],
+    "account": ["created_at", "last_login_at"],
+    "session": ["last_used_at"],
+}
+
+
+def advance_days(database, days):
+    for table, columns in TIMESTAMP_COLUMNS.items():
+        for column in columns:
+            database.age(table, column, int(days * DAY_US))
+    for account_id in database.read(plans.list_due, 100):
+        database.run(plans.settle, account_id)
 
 
 def begin(database, customer, offer=MONTH, policy=GENEROUS_POLICY):

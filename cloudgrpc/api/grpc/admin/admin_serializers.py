@@ -192,6 +192,8 @@ def serialize_user_info(user: UserSummary) -> pb.UserInfo:
         reserved_bytes=account.reserved_bytes,
         sessions=user.sessions,
         change_token=user.change_token,
+        paid_bytes=user.quota.paid_bytes,
+        free_bytes=user.quota.free_bytes,
     )
 
 
@@ -206,6 +208,13 @@ def serialize_user_details(details: UserDetails) -> pb.UserDetailsResponse:
         trash_bytes=details.usage.trash_bytes,
         version_bytes=details.usage.version_bytes,
         folder_count=details.usage.total_folders,
+        paid_sources=map(payment_serializers.serialize_storage_source, details.paid_sources),
+        unredeemed_gifts=[
+            pb.UnredeemedGift(
+                purchase=payment_serializers.serialize_admin_record(gift.purchase), has_code=gift.has_code
+            )
+            for gift in details.unredeemed_gifts
+        ],
     )
 
 

@@ -12,7 +12,7 @@ from cloudgrpc.config import SITE_RULES
 from cloudgrpc.core.payments.money import DEFAULT_CURRENCY
 from cloudgrpc.core.payments.offers import REAL_MODES
 from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
-from cloudgrpc.core.units import format_day, format_size
+from cloudgrpc.core.units import format_day, format_rfc3339, format_size
 from cloudgrpc.errors import InvalidField
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.payments.claims import PaymentClaims
     from cloudgrpc.actions.payments.payment_admin import PaymentAdmin
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
+    from cloudgrpc.meta.payments.payment_admin import RefundPreview
     from cloudgrpc.meta.payments.payment_lists import PaymentTotals
 
 FINISHED_STATES = (PaymentState.COMPLETED, PaymentState.FAILED, PaymentState.CANCELLED)
@@ -42,17 +43,23 @@ class AdminPayments:
             request.until,
             only_attention=request.only_attention,
             id_begins=request.payment_id,
+            by_date_paid=request.by_date_paid,
         )
         payment_filter = with_reference(payment_filter, request.reference)
         payments, token = await self.payment_admin.list(payment_filter, request.page_size, request.page_token)
+        is_previewed = request.preview_refund and len(payments) == 1
+        preview = await self.payment_admin.preview_refund(payments[0].payment_id) if is_previewed else None
         return pb.ListPaymentsResponse(
-            success=True, payments=map(views.serialize_admin_record, payments), next_page_token=token
+            success=True,
+            payments=map(views.serialize_admin_record, payments),
+            next_page_token=token,
+            refund_preview=_serialize_refund_preview(preview) if preview else None,
         )
 
     async def GetPaymentTotals(
         self, request: pb.PaymentTotalsRequest, _admin: AdminIdentity
     ) -> pb.PaymentTotalsResponse:
-        payment_filter = parse_filter("", request.user, request.since, request.until)
+        payment_filter = parse_filter("", request.user, request.since, request.until, by_date_paid=request.by_date_paid)
         settings, _ = await self.site.read()
         currency = _parse_currency(request.currency) or settings.currency
         # Campay only handles XAF, so its mode and balance don't apply to totals in other currencies.
@@ -113,10 +120,10 @@ class AdminPayments:
         payment, quota, used = await self.payment_admin.refund(
             admin, views.parse_payment_id(request.payment_id), request.reason
         )
-        removed = f"Payment marked as refunded. The quota was reduced by {format_size(payment.storage_bytes)}."
+        outcome = f"Payment marked as refunded. The quota is now {format_size(quota)}."
         return pb.RefundPaymentResponse(
             success=True,
-            message=views.words(payment) if payment.is_gift else removed,
+            message=views.words(payment) if payment.is_gift else outcome,
             payment=views.serialize_admin_record(payment),
             quota_bytes=quota,
             used_bytes=used,
@@ -127,6 +134,16 @@ class AdminPayments:
         return pb.ClosePaymentResponse(
             success=True, message=views.words(payment), payment=views.serialize_admin_record(payment)
         )
+
+
+def _serialize_refund_preview(preview: RefundPreview) -> pb.RefundPreview:
+    return pb.RefundPreview(
+        email=preview.email,
+        quota_bytes=preview.quota_bytes,
+        until=format_rfc3339(preview.until_at),
+        former_until=format_rfc3339(preview.former_until_at),
+        gift_purchase_id=preview.gift_purchase_id,
+    )
 
 
 def _parse_currency(code: str) -> str:

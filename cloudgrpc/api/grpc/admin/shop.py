@@ -28,7 +28,9 @@ class AdminShop:
             admin, request.tier_id, request.count, request.note, is_gift=request.is_gift
         )
         return pb.CreateVouchersResponse(
-            success=True, vouchers=[_serialize_voucher_info(voucher, code) for voucher, code in created]
+            success=True,
+            vouchers=[_serialize_voucher_info(voucher, code) for voucher, code in created],
+            shortfall_bytes=await self.shop.compute_voucher_shortfall_bytes(),
         )
 
     async def ListVouchers(self, request: pb.ListVouchersRequest, _admin: AdminIdentity) -> pb.ListVouchersResponse:

@@ -43,8 +43,10 @@ class AdminUsers:
 
     async def SetQuota(self, request: pb.SetQuotaRequest, admin: AdminIdentity) -> pb.SetQuotaResponse:
         expected = request.expected_bytes if request.HasField("expected_bytes") else None
-        quota_bytes = None if request.follows_disks else request.quota_bytes
-        changed = await self.user_admin.set_quota(request.user, quota_bytes, expected, admin)
+        is_free_part = request.HasField("free_bytes")
+        size_bytes = request.free_bytes if is_free_part else request.quota_bytes
+        quota_bytes = None if request.follows_disks else size_bytes
+        changed = await self.user_admin.set_quota(request.user, quota_bytes, expected, admin, is_free_part=is_free_part)
         user = views.serialize_user_info(changed.user)
         return pb.SetQuotaResponse(
             success=True,

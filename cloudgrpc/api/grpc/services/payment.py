@@ -65,6 +65,7 @@ class PaymentService:
         for tier in response.tiers:
             tier.open_gift_payment_id = storefront.open_gifts.get(tier.tier_id, "")
         response.quota_bytes = storefront.quota_bytes
+        response.paid_bytes = storefront.paid_bytes
         response.used_bytes = storefront.used_bytes
         response.needed_bytes = storefront.shortage.needed_bytes
         response.is_freeing_enough = storefront.shortage.is_freeing_enough
@@ -85,6 +86,8 @@ class PaymentService:
             request.phone_number,
             request.request_id,
             agreed_xaf=request.expected_amount or request.expected_amount_xaf,
+            agreed_bytes=request.expected_storage_bytes,
+            agreed_days=request.expected_days if request.HasField("expected_days") else None,
             currency=request.currency,
             place_id=request.place_id,
             check_phone=request.check_phone_number,

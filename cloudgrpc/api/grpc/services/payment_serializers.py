@@ -144,6 +144,7 @@ def serialize_storage_plan(row: Plan, renewal: Payment, phone: str, *, is_renewa
         ended_at=format_rfc3339(row.ended_at),
         is_ending=bool(row.storage_bytes and row.reminders) and not is_renewal_claimed,
         tier_id=renewal.tier_id,
+        tier_name=renewal.tier_name,
         quantity=renewal.quantity,
         provider=row.provider,
         phone_number=phone,

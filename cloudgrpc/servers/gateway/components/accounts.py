@@ -144,7 +144,7 @@ class PaymentComponents:
         )
         registry.add(close=self.payments.close)
         self.shop = Shop(database, self.payments, config, shared.overcommit, database_components.log_shipper.flush)
-        registry.add({"shop": MaintenanceTask(self.shop.run_maintenance)})
+        registry.add({"shop": MaintenanceTask(self.shop.run_maintenance)}, warnings=self.shop.get_warnings)
         console_url = f"{shared.web_url}/admin" if shared.web_url and config.web.admin else ""
         self.claims = PaymentClaims(
             database, database_components.log_shipper.flush, from_config(config), shared.digest_key, console_url

@@ -1851,6 +1851,7 @@ export interface GetStorageTiersResponse {
   operatorContact?: string;
   operatorName?: string;
   hasUnusedVouchers?: boolean;
+  paidBytes?: string;
 }
 
 export interface StorageTier {
@@ -1892,6 +1893,7 @@ export interface StoragePlan {
   isExtended?: boolean;
   placeName?: string;
   payerNumber?: string;
+  tierName?: string;
 }
 
 export interface PaymentPlace {
@@ -1914,6 +1916,8 @@ export interface InitiatePaymentRequest {
   currency?: string;
   expectedAmount?: number;
   checkPhoneNumber?: boolean;
+  expectedStorageBytes?: string;
+  expectedDays?: number;
 }
 
 export interface InitiatePaymentResponse {
@@ -2370,6 +2374,8 @@ export interface UserInfo {
   reservedBytes?: string;
   sessions?: number;
   changeToken?: string;
+  paidBytes?: string;
+  freeBytes?: string;
 }
 
 export interface ListNodesRequest {
@@ -2451,6 +2457,13 @@ export interface UserDetailsResponse {
   dependentFolderCount?: number;
   dependentItems?: DependentItem[];
   dependentItemCount?: number;
+  paidSources?: StorageSource[];
+  unredeemedGifts?: UnredeemedGift[];
+}
+
+export interface UnredeemedGift {
+  purchase?: PaymentRecord;
+  hasCode?: boolean;
 }
 
 export interface ListPaymentsRequest {
@@ -2463,12 +2476,23 @@ export interface ListPaymentsRequest {
   pageToken?: string;
   paymentId?: string;
   reference?: string;
+  byDatePaid?: boolean;
+  previewRefund?: boolean;
 }
 
 export interface ListPaymentsResponse {
   success?: boolean;
   payments?: PaymentRecord[];
   nextPageToken?: string;
+  refundPreview?: RefundPreview;
+}
+
+export interface RefundPreview {
+  email?: string;
+  quotaBytes?: string;
+  until?: string;
+  formerUntil?: string;
+  giftPurchaseId?: string;
 }
 
 export interface PaymentTotalsRequest {
@@ -2476,6 +2500,7 @@ export interface PaymentTotalsRequest {
   since?: string;
   until?: string;
   currency?: string;
+  byDatePaid?: boolean;
 }
 
 export interface PaymentTotalsResponse {
@@ -2816,6 +2841,7 @@ export interface CreateVouchersRequest {
 export interface CreateVouchersResponse {
   success?: boolean;
   vouchers?: VoucherInfo[];
+  shortfallBytes?: string;
 }
 
 export interface VoucherInfo {
@@ -2893,6 +2919,7 @@ export interface SetQuotaRequest {
   quotaBytes?: string;
   expectedBytes?: string;
   followsDisks?: boolean;
+  freeBytes?: string;
 }
 
 export interface SetQuotaResponse {
@@ -4216,6 +4243,7 @@ export interface Concerns {
     amounts: string;
     url: string;
   };
+  "sales_rejected": { node_id: string; latest_at: number; count: number };
   "money_missing": { node_id: string; latest_at: number; count: number };
   "orders_unclaimed": { node_id: string; latest_at: number; count: number };
   "money_without_order": { node_id: string; latest_at: number; count: number };
@@ -4223,6 +4251,7 @@ export interface Concerns {
   "payments_disputed": { node_id: string; latest_at: number; count: number };
   "reversal_unmatched": { node_id: string; latest_at: number; amounts: string };
   "places_changed": { node_id: string; latest_at: number; operator: string; places: string };
+  "countdowns_cancelled": { node_id: string };
   "balance_unconfirmed": { node_id: string };
   "forwarder_silent": { node_id: string };
   "reports": { node_id: string; count: number };

@@ -66,7 +66,7 @@ export function BuyLink(
 ): JSX.Element {
   return (
     <Link class={style} href={of?.isRenewable ? "/buy?renew=1" : "/buy"} onClick={onClick}>
-      {t(of?.isRenewable ? "Renew" : "Buy storage")}
+      {of?.isRenewable ? t("Renew {plan}", { plan: offer.value?.plan?.tierName }) : t("Buy storage")}
     </Link>
   );
 }

@@ -27,7 +27,14 @@ import {
   recoverOrder,
   saveOrder,
 } from "./order.ts";
-import { asGiftOffer, chargedXaf, type Choice, findReplacement, makeChoice } from "./tier_selection.ts";
+import {
+  asGiftOffer,
+  chargedXaf,
+  type Choice,
+  findReplacement,
+  getExpectedTerms,
+  makeChoice,
+} from "./tier_selection.ts";
 import { ChooseStorageStep, NotEnoughWarning } from "./tier_picker.tsx";
 import {
   BackToFiles,
@@ -146,7 +153,7 @@ interface PayProps extends StepProps {
   isRenewal?: boolean;
 }
 
-/** Repeat the last time-limited purchase, or suggest the closest match if its tier no longer exists. */
+/** Repeat the plan that was last paid for, or suggest the closest match if its tier no longer exists. */
 function Renewal(props: StepProps): JSX.Element {
   const { offer } = props;
   const { tierId, quantity } = offer.plan!;
@@ -252,6 +259,7 @@ function PhoneNumberStep({ offer, choice, ordered, isRenewal }: PayProps): JSX.E
           phoneNumber,
           requestId: randomId(),
           expectedAmountXaf: amountXaf,
+          ...getExpectedTerms(choice),
           isGift: isBuyingGift(),
           currency,
         }),

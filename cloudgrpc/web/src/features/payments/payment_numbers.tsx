@@ -7,7 +7,7 @@ import { navigate } from "../../lib/router.ts";
 import type { GetStorageTiersResponse as Offer, PaymentPlace } from "../../lib/rpc_types.ts";
 import { useAsyncAction } from "../../ui/forms.ts";
 import { callOnce } from "./calls.ts";
-import type { Choice } from "./tier_selection.ts";
+import { type Choice, getExpectedTerms } from "./tier_selection.ts";
 import { isBuyingGift } from "./parts.tsx";
 import { rejectionText } from "./texts.ts";
 
@@ -30,6 +30,7 @@ export function PaymentNumbers(
     try {
       const { paymentId } = await callOnce("PaymentService/InitiatePayment", {
         ...request,
+        ...getExpectedTerms(choice),
         phoneNumber,
         checkPhoneNumber: true,
         provider: "transfer",

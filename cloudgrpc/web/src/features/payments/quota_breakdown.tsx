@@ -7,7 +7,7 @@ import { isSelling, offer } from "../../lib/session.ts";
 import { Link } from "../../ui/link.tsx";
 
 export function Sources(): JSX.Element | null {
-  const { sources = [], plan } = offer.value ?? {};
+  const { sources = [], plan, quotaBytes, paidBytes } = offer.value ?? {};
   if (!sources.some(({ paymentId }) => paymentId)) return null;
   const running = sources.find(({ validUntil }) => validUntil);
   const describeValidity = (source: StorageSource) => {
@@ -23,9 +23,17 @@ export function Sources(): JSX.Element | null {
   return (
     <section>
       <h2>{t("Your current storage")}</h2>
-      <ul class="sources">
+      {Number(quotaBytes ?? 0) < Number(paidBytes ?? 0) && (
+        <p class="note warn">
+          {t("The admin has limited your storage to {quota}, although you paid for {paid}.", {
+            quota: size(quotaBytes),
+            paid: size(paidBytes),
+          })}
+        </p>
+      )}
+      <ul class="quota-sources">
         {sources.map((source) => (
-          <li key={source.paymentId}>
+          <li key={`${source.paymentId} ${source.validFrom}`}>
             {source.paymentId
               ? <Link href={`/payment/${source.paymentId}/receipt`}>{source.tierName}</Link>
               : <span>{t("Included with your account")}</span>}
@@ -36,7 +44,7 @@ export function Sources(): JSX.Element | null {
       </ul>
       {isSelling.value && plan?.until && !plan.isEnding && (
         <div class="buttons">
-          <Link class="button" href="/buy?renew=1">{t("Renew")}</Link>
+          <Link class="button" href="/buy?renew=1">{t("Renew {plan}", { plan: plan.tierName })}</Link>
         </div>
       )}
     </section>

@@ -4,6 +4,7 @@
  */
 import type {
   GetStorageTiersResponse as Offer,
+  InitiatePaymentRequest,
   PaymentRecord,
   StorageSource,
   StorageTier,
@@ -41,6 +42,11 @@ export function makeChoice(tier: StorageTier, wanted = 1): Choice {
   const quantity = Math.max(1, Math.min(maxQuantity(tier), Math.ceil(wanted) || 1));
   const storageBytes = quantity * Number(tier.storageBytes);
   return { tier, quantity, storageBytes, priceXaf: quantity * tier.priceXaf!, days: tier.days ?? 0 };
+}
+
+/** Return the size and duration shown, so that the gateway rejects the order if the admin has changed them. */
+export function getExpectedTerms({ storageBytes, days }: Choice): InitiatePaymentRequest {
+  return { expectedStorageBytes: String(storageBytes), expectedDays: days };
 }
 
 /**
@@ -125,8 +131,9 @@ export function forecastPeriod(
   now: number,
 ): Forecast {
   const periods = sources.filter(({ validUntil = "" }) => Date.parse(validUntil) > now);
-  const replaced = periods.filter(({ storageBytes }) => Number(storageBytes) < choice.storageBytes);
-  const before = periods.filter((period) => !replaced.includes(period)).at(-1);
+  const before = periods.filter(({ storageBytes }) => Number(storageBytes) >= choice.storageBytes).at(-1);
+  // Only an upgrade converts smaller periods. Otherwise they follow the new one in full.
+  const replaced = before ? [] : periods;
   let creditMs = 0;
   for (const { paymentId, validFrom, validUntil } of replaced) {
     const old = payments.find((payment) => payment.paymentId === paymentId);

@@ -68,6 +68,16 @@ Deno.test("plan forecast extends the plan, starts after a larger one, or credits
   deepStrictEqual(told, [["at the end", 60, 0], ["after a larger one", 60, 0], ["now", 56, 20]]);
 });
 
+Deno.test("plan forecast keeps a queued year when the running gift is extended", () => {
+  const sources = [
+    { storageBytes: String(50 * GB), paymentId: "gift", validFrom: dayToIso(0), validUntil: dayToIso(30) },
+    { storageBytes: String(10 * GB), paymentId: "year", validFrom: dayToIso(30), validUntil: dayToIso(390) },
+  ];
+  const payments = [{ paymentId: "year", priceXaf: 5000, days: 365 }];
+  const { begins, until, replaced } = forecastPeriod(makeChoice(LARGE), { sources }, payments, DAY_MS);
+  deepStrictEqual([begins, until.getTime() / DAY_MS, replaced], ["at the end", 60, []]);
+});
+
 Deno.test("total price is the tier price times the quantity, capped at the demo amount", () => {
   deepStrictEqual(chargedXaf(makeChoice(MONTH, 3), { tiers: TIMED_TIERS }), 1500);
   deepStrictEqual(chargedXaf(makeChoice(MONTH, 3), { tiers: [{ ...MONTH, amountXaf: 10 }] }), 10);

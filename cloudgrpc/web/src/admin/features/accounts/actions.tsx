@@ -5,7 +5,7 @@ import { isError } from "../../../lib/api.ts";
 import { size } from "../../../lib/format.ts";
 import { plural, t } from "../../../lib/language.ts";
 import { navigate } from "../../../lib/router.ts";
-import type { UserInfo } from "../../../lib/rpc_types.ts";
+import type { UserDetailsResponse, UserInfo } from "../../../lib/rpc_types.ts";
 import { call, num } from "../../lib/api.ts";
 import { cluster, useLive } from "../../lib/live_updates.ts";
 import { errorText, formatUsage } from "../../lib/texts.ts";
@@ -13,6 +13,7 @@ import { Check, Field, ReasonField, TextArea } from "../../ui/fields.tsx";
 import { CustomTextFields, readCustomTexts } from "../../ui/custom_texts.tsx";
 import { confirmAction } from "../../ui/confirmations.tsx";
 import { type Dependencies, DependencyWarning } from "./dependent_folders.tsx";
+import { PurchasesWarning } from "./purchases.tsx";
 import { parseQuota } from "./quota.ts";
 
 function NotifyCheckbox({ isOn = true }: { isOn?: boolean }): JSX.Element {
@@ -102,18 +103,22 @@ export function renameUser(user: UserInfo): Promise<unknown> {
   });
 }
 
+/** Edit the free part of a quota. The gateway adds the paid part, so a purchase can't be overwritten. */
 export function changeQuota(user: UserInfo): Promise<unknown> {
-  const before = num(user.storageAllocated);
   return confirmAction({
     title: t("Change quota"),
-    lines: [userSummary(user)],
+    lines: [
+      userSummary(user),
+      user.paidBytes &&
+      t("Paid storage: {paid}. Free storage: {free}.", { paid: size(user.paidBytes), free: size(user.freeBytes) }),
+    ],
     fields: <QuotaField user={user} />,
     button: t("Change quota"),
     submit: ({ quota }) =>
       call("SetQuota", {
         user: user.userId,
-        quotaBytes: String(parseQuota(quota, before)),
-        expectedBytes: String(before),
+        freeBytes: String(parseQuota(quota, num(user.freeBytes))),
+        expectedBytes: String(num(user.storageAllocated)),
       }),
   });
 }
@@ -132,14 +137,14 @@ function QuotaField({ user }: { user?: UserInfo }): JSX.Element {
       all: formatUsage(promised, promisableBytes),
     });
   const read = (input: HTMLInputElement) => {
-    const bytes = parseQuota(input.value, before);
+    const bytes = parseQuota(input.value, num(user?.freeBytes));
     input.setCustomValidity(input.value && bytes === undefined ? hint : "");
-    setQuota(bytes);
+    setQuota(bytes === undefined ? undefined : bytes + num(user?.paidBytes));
   };
   return (
     <div class="stack near">
       <Field
-        label={t(user ? "Quota" : "Quota (optional)")}
+        label={t(user?.paidBytes ? "Free storage" : user ? "Quota" : "Quota (optional)")}
         name="quota"
         required={!!user}
         onInput={(event) => read(event.currentTarget)}
@@ -184,13 +189,18 @@ export function enableUser(user: UserInfo): Promise<unknown> {
   });
 }
 
-export function removeUser(user: UserInfo, dependencies: Dependencies): Promise<unknown> {
+export function removeUser(user: UserInfo, details: UserDetailsResponse): Promise<unknown> {
   const advice = t(
     "Their work there will be deleted too. To keep it, disable the account instead, offer each folder to one of its editors, and wait until they accept.",
   );
   return confirmAction({
     title: t("Delete this account?"),
-    warning: <DependencyWarning of={dependencies} advice={advice} />,
+    warning: (
+      <>
+        <DependencyWarning of={details} advice={advice} />
+        <PurchasesWarning of={details} />
+      </>
+    ),
     lines: [
       userSummary(user),
       t(plural("It has {n} file outside the trash.", "It has {n} files outside the trash."), {

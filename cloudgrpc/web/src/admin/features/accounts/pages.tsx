@@ -34,7 +34,9 @@ import { createSignInLink } from "./sign_in_links.tsx";
 const MAX_RECENT_FILES = 10;
 
 function userStatus(user: UserInfo): [string, string] {
-  return user.disabledAt ? [t("disabled"), "bad"] : user.closesAt ? [t("closed"), ""] : [t("active"), "ok"];
+  if (user.disabledAt) return [t("disabled"), "bad"];
+  if (user.closesAt) return [t("closed"), ""];
+  return num(user.storageAllocated) < num(user.paidBytes) ? [t("less than paid for"), "warn"] : [t("active"), "ok"];
 }
 
 export function PeoplePage(): JSX.Element {
@@ -152,6 +154,8 @@ function Person({ user = {}, ...details }: UserDetailsResponse): JSX.Element {
             [t("Reason"), user.disabledReason],
             [t("Permanent deletion"), user.closesAt && formatTimestamp(user.closesAt)],
             [t("Used"), formatUsage(user.storageUsed, user.storageAllocated)],
+            [t("Paid storage"), user.paidBytes && size(user.paidBytes)],
+            [t("Free storage"), user.paidBytes && size(user.freeBytes)],
             [t("Previous versions and trash"), size(num(details.trashBytes) + num(details.versionBytes))],
             [t("Files"), formatCount(user.fileCount)],
             [t(inContext("date of signing up", "Joined")), formatTimestamp(user.createdAt)],

@@ -10,6 +10,7 @@ import { Field, Filters, ReasonField, Select } from "../../ui/fields.tsx";
 import { EmptyMessage, Section } from "../../ui/parts.tsx";
 import { ActionButton, confirmAction } from "../../ui/confirmations.tsx";
 import { AlreadyCountedButton, askToConfirm } from "./decisions.tsx";
+import { describeRefund } from "./refund_preview.ts";
 import { paymentState } from "./state.ts";
 import { Transaction } from "./transaction.tsx";
 
@@ -47,12 +48,14 @@ export function MissingMoneyAlerts({ alarms }: ListTransactionsResponse): JSX.El
   );
 }
 
-function askToTakeBack({ paymentId, transactionId, email, disputedBy }: IncomingTransaction): void {
+async function askToTakeBack({ paymentId, transactionId, email, disputedBy }: IncomingTransaction): Promise<void> {
+  const { refundPreview } = await call("ListPayments", { paymentId, previewRefund: true });
   confirmAction({
     title: t("Take back storage"),
     lines: [
       `${transactionId} · ${email}`,
       t("The payment will be recorded as refunded. No money will be transferred."),
+      refundPreview && describeRefund(refundPreview),
       disputedBy && t("{email} won't get the storage automatically. Send them a voucher.", { email: disputedBy }),
     ],
     fields: <ReasonField required />,

@@ -5,7 +5,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { day, formatList, money, size } from "../../../lib/format.ts";
-import { t } from "../../../lib/language.ts";
+import { msg, t } from "../../../lib/language.ts";
 import { address } from "../../../lib/router.ts";
 import type { PaymentRecord, PaymentTotalsResponse, RevenueDay } from "../../../lib/rpc_types.ts";
 import { Link } from "../../../ui/link.tsx";
@@ -24,12 +24,16 @@ import { reasonText } from "./reasons.ts";
 const DAY_MS = 86_400_000;
 const CHART_DAYS = 30;
 const TOTALS_POLL_MS = 60_000; // infrequent, because the gateway asks Campay for the balance each time
+const DATE_KINDS = { "": msg("Date ordered"), paid: msg("Date paid") };
 
 export function PaymentsPage(): JSX.Element {
   const first = address.value.query.get("user") ?? "";
-  const [{ user, status, from, to, id, reference }, setFields] = useState<Record<string, string>>({ user: first });
+  const [{ user, status, from, to, dates, id, reference }, setFields] = useState<Record<string, string>>({
+    user: first,
+  });
   const period = {
     user,
+    byDatePaid: dates === "paid",
     since: from && `${from}T00:00:00Z`,
     until: to && new Date(Date.parse(to) + DAY_MS).toISOString(),
   };
@@ -61,6 +65,7 @@ export function PaymentsPage(): JSX.Element {
         <Filters apply={setFields}>
           <Field label={t("Start date (UTC)")} name="from" type="date" max="2999-12-31" />
           <Field label={t("End date")} name="to" type="date" max="2999-12-31" />
+          <Select label={t("Filter by")} name="dates" options={DATE_KINDS} />
           <Field label={t("Email address")} name="user" defaultValue={first} />
           <Select label={t("Status")} name="status" options={STATES} />
           <Field label={t("Payment ID")} name="id" />
@@ -71,7 +76,7 @@ export function PaymentsPage(): JSX.Element {
         {(found) => <Totals totals={found} lastDay={to || cluster.value.askedAt!.slice(0, 10)} />}
       </Live>
       <PagedList filter={filter} read={(pageToken) => call("ListPayments", { ...filter, pageToken, pageSize: 50 })}>
-        {({ payments }) => <PaymentTable payments={payments} />}
+        {({ payments }) => <PaymentTable payments={payments} byDatePaid={period.byDatePaid} />}
       </PagedList>
     </Section>
   );
@@ -164,7 +169,9 @@ function Totals({ totals, lastDay }: { totals: PaymentTotalsResponse; lastDay: s
   );
 }
 
-export function PaymentTable({ payments }: { payments?: PaymentRecord[] }): JSX.Element {
+export function PaymentTable(
+  { payments, byDatePaid }: { payments?: PaymentRecord[]; byDatePaid?: boolean },
+): JSX.Element {
   return (
     <Table
       rows={payments}
@@ -173,7 +180,7 @@ export function PaymentTable({ payments }: { payments?: PaymentRecord[] }): JSX.
         [t("Account"), (payment) => payment.email ?? "–"],
         [t("Amount"), (payment) => money(payment.amountXaf, payment.currency), "num"],
         [t("Status"), (payment) => <Badge of={paymentState(payment)} />],
-        [t("Date"), (payment) => formatTimestamp(payment.createdAt)],
+        [t("Date"), (payment) => formatTimestamp(byDatePaid ? payment.completedAt : payment.createdAt)],
         [t("Number"), (payment) => payment.phoneNumber ?? payment.placeName ?? t("Voucher")],
         ["", (payment) => (
           <ActionButton

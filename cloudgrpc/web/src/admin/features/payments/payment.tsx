@@ -12,6 +12,7 @@ import { Badge, KeyValueList } from "../../ui/parts.tsx";
 import { ActionButton, confirmAction } from "../../ui/confirmations.tsx";
 import { DecisionButtons } from "./decisions.tsx";
 import { paymentState } from "./state.ts";
+import { describeRefund } from "./refund_preview.ts";
 import { reasonText } from "./reasons.ts";
 
 export function Payment({ known }: { known: PaymentRecord }): JSX.Element {
@@ -69,6 +70,32 @@ export function paymentSummary(payment: PaymentRecord): string {
     );
 }
 
+/** Show what a refund would leave, and record it. For a gift's free payment, offer to refund the purchase instead. */
+async function confirmRefund(paymentId?: string, note?: string): Promise<unknown> {
+  const { payments: [payment] = [], refundPreview } = await call("ListPayments", { paymentId, previewRefund: true });
+  if (refundPreview?.giftPurchaseId) {
+    return confirmRefund(
+      refundPreview.giftPurchaseId,
+      t("This storage was a gift, so refund the person who bought it:"),
+    );
+  }
+  return confirmAction({
+    title: t("Record refund"),
+    lines: [
+      note,
+      paymentSummary(payment),
+      refundPreview ? describeRefund(refundPreview) : payment.isGift && t("The gift will be cancelled."),
+      t("No money will be transferred, so you'll need to refund the customer through the mobile network."),
+    ],
+    fields: <ReasonField required />,
+    button: t("Record refund"),
+    submit: async ({ reason }) => {
+      const reply = await call("RefundPayment", { paymentId, reason });
+      return t("Payment status: {state}", { state: paymentState(reply.payment!)[0] });
+    },
+  });
+}
+
 export function PaymentActions({ payment }: { payment: PaymentRecord }): JSX.Element | null {
   const { paymentId, status } = payment;
   const offer = (
@@ -95,18 +122,7 @@ export function PaymentActions({ payment }: { payment: PaymentRecord }): JSX.Ele
   };
   if (status === "refunded") return null;
   if (status === "completed") {
-    return offer(
-      msg("Record refund"),
-      payment.isGift
-        ? msg(
-          "This will cancel the gift and remove it from the recipient's account. No money will be transferred, so you'll need to refund the customer through the mobile network.",
-        )
-        : msg(
-          "This will remove the storage from the customer's account. No money will be transferred, so you'll need to refund them through the mobile network.",
-        ),
-      ({ reason }) => call("RefundPayment", { paymentId, reason }),
-      <ReasonField required />,
-    );
+    return <ActionButton name={t("Record refund")} run={() => confirmRefund(payment.paymentId)} />;
   }
   if (payment.placeName) return <DecisionButtons payment={payment} />;
   return (

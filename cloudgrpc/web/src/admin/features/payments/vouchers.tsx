@@ -15,6 +15,8 @@ import { saveCsv } from "./downloads.ts";
 
 /** The gateway doesn't store voucher codes, so keep them here even while the admin visits other pages. */
 const newVouchers = signal<VoucherInfo[]>([]);
+/** The capacity that was missing for all unused vouchers when the new ones were created. */
+const shortfallBytes = signal(0);
 askBeforeLeaving(() => newVouchers.value.length > 0);
 
 export function VouchersPage(): JSX.Element {
@@ -71,8 +73,9 @@ async function createVouchers(): Promise<void> {
     ),
     button: t("Create vouchers"),
     submit: async ({ tierId, count, note, isGift }) => {
-      const { vouchers = [] } = await call("CreateVouchers", { tierId, count: num(count), note, isGift: !!isGift });
-      newVouchers.value = vouchers;
+      const reply = await call("CreateVouchers", { tierId, count: num(count), note, isGift: !!isGift });
+      shortfallBytes.value = num(reply.shortfallBytes);
+      newVouchers.value = reply.vouchers ?? [];
     },
   });
 }
@@ -121,6 +124,14 @@ function VoucherCodes({ vouchers }: { vouchers: VoucherInfo[] }): JSX.Element {
         }
       >
         <p class="note warn">{t("Print or save the codes now.")} {t("You won't be able to see them again.")}</p>
+        {shortfallBytes.value > 0 && (
+          <p class="note bad">
+            {t(
+              "Your unused vouchers need {size} more storage than you have left to sell. Sold vouchers can always be redeemed, so add a node before you sell them.",
+              { size: size(shortfallBytes.value) },
+            )}
+          </p>
+        )}
       </Section>
       <ul class="slips">
         {vouchers.map((voucher) => (

@@ -1,0 +1,47 @@
+"""Remember the customers who couldn't buy storage because it was sold out, so that the admin is warned."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from peewee import fn
+
+from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.core.monitoring.admin_warnings import SalesRejected
+from cloudgrpc.meta.accounts import overcommit
+from cloudgrpc.meta.db import now, rows
+from cloudgrpc.meta.payments import paid_storage
+from cloudgrpc.meta.payments.models import RejectedSale
+from cloudgrpc.meta.payments.payments import MAX_QUOTA
+
+if TYPE_CHECKING:
+    from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
+
+WARNING_US = 7 * DAY_US
+
+
+def record(account_id: str, policy: OvercommitPolicy) -> None:
+    """Record a rejection. Call this in a new transaction, because the sale's own has been rolled back."""
+    if paid_storage.lock_account(account_id):
+        limit_bytes = _compute_limit_bytes(policy)
+        # A customer who keeps trying mustn't send the admin a new alert each time.
+        is_outdated = (RejectedSale.rejected_at <= now() - WARNING_US) | (RejectedSale.limit_bytes < limit_bytes)
+        RejectedSale.delete().where(RejectedSale.account == account_id, is_outdated).execute()
+        RejectedSale.insert(
+            account=account_id, limit_bytes=limit_bytes, rejected_at=now()
+        ).on_conflict_ignore().execute()
+
+
+def get_warning(policy: OvercommitPolicy) -> SalesRejected | None:
+    """Return a warning about the last week's rejections, except those that predate an increase in capacity."""
+    recent = RejectedSale.select(fn.COUNT(RejectedSale.account), fn.MAX(RejectedSale.rejected_at))
+    recent = recent.where(RejectedSale.rejected_at > now() - WARNING_US)
+    count, latest_at = rows(recent)[0]
+    if count:
+        count, latest_at = rows(recent.where(RejectedSale.limit_bytes >= _compute_limit_bytes(policy)))[0]
+    return SalesRejected(count=count, latest_at=latest_at) if count else None
+
+
+def _compute_limit_bytes(policy: OvercommitPolicy) -> int:
+    # With a huge overcommit factor, the limit wouldn't fit in a column.
+    return min(MAX_QUOTA, overcommit.compute_limit_bytes(policy))

@@ -1,0 +1,14 @@
+/** Describe what a refund would leave a customer. */
+import { day, size } from "../../../lib/format.ts";
+import { t } from "../../../lib/language.ts";
+import type { RefundPreview } from "../../../lib/rpc_types.ts";
+
+export function describeRefund({ email, quotaBytes, until, formerUntil }: RefundPreview): string {
+  return [
+    t("After the refund, {email} will have {size} of storage.", { email, size: size(quotaBytes) }),
+    until
+      ? t("Their plan will end on {day}.", { day: day(until) })
+      : formerUntil && t("Their plan will end immediately."),
+    formerUntil && formerUntil !== until && t("Without the refund, it would end on {day}.", { day: day(formerUntil) }),
+  ].filter(Boolean).join(" ");
+}
