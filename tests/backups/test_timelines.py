@@ -472,6 +472,29 @@ def test_restore_applies_later_revocations_and_payments_if_newest_backup_is_dama
     cluster.wait(lambda: cluster.run_round("timelines") or alice.quota() == paid_quota, what="the voucher's storage")
 
 
+def test_restore_replays_log_and_needs_force_if_final_backup_of_move_is_unreadable(launch_cluster):
+    cluster, alice, _ = launch_cluster()
+    link = alice.link(alice.mkdir("public"))
+    (code,) = add_vouchers(cluster, 1)
+    earlier = back_up(cluster)
+    alice.end_link(link.link_id)
+    redeem(alice, code)
+    cluster.run_round("change log")
+    paid_quota = alice.quota()
+    # No log leads to a move's final backup, so only that backup has this revocation from a newer release.
+    with cluster.transaction("rw") as cursor:
+        cursor.execute("UPDATE revocation SET kind = 'unknown'")
+        cursor.execute("DELETE FROM change_mark")
+    admin(cluster, "move", "--yes")
+
+    recover(cluster, earlier)
+    wait_for_offered_state(cluster)
+    assert "use --force" in admin(cluster, "reconcile", "--open", "--yes", exit_code=BackupUnreadable.exit_code)
+    admin(cluster, "reconcile", "--open", "--force", "--yes")
+    assert not cluster.rows("SELECT 1 FROM link")
+    assert cluster.login(alice.email).quota() == paid_quota
+
+
 def test_abandoned_timeline_stays_restorable_after_retention_drops_its_backup(launch_cluster):
     cluster, alice, take_snapshot = launch_cluster()
     ((first_backup,),) = cluster.rows("SELECT name FROM node_backup")

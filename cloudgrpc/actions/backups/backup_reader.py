@@ -164,6 +164,19 @@ class RestorePointListing:
         end = replace(self.get_backup(name), after_gap=())
         return BackupTimeline(end.point, end.manifest.generation, end.files, end)
 
+    def list_earlier_parts(self, timeline: BackupTimeline) -> list[BackupTimeline]:
+        """Return the parts of a timeline that end just before each of its full backups, newest first.
+
+        They're all that can be read if a backup that no log leads to is unreadable, such as the last one of a move.
+        """
+        points = [backup for backup in self.by_name.values() if timeline.point.includes(backup.point)]
+        parts = []
+        end = timeline.end
+        while end and (points := [point for point in points if point.position < min(end.base.name, end.position)]):
+            end = max(points, key=lambda point: point.position)
+            parts.append(self.get_timeline(end.name))
+        return parts
+
     def get_backup(self, name: str) -> RestorePoint:
         """Return the restore point with this name. Raises: NoBackupFound, BackupUnreadable."""
         if name in self.by_name:

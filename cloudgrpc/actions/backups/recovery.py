@@ -244,11 +244,6 @@ class ClusterRecovery:
             except BackupUnreadable:
                 if file is journals.files[0]:
                     raise
-        for timeline in listing.timelines:
-            # Ignore an unreadable timeline that has no log segments. Its unreadable backup may be the reason why the
-            # admin restored an older one.
-            if timeline.point.position in failures and any(file.is_segment for file in timeline.replayable_files):
-                raise failures[timeline.point.position]
 
         # This sorts before the name of any file created in or after that second.
         restored_name = make_next_name("", backup_made_at // SECOND_US, "")
@@ -259,6 +254,9 @@ class ClusterRecovery:
                 "without them"
             )
             raise BackupUnreadable(reason=reason)
+        if failures:
+            reason = "some later payments and revocations can't be read; use --force to continue without them"
+            raise BackupUnreadable(reason=reason) from next(iter(failures.values()))
         return listing.answered & journals.answered
 
 

@@ -220,6 +220,8 @@ class Timelines:
                         continue
                     log.warning("couldn't replay the timeline up to %s: %s", timeline.point.position, error)
                     failures[timeline.point.position] = error
+                    if row is not None:
+                        await self._replay_first_readable(listing.list_earlier_parts(timeline), row)
             self._replay_failures = failures
             # A timeline whose nodes are offline isn't retried until they come back.
             if self._replay_at_s == started_s:
@@ -302,6 +304,12 @@ class Timelines:
             self._finding_count += 1
         self._unknown_ids[node.node_id] = unknown_ids
         return True
+
+    async def _replay_first_readable(self, parts: list[BackupTimeline], row: AbandonedTimeline) -> None:
+        for part in parts:
+            with suppress(BackupUnreadable):
+                await self._replay(part, row)
+                return
 
     async def _replay(self, timeline: BackupTimeline, row: AbandonedTimeline) -> None:
         history = await self._db.read(change_log.get_history, await self._db.read(change_log.get_state))

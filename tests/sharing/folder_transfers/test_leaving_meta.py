@@ -95,6 +95,15 @@ def test_bookmarks_work_after_events_have_expired(office, database):
     assert find_by_bookmarks(database, office) == [folder_id, folder_id]
 
 
+def test_bookmarks_follow_the_latest_transfer_of_a_folder(office, database):
+    folder_id = office.transfer().entry_id
+    database.sql(
+        "INSERT INTO folder_transfer SELECT 'earlier', new_owner_id, former_owner_id, original_id, "
+        "original_parent_id, original_name, transferred_at - 1 FROM folder_transfer"
+    )
+    assert find_by_bookmarks(database, office) == [folder_id, folder_id]
+
+
 def test_folder_created_over_a_year_after_transfer_is_not_reported_as_unsynced(office, database):
     office.transfer()
     database.age("folder_transfer", "transferred_at", 400 * DAY_US)
