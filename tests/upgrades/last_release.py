@@ -23,7 +23,11 @@ from support.runs.waiting import wait_until
 PATIENCE_S = 300
 PRICE = 1500
 PLAN_MB = 10
-PLANS = [{"tier_id": "extra", "name": "Extra", "storage_mb": PLAN_MB, "price_xaf": PRICE}]
+PLANS = [
+    {"tier_id": "extra", "name": "Extra", "storage_mb": PLAN_MB, "price_xaf": PRICE},
+    {"tier_id": "year", "name": "Year", "storage_mb": 2, "price_xaf": 600, "days": 360},
+    {"tier_id": "month", "name": "Month", "storage_mb": 5, "price_xaf": 500, "days": 30},
+]
 SHOP_FLAGS = (
     "--set=site.sells=true",
     "--set=site.country=KE",
@@ -240,6 +244,39 @@ class Shop:
         return int(self._customer.call("StorageService/GetStorageInfo")["allocatedBytes"])
 
 
+class Subscriber:
+    """A customer whose plans come from vouchers, and the dates that they were last shown."""
+
+    def __init__(self, server, person):
+        self._server = server
+        self._person = person
+        self.periods = []
+
+    def extend_gift(self):
+        """Buy another month of a gift while a year is queued. Release 0.9.0 converts the year."""
+        for tier in ("year", "month --gift", "month"):
+            self._redeem(tier)
+
+    def refund_first_month(self):
+        """Release 0.9.0 dates the second month from its purchase, instead of from the refund."""
+        first_id, _ = self._redeem("month"), self._redeem("month")
+        self._server.run(f"admin payment refund {first_id} --reason mistake --yes")
+        self.periods = self._read_periods()
+
+    def check(self):
+        assert self._read_periods() == self.periods
+
+    def _redeem(self, tier):
+        (voucher,) = self._server.admin(f"voucher add {tier} --yes")
+        payment = self._person.call("PaymentService/RedeemVoucher", code=voucher["code"])["payment"]
+        self.periods = self._read_periods()
+        return payment["paymentId"]
+
+    def _read_periods(self):
+        sources = self._person.call("PaymentService/GetStorageTiers")["sources"]
+        return [(item["tierName"], item["validFrom"], item["validUntil"]) for item in sources if item.get("validUntil")]
+
+
 class Office:
     """Four colleagues. Anna owns `PROJECT`, Bob can edit it, Carol can view it, and Dave can view its parent folder.
 
@@ -273,6 +310,10 @@ class Office:
         self._devices = {"phone", "tablet", "tablet browser"}
         self.shop = Shop(server, anna)
         self.shop.pay_with_claim("ULTABCQZXA")
+        self._first_subscriber = Subscriber(server, self.bob)
+        self._first_subscriber.extend_gift()
+        # Release 0.9.0 dates these plans differently, so they're only checked after another upgrade.
+        self.later_subscribers = [Subscriber(server, self.carol), Subscriber(server, self.dave)]
 
         self._team_id = anna.call("FileService/CreateFolder", folderName="Team")["folderId"]
         invitation = anna.call("SharingService/CreateLink", fileId=self._team_id, options={"access": "join_write"})
@@ -309,6 +350,10 @@ class Office:
         self.shop.pay_by_number("ULTABCQZXB")
         self.shop.attach_late_sms_to_refund("X4HEY21MH8K", "ULTABCQZXC")
         self.shop.pay_without_order("ULTABCQZXD")
+        carol, dave = self.later_subscribers
+        carol.extend_gift()
+        assert carol.periods[-1][0] == "Year"
+        dave.refund_first_month()
         self.anna.share("Team", self.carol, "read")
         self.anna.unshare("Team", self.dave, barRejoining=True)
 
@@ -363,6 +408,7 @@ class Office:
             person.call("HistoryService/ListHistory")
         assert self.anna.download(self.anna.find_id("notes.txt"), "?version=1") == b"first draft"
         self.shop.check()
+        self._first_subscriber.check()
 
         url = f"{self._server.url}/dav/notes.txt"
         responses = {
@@ -448,6 +494,8 @@ def _repair_recording(server, office):
 
 def _check_nothing_lost(office):
     office.check(__version__)
+    for subscriber in office.later_subscribers:
+        subscriber.check()
     office.check_invitation_limits()
     assert office.list_readers(office.bob, "Project") == ["anna", "bob"]
 

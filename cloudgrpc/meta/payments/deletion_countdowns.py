@@ -110,7 +110,8 @@ def advance(account_id: str, kind: str, days: float, free_bytes: int) -> bool:
 
 def _compute_excess_bytes(account: Account) -> int:
     """Return how much an account stores beyond its quota, or beyond its paid storage if that's more."""
-    return int(account.used_bytes - paid_storage.get_quota_parts(account).protected_bytes)
+    paid_bytes = paid_storage.get(account.account_id).total_bytes
+    return int(account.used_bytes - paid_storage.split_quota(account, paid_bytes).protected_bytes)
 
 
 def _is_paying(account_id: str, *, do_claims_count: bool) -> bool:

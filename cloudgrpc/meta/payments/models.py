@@ -159,8 +159,8 @@ class StorageGrant(Table):
     is_gift = BooleanField(default=False)
     # When a refund removed the storage from the quota.
     taken_back_at = BigIntegerField(null=True)
-    # Whether the purchase and its refund follow the current rules in `core.payments.plans`. They're false for what
-    # 0.9.0 or earlier recorded or replayed, so that an upgrade never changes a plan's dates.
+    # Whether the purchase and its refund follow the current rules in `core.payments.plans`. A plan from 0.9.0 or
+    # earlier keeps its dates without them. A rollback drops them, and migration 0030 then puts them back.
     keeps_queued_plans = BooleanField(default=False)
     refund_keeps_dates = BooleanField(default=False)
 

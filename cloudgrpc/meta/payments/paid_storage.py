@@ -49,7 +49,8 @@ def list_claimed_renewals(account_id: str) -> list[ClaimedRenewal]:
 
 
 def get_quota_parts(account: Account) -> QuotaParts:
-    return split_quota(account, get(account.account_id).total_bytes)
+    """Return the parts of an account's quota as they were last saved, for a caller that is about to change them."""
+    return split_quota(account, _get_counted_bytes(account.account_id))
 
 
 def split_quota(account: Account, paid_bytes: int) -> QuotaParts:
@@ -72,7 +73,7 @@ def end_cut(account_id: str) -> None:
 def apply_permanent_change(account_id: str, change_bytes: int) -> None:
     """Update a quota after a grant of permanent storage has been saved, or taken back (a negative change)."""
     if account := lock_account(account_id):
-        paid_bytes = get(account_id).total_bytes
+        paid_bytes = _get_counted_bytes(account_id)
         save_quota(account, split_quota(account, paid_bytes - change_bytes).with_paid(paid_bytes))
 
 
@@ -82,6 +83,15 @@ def lock_account(account_id: str) -> Account | None:
         Account.select().where(Account.account_id == account_id, Account.root_id != "")
     ).first()
     return account
+
+
+def _get_counted_bytes(account_id: str) -> int:
+    """Return the permanent storage, plus the plan's storage that `plans.settle` last added to the quota.
+
+    The plan may have changed since. For example, confirming a claimed renewal ends its extension.
+    """
+    plan_bytes = Plan.select(Plan.storage_bytes).where(Plan.account == account_id).scalar() or 0
+    return get(account_id).permanent_bytes + int(plan_bytes)
 
 
 def _load_purchases(account_ids: Sequence[str]) -> dict[str, list[PlanPurchase]]:

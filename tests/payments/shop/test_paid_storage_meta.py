@@ -11,12 +11,12 @@ from cloudgrpc.core.accounts.notifications import OVER_QUOTA
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments import reasons
 from cloudgrpc.errors import PreconditionFailed, RefundNeedsGiftPurchase, SoldOut
-from cloudgrpc.meta import schema
 from cloudgrpc.meta.accounts import account_admin, overcommit, users
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.meta.backups import money_replay
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.payments import (
+    claims,
     deletion_countdowns,
     gifts,
     payment_admin,
@@ -26,16 +26,18 @@ from cloudgrpc.meta.payments import (
     rejected_sales,
     vouchers,
 )
-from cloudgrpc.meta.payments.models import Countdown, StorageGrant
+from cloudgrpc.meta.payments.claims import ClaimConfirmation
+from cloudgrpc.meta.payments.models import Countdown
 from cloudgrpc.meta.payments.payment_lists import PaymentListFilter
 from support.metadata.backups import another_database, back_up, journal_records, restore
 from support.metadata.meta_database import visitor
 from support.metadata.payments import GENEROUS_POLICY
-from support.metadata.purchases import MONTH, advance_days, begin, buy
+from support.metadata.purchases import MONTH, advance_days, begin, buy, drop_flags, order_transfer, upgrade
 
 pytestmark = pytest.mark.quick
 
 GIFT = replace(MONTH, is_gift=True)
+YEAR = replace(MONTH, tier_id="year", storage_bytes=200, days=360)
 SOLD_OUT = OvercommitPolicy(100, 1, 0)
 
 
@@ -96,24 +98,67 @@ def test_refund_keeps_started_renewal_and_tells_customer_its_end(database):
     assert json.loads(facts)["until_at"] == renewal.until_at
 
 
-@pytest.mark.lengthy
-def test_plan_from_earlier_release_keeps_its_dates_when_newer_payments_are_replayed(database, request, tmp_path):
+def give(database, person, offer):
+    database.run(vouchers.add, ["gift"], replace(offer, amount_xaf=0), "", "boss")
+    database.run(vouchers.redeem, person, "gift", GENEROUS_POLICY, "")
+
+
+def test_refund_keeps_renewal_after_rollback_and_another_upgrade(database):
     ann = database.enroll(100)
-    backup = back_up(database)
     first = buy(database, ann)
+    advance_days(database, 23)
     buy(database, ann)
-    advance_days(database, 20)
+    advance_days(database, 32)
     refund(database, first)
-    # Release 0.9.0 drops the flags when it replays a grant, and dates the renewal as if it were the only purchase.
-    with_flags, without_flags = journal_records(database), journal_records(database)
-    for grant in without_flags.rows[StorageGrant].values():
-        del grant["keeps_queued_plans"], grant["refund_keeps_dates"]
-    with another_database(request, "sqlite", tmp_path / "restored") as restored:
-        restore(restored, backup)
-        for records in (without_flags, with_flags):
-            restored.run(money_replay.replay, records)
-            until_at = restored.read(plans.get_plan, ann.account_id).until_at
-            assert round((until_at - restored.read(now)) / DAY_US) == 10
+    sources = database.read(plans.list_sources, ann.account_id)
+    drop_flags(database, ann)
+    assert quota(database, ann) == 100
+    upgrade(database)
+    assert (quota(database, ann), database.read(plans.list_sources, ann.account_id)) == (1100, sources)
+
+
+def test_extended_gift_keeps_queued_year_after_rollback_and_another_upgrade(database):
+    ann = database.enroll(100)
+    buy(database, ann, YEAR)
+    give(database, ann, MONTH)
+    buy(database, ann)
+    sources = database.read(plans.list_sources, ann.account_id)
+    drop_flags(database, ann)
+    assert database.read(plans.list_sources, ann.account_id) != sources
+    upgrade(database)
+    assert database.read(plans.list_sources, ann.account_id) == sources
+
+
+@pytest.mark.parametrize("has_refund", [False, True])
+def test_upgrade_keeps_dates_of_plan_from_earlier_release(database, has_refund):
+    ann = database.enroll(100)
+    buy(database, ann, YEAR)
+    upgrade_id = buy(database, ann) if has_refund else ""
+    give(database, ann, MONTH)
+    last_id = buy(database, ann)
+    if has_refund:
+        refund(database, upgrade_id)
+        database.sql("UPDATE payment SET refunded_at = (SELECT MAX(taken_back_at) FROM storage_grant)")
+    else:
+        # In 0.9.0, the last purchase converted the year, and its receipt showed the extra days.
+        database.age("payment", "from_at", DAY_US, f"payment_id = '{last_id}'")
+    drop_flags(database, ann)
+    sources = database.read(plans.list_sources, ann.account_id)
+    upgrade(database)
+    assert database.read(plans.list_sources, ann.account_id) == sources
+
+
+def test_confirmed_renewal_ends_a_cut_while_plan_is_extended(database):
+    ann = database.enroll(100)
+    buy(database, ann)
+    set_total(database, ann, 200)
+    payment_id = order_transfer(database, ann)
+    database.run(claims.claim, ann, payment_id, "ULTABCQZXA", "", visitor())
+    database.age("payment", "claimed_at", 31 * DAY_US)
+    advance_days(database, 31)
+    assert database.read(plans.get_plan, ann.account_id).is_extended
+    database.run(claims.confirm, ClaimConfirmation(payment_id, "ULTABCQZXA", 500, ""), visitor(), "boss")
+    assert quota(database, ann) == 1100
 
 
 @pytest.mark.lengthy
@@ -137,8 +182,7 @@ def test_upgrade_recognises_free_accounts_from_before_the_free_quota_was_lowered
     *_, raised, _ = [database.enroll(size_bytes) for size_bytes in (100, 100, 1, 500)]
     set_total(database, raised, 100)
     database.sql("UPDATE account SET is_quota_set_by_admin = NULL")
-    earlier_migrations = [name for name in database.read(schema.list_applied_migrations) if "paid_storage" not in name]
-    database.run(schema.fill_restored, earlier_migrations)
+    upgrade(database)
     assert database.read(overcommit.compute_sellable_bytes, replace(SOLD_OUT, new_account_bytes=10)) == -600
 
 

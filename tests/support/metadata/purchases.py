@@ -6,6 +6,7 @@ from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments.offers import StorageOffer
 from cloudgrpc.core.payments.payment_numbers import PaymentNumber
 from cloudgrpc.core.payments.phone import mask
+from cloudgrpc.meta import schema
 from cloudgrpc.meta.payments import payments, plans
 from cloudgrpc.meta.payments.payments import PaymentOrder
 from support.metadata.meta_database import visitor
@@ -17,7 +18,7 @@ TILL = PaymentNumber("M-Pesa till", "5123456", "Wanjiru Shop")
 TIMESTAMP_COLUMNS = {
     "storage_grant": ["granted_at", "taken_back_at"],
     "plan": ["until_at", "ended_at", "settled_at", "check_at"],
-    "payment": ["created_at", "completed_at", "until_at"],
+    "payment": ["created_at", "completed_at", "from_at", "until_at", "refunded_at"],
     "countdown": ["stepped_at", "seen_at"],
     "account": ["created_at", "last_login_at"],
     "session": ["last_used_at"],
@@ -49,3 +50,16 @@ def buy(database, customer, offer=MONTH, policy=GENEROUS_POLICY):
     database.run(payments.mark_requested, payment_id, 1)
     assert database.run(payments.complete, payment_id)
     return payment_id
+
+
+def drop_flags(database, person):
+    """Leave an account as 0.9.0 does after a rollback."""
+    database.sql("UPDATE storage_grant SET keeps_queued_plans = FALSE, refund_keeps_dates = FALSE")
+    database.run(plans.settle, person.account_id)
+
+
+def upgrade(database):
+    """Fill in what an upgrade from 0.9.0 does, and settle the plans that are due."""
+    earlier_migrations = [name for name in database.read(schema.list_applied_migrations) if "paid_storage" not in name]
+    database.run(schema.fill_restored, earlier_migrations)
+    advance_days(database, 0)
