@@ -699,7 +699,7 @@ class PlanExpiring(Notification):
     is_costly = True
     give_up_days = 7
     subject = "Your storage plan expires soon"
-    closing = "Renew now and the new period will start when your current one ends."
+    closing = "Renew now to avoid a gap between plans."
     closing_without_shop = (
         "You'll keep your files. If they exceed your storage limit, you won't be able to add more until the admin "
         "increases it."

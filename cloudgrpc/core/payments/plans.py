@@ -102,6 +102,19 @@ def find_period_to_renew(timeline: Sequence[PlanPeriod]) -> PlanPeriod | None:
     )
 
 
+def compute_renewable_bytes(timeline: Sequence[PlanPeriod], at: int, *, is_over_quota: bool) -> int:
+    """Return the size of the largest plan that a customer can renew even if storage is sold out.
+
+    A late renewal counts for `RENEWAL_WINDOW_US`. For the usual plan, it also counts while the account is over quota.
+    """
+    usual = find_period_to_renew(timeline)
+    recent = [period for period in timeline if at < period.until_at + RENEWAL_WINDOW_US]
+    renewable = [period for period in recent if period is usual or not period.purchase.is_gift]
+    if usual and is_over_quota:
+        renewable.append(usual)
+    return max((period.storage_bytes for period in renewable), default=0)
+
+
 def find_current_period(timeline: Sequence[PlanPeriod], at: int) -> PlanPeriod | None:
     """Return the last unexpired period with the most storage. The quota next drops when that period ends."""
     unexpired = [period for period in timeline if period.until_at > at]

@@ -20,7 +20,7 @@ from cloudgrpc.core.payments import payment_ids, reasons
 from cloudgrpc.core.payments import payment_states as states
 from cloudgrpc.core.payments.offers import TRANSFER, StorageOffer
 from cloudgrpc.core.payments.payment_states import PaymentState
-from cloudgrpc.core.payments.plans import RENEWAL_WINDOW_US, find_period_to_renew
+from cloudgrpc.core.payments.plans import compute_renewable_bytes
 from cloudgrpc.core.units import SizeFact
 from cloudgrpc.errors import InvalidField, PaymentEnded, PaymentUnknown, RequestIdReused, SoldOut, TooManyPayments
 from cloudgrpc.meta import prepared
@@ -156,18 +156,15 @@ def check_available(
     """Check that this storage can be sold. Raises: SoldOut.
 
     Capacity never blocks a voucher that `is_prepaid`, a purchase that only covers files that are already stored, or a
-    renewal. A late renewal counts for `RENEWAL_WINDOW_US`, or for as long as the account is over quota.
+    renewal.
     """
     account = Account.get_by_id(account_id)
     quota = account.quota_bytes
     paid = paid_storage.get(account_id)
     # A purchase with `days` replaces the current plan's storage; any other purchase adds to the quota.
     new_quota = quota + storage_bytes - (paid.plan_bytes if days else 0)
-    renewed = find_period_to_renew(paid.timeline) if days else None
-    is_renewal = (
-        renewed is not None
-        and storage_bytes <= renewed.storage_bytes
-        and (account.used_bytes > quota or now() < renewed.until_at + RENEWAL_WINDOW_US)
+    is_renewal = bool(days) and storage_bytes <= compute_renewable_bytes(
+        paid.timeline, now(), is_over_quota=account.used_bytes > quota
     )
     needs_more_capacity = new_quota > max(quota, account.used_bytes)
     if needs_more_capacity and not is_renewal and not is_prepaid:

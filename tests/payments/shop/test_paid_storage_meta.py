@@ -201,6 +201,16 @@ def test_renewal_after_promotional_voucher_is_the_paid_plan_and_is_allowed_late(
         database.run(payments.check_available, ann.account_id, 1000, 30, SOLD_OUT)
 
 
+def test_late_renewal_is_allowed_after_a_smaller_queued_plan_has_started(database):
+    ann = database.enroll(100)
+    buy(database, ann)
+    buy(database, ann, YEAR)
+    advance_days(database, 31)
+    database.run(payments.check_available, ann.account_id, 1000, 30, SOLD_OUT)
+    with pytest.raises(SoldOut):
+        database.run(payments.check_available, ann.account_id, 1001, 30, SOLD_OUT)
+
+
 @pytest.mark.parametrize("ending", ["purchase", "new node", "time"])
 def test_rejected_sale_is_reported_until_it_no_longer_matters(database, alice, ending):
     for _ in range(2):
