@@ -50,6 +50,9 @@ class Share(Table):
     # `shared_versions.hide_previous`.
     versions_since_at = BigIntegerField(default=0)
 
+    # The address that the owner typed, if the recipient changed theirs before accepting. See `typed_addresses`.
+    typed_email = TextField(null=True)
+
     class Meta:
         indexes = (
             (("entry", "email"), True),
@@ -70,6 +73,9 @@ class Contact(Table):
 
     # ACCEPTED or BLOCKED. There's no row if the recipient hasn't responded.
     consent = TextField()
+
+    # The address that was blocked, if its account has since moved to `other_email`. See `typed_addresses`.
+    typed_email = TextField(null=True)
 
     class Meta:
         table_name = "contact"
