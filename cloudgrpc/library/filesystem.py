@@ -456,6 +456,7 @@ def _entry_to_info(entry: Entry) -> dict[str, Any]:
         "version": entry.version,
         "checksum": entry.checksum,
         "is_damaged": entry.is_damaged,
+        "is_unreadable": entry.is_unreadable,
     }
 
 

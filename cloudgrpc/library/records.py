@@ -44,6 +44,8 @@ class Entry:
     total_bytes: int = 0
     # Whether the server has lost part of the file. Upload it again to repair it, even though the checksum matches.
     is_damaged: bool = False
+    # Whether the file is damaged, or part of it is only on offline nodes. Uploading it again also repairs this.
+    is_unreadable: bool = False
 
 
 @dataclass(frozen=True)
@@ -252,6 +254,7 @@ def entry_of(place: RemotePlace) -> Entry:
         link_target=attributes.link_target,
         permission=place.permission,
         is_damaged=file.is_damaged,
+        is_unreadable=file.is_unreadable or file.is_damaged,
         total_bytes=place.folder.total_bytes if place.folder else file.file_size,
     )
 

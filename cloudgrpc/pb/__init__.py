@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 31c703d9f7ee4e86bfe2775c599a3e1c0c34f744d7d246185b5af887a4f88889
+# sha256 of the proto: 116122b49585393b2133385b3f80859a2af83ba84262f8a6f463a75cc9920b27

@@ -2855,6 +2855,7 @@ class FileEntry(_message.Message):
     MADE_BY_NAME_FIELD_NUMBER: _builtins.int
     MARKS_FIELD_NUMBER: _builtins.int
     IS_DAMAGED_FIELD_NUMBER: _builtins.int
+    IS_UNREADABLE_FIELD_NUMBER: _builtins.int
     file_id: _builtins.str
     filename: _builtins.str
     file_size: _builtins.int
@@ -2882,6 +2883,10 @@ class FileEntry(_message.Message):
     is_damaged: _builtins.bool
     """True if the server has lost part of the content. Don't skip an upload because the checksum matches: uploading the
     same content repairs the file. An offline node doesn't cause this.
+    """
+    is_unreadable: _builtins.bool
+    """True if the content can't be read right now, because it's damaged or because part of it is only on offline nodes,
+    which may never come back. Uploading the same content makes it readable, without adding a version.
     """
     @_builtins.property
     def attributes(self) -> Global___FileAttributes:
@@ -2920,10 +2925,11 @@ class FileEntry(_message.Message):
         made_by_name: _builtins.str = ...,
         marks: _abc.Iterable[_builtins.str] | None = ...,
         is_damaged: _builtins.bool = ...,
+        is_unreadable: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "media", b"media"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "checksum", b"checksum", "created_at", b"created_at", "file_id", b"file_id", "file_size", b"file_size", "filename", b"filename", "is_damaged", b"is_damaged", "is_deleted", b"is_deleted", "is_favourite", b"is_favourite", "is_hidden", b"is_hidden", "is_shared", b"is_shared", "made_by_email", b"made_by_email", "made_by_name", b"made_by_name", "marks", b"marks", "media", b"media", "mime_type", b"mime_type", "modified_at", b"modified_at", "parent_folder_id", b"parent_folder_id", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "checksum", b"checksum", "created_at", b"created_at", "file_id", b"file_id", "file_size", b"file_size", "filename", b"filename", "is_damaged", b"is_damaged", "is_deleted", b"is_deleted", "is_favourite", b"is_favourite", "is_hidden", b"is_hidden", "is_shared", b"is_shared", "is_unreadable", b"is_unreadable", "made_by_email", b"made_by_email", "made_by_name", b"made_by_name", "marks", b"marks", "media", b"media", "mime_type", b"mime_type", "modified_at", b"modified_at", "parent_folder_id", b"parent_folder_id", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -2994,6 +3000,7 @@ class FolderEntry(_message.Message):
     STAMP_FIELD_NUMBER: _builtins.int
     MARKS_FIELD_NUMBER: _builtins.int
     MAY_HAVE_DAMAGED_FILES_FIELD_NUMBER: _builtins.int
+    MAY_HAVE_UNREADABLE_FILES_FIELD_NUMBER: _builtins.int
     folder_id: _builtins.str
     folder_name: _builtins.str
     created_at: _builtins.str
@@ -3019,6 +3026,8 @@ class FolderEntry(_message.Message):
     """Returned with `stamp`, which doesn't change when a file is damaged. If this is true and you reuse cached listings,
     call SearchFiles with only_damaged.
     """
+    may_have_unreadable_files: _builtins.bool
+    """Returned with `stamp`, which doesn't cover FileEntry.is_unreadable either. If this is false, no file is unreadable."""
     @_builtins.property
     def attributes(self) -> Global___FileAttributes: ...
     @_builtins.property
@@ -3044,10 +3053,11 @@ class FolderEntry(_message.Message):
         stamp: _builtins.str = ...,
         marks: _abc.Iterable[_builtins.str] | None = ...,
         may_have_damaged_files: _builtins.bool = ...,
+        may_have_unreadable_files: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_total_bytes", b"_total_bytes", "attributes", b"attributes", "total_bytes", b"total_bytes"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_total_bytes", b"_total_bytes", "attributes", b"attributes", "created_at", b"created_at", "file_count", b"file_count", "folder_count", b"folder_count", "folder_id", b"folder_id", "folder_name", b"folder_name", "is_deleted", b"is_deleted", "is_favourite", b"is_favourite", "is_hidden", b"is_hidden", "is_shared", b"is_shared", "marks", b"marks", "may_have_damaged_files", b"may_have_damaged_files", "modified_at", b"modified_at", "parent_folder_id", b"parent_folder_id", "stamp", b"stamp", "total_bytes", b"total_bytes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_total_bytes", b"_total_bytes", "attributes", b"attributes", "created_at", b"created_at", "file_count", b"file_count", "folder_count", b"folder_count", "folder_id", b"folder_id", "folder_name", b"folder_name", "is_deleted", b"is_deleted", "is_favourite", b"is_favourite", "is_hidden", b"is_hidden", "is_shared", b"is_shared", "marks", b"marks", "may_have_damaged_files", b"may_have_damaged_files", "may_have_unreadable_files", b"may_have_unreadable_files", "modified_at", b"modified_at", "parent_folder_id", b"parent_folder_id", "stamp", b"stamp", "total_bytes", b"total_bytes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__total_bytes: _TypeAlias = _typing.Literal["total_bytes"]  # noqa: Y015
     _WhichOneofArgType__total_bytes: _TypeAlias = _typing.Literal["_total_bytes", b"_total_bytes"]  # noqa: Y015

@@ -69,3 +69,38 @@ def test_repair_needs_same_digest_that_no_guest_merely_claims(database, alice, c
     database.run(heal)
     assert list_damaged(database, alice) == ([] if is_repaired else ["lost"])
     database.check_consistency(alice)
+
+
+def test_upload_takes_place_of_same_content_on_offline_node(database, alice):
+    database.add_node("n1")
+    file_id = database.put(alice, "a", 5, on=("n1",))
+    database.put(alice, "twin", 5, on=("n1",))
+    database.put(alice, "other", 6, on=("n1",))
+
+    def list_unreadable():
+        page = database.read(folder_lists.list_page, alice, "", with_trash=False, after=None, limit=10)
+        return [file.name for file in page.files if file.is_unreadable]
+
+    assert list_unreadable() == []
+    database.set_offline("n1")
+    assert (list_unreadable(), list_damaged(database, alice)) == (["a", "other", "twin"], [])
+    database.put(alice, "a", 5)
+    assert list_unreadable() == ["other"]
+    assert database.rows(f"SELECT number FROM version WHERE entry_id = '{file_id}'") == [(1,)]
+    assert database.used(alice.account_id) == (16, 0)
+    database.check_consistency(alice)
+
+
+def test_content_on_offline_node_only_replaces_lost_content(database, alice):
+    database.add_node("n1")
+    file_ids = {name: database.put(alice, name, 5, on=("n1",)) for name in ("lost", "offline", "new")}
+    offline_chunks = database.chunks_of(file_ids["offline"])
+    database.mark_copy_bad(*database.chunks_of(file_ids["lost"]), "n1")
+    database.set_offline("n1")
+
+    def heal(name):
+        return database.run(lambda: healing.heal_from(Version.get(Version.entry == file_ids[name]).version_id))
+
+    assert heal("lost") == set()
+    assert heal("new") == {file_ids["lost"]}
+    assert database.chunks_of(file_ids["offline"]) == offline_chunks

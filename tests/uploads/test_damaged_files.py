@@ -17,6 +17,7 @@ from support.clients.file_transfers import digest, new_user
 from support.clients.shell_user import ShellUser
 from support.faults.lost_files import delete_last_chunk, lose_files, run_check
 from support.files.media_files import DOUALA, jpeg
+from support.processes.program import free_port
 
 pytestmark = pytest.mark.slow
 
@@ -57,6 +58,34 @@ def test_sending_again_repairs_file_and_its_copy_on_full_quota(anna, shell, comm
     for path in ("/work/old/report", "/copy"):
         file = anna.resolve(path).file
         assert (file.version, anna.download(file.file_id)) == (1, CONTENT)
+    assert cluster.used_bytes(anna.email) == (anna.quota(), 0)
+
+
+def test_sending_again_stores_files_whose_only_node_is_offline(make_cluster, tmp_path):
+    cluster = make_cluster(nodes=1, web_port=free_port(), cluster_replication_factor=1, cluster_write_quorum=1)
+    anna = new_user(cluster)
+    shell = ShellUser(cluster, tmp_path)
+    shell.use_session(anna)
+    contents = {name: os.urandom(100_000) for name in ("sync", "tree", "single", "import", "webdav")}
+    for name, content in contents.items():
+        shell.write(f"{name}/report", content)
+        # The second sync caches the listings.
+        shell.script(*[f"sync {name} drive:/{name}"] * 2)
+    cluster.change(f"UPDATE account SET quota_bytes = used_bytes WHERE account_id = '{anna.user_id}'", owner=anna)
+    cluster.take_offline("node1")
+    cluster.start_nodes("node2")
+
+    shell.shell("sync", "sync", "drive:/sync")
+    unsent = anna.resolve("/sync/report").file
+    assert (unsent.is_unreadable, unsent.is_damaged) == (True, False)
+
+    shell.script("sync --checksum sync drive:/sync", "upload -r tree", "upload single/report --to /single")
+    cluster.run(*admin_args(cluster, "import", shell.folder / "import", "--to", anna.email, "--yes")).check_returncode()
+    DavClient(anna)("PUT", "/webdav/report", 204, contents["webdav"])
+    for name, content in contents.items():
+        file = anna.resolve(f"/{name}/report").file
+        assert (name, file.is_unreadable, file.version) == (name, False, 1)
+        assert anna.download(file.file_id) == content
     assert cluster.used_bytes(anna.email) == (anna.quota(), 0)
 
 

@@ -49,7 +49,7 @@ def _prepare(plan: ImportPlan, source: Source) -> None:
     source.name = plan.get_target_name(source.path)
     # Fail rather than add a version to an intact file: the owner may have uploaded one with this name since the plan
     # was made.
-    source.expected_version = plan.damaged_versions.get(source.path, 0)
+    source.expected_version = plan.unreadable_versions.get(source.path, 0)
 
 
 def _find_duplicates(checksums: Mapping[LocalEntry, str]) -> list[list[Path]]:

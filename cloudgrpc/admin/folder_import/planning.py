@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client import paging
-from cloudgrpc.client.transfers.attributes import is_equal
+from cloudgrpc.client.transfers.attributes import is_equal, is_unreadable
 from cloudgrpc.client.transfers.folder_upload import PAGE
 from cloudgrpc.client.transfers.local_tree import LocalEntry, LocalFolder, LocalTree
 from cloudgrpc.core.files.import_rules import make_valid_name
@@ -39,7 +39,7 @@ class ImportPlan:
     # Files that are already in the drive, with their checksums.
     present: dict[LocalEntry, str] = field(default_factory=dict)
     # The missing files that are in the drive but damaged, with their version numbers.
-    damaged_versions: dict[Path, int] = field(default_factory=dict)
+    unreadable_versions: dict[Path, int] = field(default_factory=dict)
     # New names for the files and folders that have to be renamed.
     renamed: dict[Path, str] = field(default_factory=dict)
     # Paths of the destination folders that other people can see.
@@ -55,8 +55,8 @@ class ImportPlan:
 
     @property
     def added_bytes(self) -> int:
-        """The quota that the import needs. A damaged file already counts towards it."""
-        return sum(file.size for file in self.missing if file.path not in self.damaged_versions)
+        """The quota that the import needs. An unreadable file already counts towards it."""
+        return sum(file.size for file in self.missing if file.path not in self.unreadable_versions)
 
     def get_target_name(self, path: Path) -> str:
         return self.renamed.get(path, path.name)
@@ -88,9 +88,9 @@ def _add_to_plan(plan: ImportPlan, parent: LocalFolder, entry: Local, name: str,
             entry.folder_id = remote.folder_id
             if remote.is_shared:
                 plan.shared.append(entry.drive_path)
-    elif isinstance(remote, pb.FileEntry) and remote.is_damaged:
+    elif isinstance(remote, pb.FileEntry) and is_unreadable(remote):
         plan.missing.append(entry)
-        plan.damaged_versions[entry.path] = remote.version
+        plan.unreadable_versions[entry.path] = remote.version
     elif isinstance(remote, pb.FileEntry):
         plan.present[entry] = remote.checksum
     else:

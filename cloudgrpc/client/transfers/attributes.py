@@ -109,6 +109,12 @@ def is_transferable_link(target: str, depth: int) -> bool:
     return not find_link_target_error(target) and stays_inside(target, depth)
 
 
+def is_unreadable(file: pb.FileEntry) -> bool:
+    """Return whether a stored file can't be read now, so a matching checksum is no reason to skip its upload."""
+    # Older gateways, and brief listings, only report damage.
+    return file.is_unreadable or file.is_damaged
+
+
 def is_equal(path: Path, file: pb.FileEntry | pb.FileInfo, on_read: Callable[[int], None] = lambda _: None) -> bool:
     """Return whether `path` has the same content or symlink target as a stored file. Doesn't follow symlinks."""
     try:

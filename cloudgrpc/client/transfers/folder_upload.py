@@ -12,6 +12,7 @@ from cloudgrpc.client import paging
 from cloudgrpc.client.transfers.attributes import (
     attributes_to_proto,
     is_equal,
+    is_unreadable,
     update_in_drive,
 )
 from cloudgrpc.client.transfers.file_source import spool_to_file
@@ -189,7 +190,7 @@ class TreeUpload:
     def _keep_existing(self, file: LocalEntry) -> bool:
         """If the remote file already matches, update its modification time and mode and return True."""
         existing = self._existing_files.get(file.folder, {}).get(name_key(file.path.name))
-        if existing is None or existing.is_damaged:
+        if existing is None or is_unreadable(existing):
             return False
         # If the user named a symlink explicitly, use the file that it points to.
         path = file.path if file.attributes.link_target or file.folder.parent else file.path.resolve()

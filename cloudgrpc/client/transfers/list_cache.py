@@ -23,14 +23,18 @@ if TYPE_CHECKING:
 class ListCache:
     """Cached listings of a folder and its subfolders, keyed by change token."""
 
-    def __init__(self, places: Places, top: RemotePlace) -> None:
-        """Fetch the folder's change token and load the cache. Raises: Missing."""
+    def __init__(self, places: Places, top: RemotePlace, *, finds_unreadable: bool = False) -> None:
+        """Fetch the folder's change token and load the cache. Raises: Missing.
+
+        Cached listings don't show which files are on offline nodes. With `finds_unreadable`, they aren't used while
+        there may be such files.
+        """
         self._places = places
         self._top = top
         self._folder = self._fetch_folder()
         self._file = CacheFile("lists", self._folder.folder_id.encode(), bytes)
         self._used: dict[str, bytes] = {}
-        self._known = dict(self._file.content)
+        self._known = {} if finds_unreadable and self._folder.may_have_unreadable_files else dict(self._file.content)
         self._has_listed = False
 
     def children(self, folder: RemotePlace) -> list[RemotePlace]:
@@ -45,7 +49,7 @@ class ListCache:
         with suppress(KeyError, DecodeError):
             cached = pb.ListFilesResponse.FromString(self._known[change_token])
             for file in cached.files:
-                file.is_damaged = file.file_id in self._damaged_ids
+                file.is_damaged = file.is_unreadable = file.file_id in self._damaged_ids
             entries = build_children(folder, cached)
             self._used[change_token] = self._known[change_token]
             return entries

@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.transfers.attributes import update_in_drive
+from cloudgrpc.client.transfers.attributes import is_unreadable, update_in_drive
 from cloudgrpc.client.transfers.folder_upload import existing_file
 from cloudgrpc.client.transfers.parallel import Outcome, WorkerPool
 from cloudgrpc.core.files.sync import SyncAction, SyncItem, SyncStep
@@ -55,7 +55,7 @@ class ContentReuse:
                 self._drive.move((step.origin or step.item).key, file.folder.folder_id or "", file.path.name)
             elif step.action is SyncAction.COPY:
                 remote = self._copy(origin, file, step.origin or step.item)
-            if remote.checksum == origin.checksum and not remote.is_damaged:
+            if remote.checksum == origin.checksum and not is_unreadable(remote):
                 update_in_drive(self._session, remote, file.attributes)
                 return True
         self.to_send.append(step.item)

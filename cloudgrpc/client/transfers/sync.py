@@ -50,6 +50,8 @@ class SyncRequest:
     backups: BackupOptions
     is_upload: bool
     is_dry_run: bool = False
+    # Whether an upload also sends the unchanged files that are only on offline nodes.
+    resends_unreadable: bool = False
 
 
 def open_sync(places: Places, transfers: Transfers, request: SyncRequest) -> UploadSync | DownloadSync:
@@ -59,7 +61,13 @@ def open_sync(places: Places, transfers: Transfers, request: SyncRequest) -> Upl
     excludes = SyncExcludes(request.excludes, request.local_path, backups.own_folders)
     if not request.is_upload:
         backups.check_target()
-    drive = DriveSide(places, request.remote_path, excludes, is_target=request.is_upload)
+    drive = DriveSide(
+        places,
+        request.remote_path,
+        excludes,
+        is_target=request.is_upload,
+        resends_unreadable=request.resends_unreadable,
+    )
     if not request.is_upload:
         backups.observe_server(session.gateway.address, drive.data_fingerprint, is_dry_run=request.is_dry_run)
     elif not request.is_dry_run:

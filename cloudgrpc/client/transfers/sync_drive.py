@@ -32,11 +32,18 @@ class DriveSide(SyncSide):
     """The remote side of a sync: a folder in the user's drive or in a share. It may not exist yet."""
 
     def __init__(
-        self, places: Places, remote_path: str, excludes: ExcludePatterns = NO_EXCLUDES, *, is_target: bool
+        self,
+        places: Places,
+        remote_path: str,
+        excludes: ExcludePatterns = NO_EXCLUDES,
+        *,
+        is_target: bool,
+        resends_unreadable: bool = False,
     ) -> None:
         """Recursively list the folder that `remote_path` refers to.
 
-        With `is_target`, the folder may be missing as long as its parent exists.
+        With `is_target`, the folder may be missing as long as its parent exists. `resends_unreadable` also counts
+        files on offline nodes in `keys_to_resend`.
 
         Raises: UsageWrong if it isn't a folder; Missing.
         """
@@ -51,6 +58,7 @@ class DriveSide(SyncSide):
         # `items`.
         self.is_busy = False
         self._is_target = is_target
+        self._resends_unreadable = resends_unreadable
         self._lookups = places
         self._session = places.session
         self._tree = RemoteTree()
@@ -77,6 +85,15 @@ class DriveSide(SyncSide):
     def failures(self) -> list[CloudError]:
         """Errors for the entries that couldn't be listed."""
         return self._tree.failures
+
+    @property
+    def keys_to_resend(self) -> set[Key]:
+        """The files that an upload must send even if they haven't changed."""
+        return {
+            key
+            for key, place in self.places.items()
+            if place.file and (place.file.is_damaged or (self._resends_unreadable and place.file.is_unreadable))
+        }
 
     @property
     def data_fingerprint(self) -> str:
@@ -225,7 +242,7 @@ class DriveSide(SyncSide):
         Otherwise we'd miss an entry that moved into an already listed folder, and the sync would delete its local copy.
         If the folder keeps changing, `is_busy` stays set, which prevents deletions.
         """
-        listing_cache = ListCache(places, top)
+        listing_cache = ListCache(places, top, finds_unreadable=self._resends_unreadable)
         for _ in range(MAX_PASSES):
             self._tree = RemoteTree()
             # `is_local=False` keeps names that the local disk can't store. The sync plan handles those later.

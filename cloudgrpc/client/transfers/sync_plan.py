@@ -100,8 +100,8 @@ def _plan_upload(
         replace(item, kind=SyncItemKind.OTHER) if protected and is_within(item.key, protected) else item
         for item in sync.drive.items
     ]
-    damaged_keys = {key for key, place in sync.drive.places.items() if place.file and place.file.is_damaged}
-    plan = compare(sync.source.items, target, differing_keys | damaged_keys, is_deleting=is_deleting)
+    keys_to_resend = sync.drive.keys_to_resend
+    plan = compare(sync.source.items, target, differing_keys | keys_to_resend, is_deleting=is_deleting)
     steps = [step for step in plan.steps if not _is_needless_update(sync, step)]
     # Report as skipped (LEAVE) the local names that differ from another only in their Unicode form.
     steps += [SyncStep(SyncAction.LEAVE, item) for item in sync.local.duplicate_names]
@@ -111,7 +111,7 @@ def _plan_upload(
     ]
     plan.steps = reuse_existing_files(
         [*steps, *protected.values()],
-        [item for item in sync.drive.items if item.key not in damaged_keys],
+        [item for item in sync.drive.items if item.key not in keys_to_resend],
         new_file_checksums,
         # Uploading small files in a batch is faster than making a copy request for each one.
         min_copy_bytes=SMALL_FILE_BYTES,

@@ -1,7 +1,8 @@
-"""Decide which versions are lost. Users see a file whose newest version is lost as "damaged".
+"""Decide which versions are lost or unreachable. Users see a file whose newest version is lost as "damaged".
 
-Anything that tells a client that the server already has some content must ask here first, or the client may delete the
-last good copy. A loss isn't stored: it's derived from the copies, so it ends as soon as a disk comes back.
+An offline node isn't a loss, but it looks the same as a dead one. So anything that discards content as a repeat, or
+tells a client that the server already has it, must check that it isn't unreachable. Otherwise, the client may delete
+the last good copy. Neither state is stored: they're derived from the copies, so they end as soon as a disk comes back.
 """
 
 from __future__ import annotations
@@ -40,6 +41,16 @@ def may_have_losses() -> Expression:
     return has_bad_copy | (_has_row(RemovedNode.instance_id) & (has_counted_loss | is_uncounted))
 
 
+def may_have_unreachable() -> Expression:
+    """Return a condition like `may_have_losses` that's also true while a node is offline."""
+    return may_have_losses() | _has_row(Node.node_id, ~Node.is_online)
+
+
+def is_unreachable_or_null() -> ColumnBase:
+    """Return `is_unreachable` for long lists, like `is_lost_or_null`."""
+    return Case(None, [(may_have_unreachable(), is_unreachable())])
+
+
 def is_lost_or_null() -> ColumnBase:
     """Return `is_lost` for long lists. On a healthy server it's null, and no chunks are looked up."""
     return Case(None, [(may_have_losses(), is_lost())])
@@ -53,6 +64,18 @@ def is_server_intact() -> ModelSelect[Cluster]:
 @prepared.exists
 def is_version_lost(version_id: str) -> ModelSelect[Version]:
     return Version.select(Version.version_id).where(Version.version_id == version_id, is_lost())
+
+
+@prepared.exists
+def is_version_unreachable(version_id: str) -> ModelSelect[Version]:
+    return Version.select(Version.version_id).where(Version.version_id == version_id, is_unreachable())
+
+
+def is_more_available(version_id: str, other_id: str) -> bool:
+    """Return whether only the first version can be read now, or only the second one is lost."""
+    if is_version_unreachable(version_id):
+        return is_version_lost(other_id) and not is_version_lost(version_id)
+    return is_version_unreachable(other_id)
 
 
 @prepared.rows(str)

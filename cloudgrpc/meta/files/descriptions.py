@@ -78,6 +78,7 @@ class File:
     # Only set in lists; see `marks.find`.
     marks: tuple[str, ...] = ()
     is_damaged: bool = False
+    is_unreadable: bool = False
 
 
 @dataclass(frozen=True)
@@ -102,6 +103,7 @@ class Folder:
     stamp: str = ""
     marks: tuple[str, ...] = ()
     may_have_damaged_files: bool = False
+    may_have_unreadable_files: bool = False
 
 
 class ListedEntryRow(media.MediaColumns):
@@ -132,6 +134,8 @@ class ListedEntryRow(media.MediaColumns):
     owner_id: str
     # None if the whole server is known to have no losses, even for a folder.
     is_lost: bool | None
+    # None if, in addition, every node is online.
+    is_unreachable: bool | None
     # These four columns are only present with `with_digests`.
     digest: NotRequired[str]
     claimed_by: NotRequired[str]
@@ -189,6 +193,7 @@ def version_query(version: peewee.Expression, join: str = JOIN.INNER, *, with_di
             fn.COALESCE(Version.is_foreign, Entry.is_foreign).alias("is_foreign"),
             Entry.account.alias("owner_id"),
             damage.is_lost_or_null().alias("is_lost"),
+            damage.is_unreachable_or_null().alias("is_unreachable"),
             *media.COLUMNS,
             *(digest_columns if with_digests else ()),
         )
@@ -290,6 +295,7 @@ def to_file(
         is_hidden=bool(row["is_hidden"]) and _is_owner(row, principal),
         version_id=row["version_id"],
         is_damaged=bool(row["is_lost"]),
+        is_unreadable=bool(row["is_unreachable"]),
         chunk_count=chunk_count,
         seal=cipher,
         attributes=_to_attributes(row, principal),
@@ -324,6 +330,7 @@ def to_folder(
         size_bytes=row["total_bytes"],
         stamp=change_tokens.make_listed_token(row["fingerprint"] or "", row["entry_id"], row["stamp"], principal),
         may_have_damaged_files=row["is_lost"] is not None,
+        may_have_unreadable_files=row["is_unreachable"] is not None,
         file_count=counts.get((row["entry_id"], "file"), 0),
         folder_count=counts.get((row["entry_id"], "folder"), 0),
         is_trashed=row["trashed_at"] is not None,

@@ -1,6 +1,6 @@
-"""Repair lost versions when the same content is uploaded to their drive again.
+"""Repair lost or unreachable versions when the same content is uploaded to their drive again.
 
-A lost version takes over the new version's chunks and data key, as if it were a copy of it. It keeps its ID and number,
+Such a version takes over the new version's chunks and data key, as if it were a copy of it. It keeps its ID and number,
 so its history, links and photo details stay as they are, and sync apps have nothing to download.
 """
 
@@ -28,15 +28,16 @@ MAX_COMPARED = 100
 
 
 def heal_from(version_id: str) -> set[str]:
-    """Repair the drive's lost versions that have this version's content, and return the IDs of their files.
+    """Repair the drive's unreachable versions that have this version's content, and return the IDs of their files.
 
     The caller must hold the drive lock.
     """
-    lost_ids = _list_lost_with_same_size(version_id)
-    if not lost_ids or version_id in lost_ids:
+    unreachable_ids = _list_unreachable_with_same_size(version_id)
+    if not unreachable_ids:
         return set()
     source = Version.get_by_id(version_id)
-    matches = list(_filter_same_content(source, lost_ids))
+    same_content = _filter_same_content(source, unreachable_ids)
+    matches = [version for version in same_content if damage.is_more_available(version_id, version.version_id)]
     for version in matches:
         _replace_content(version.version_id, source)
     return {version.entry_id for version in matches}
@@ -44,7 +45,8 @@ def heal_from(version_id: str) -> set[str]:
 
 def store_computed_and_heal(version_id: str, digest: str, computed_checksums: str) -> None:
     """Call `checksums.store_computed`, then make the repairs that had to wait until the digest was verified."""
-    source = Version.get_or_none(Version.version_id == version_id, Version.claimed_by != "", damage.may_have_losses())
+    is_claimed = (Version.version_id == version_id) & (Version.claimed_by != "")
+    source = Version.get_or_none(is_claimed, damage.may_have_unreachable())
     if source:
         tree.lock([source.owner_id])
     checksums.store_computed(version_id, digest, computed_checksums)
@@ -85,12 +87,12 @@ def _replace_content(version_id: str, source: Version) -> None:
 
 
 @prepared.rows(str)
-def _list_lost_with_same_size(version_id: str) -> SelectBase:
+def _list_unreachable_with_same_size(version_id: str) -> SelectBase:
     source = Version.alias()
     other = Version.alias()
     same_size = source.select(other.version_id).join(other, on=(other.size_bytes == source.size_bytes))
     same_size = same_size.where(source.version_id == version_id)
     in_file = same_size.where(other.entry == source.entry)
     in_drive = same_size.where(other.owner_id == source.owner_id).limit(MAX_COMPARED)
-    lost = Version.select(Version.version_id).where(damage.is_lost())
-    return lost.where(Version.version_id.in_(in_file)) | lost.where(Version.version_id.in_(in_drive))
+    unreachable = Version.select(Version.version_id).where(damage.is_unreachable())
+    return unreachable.where(Version.version_id.in_(in_file)) | unreachable.where(Version.version_id.in_(in_drive))

@@ -400,8 +400,8 @@ def _is_unchanged(principal: Principal, owner_id: str, newest: Version, earlier:
         return False
     if not digests.have_same_content(newest, earlier, sealing.get_wrapped_key(owner_id), principal):
         return False
-    # Users re-upload a file to replace a damaged version, so that mustn't count as a repeat.
-    return not damage.is_version_lost(earlier.version_id)
+    # Users re-upload a file to replace a version that can't be read, so that mustn't count as a repeat.
+    return not damage.is_version_unreachable(earlier.version_id)
 
 
 def _list_newest_versions(file_id: str) -> list[Version]:

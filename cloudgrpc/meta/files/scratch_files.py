@@ -84,7 +84,7 @@ def is_leftover(principal: Principal, file: AccessibleEntry, documents: Sequence
         Entry.name_key == name_key(parse_backup_name(file.name))
     )
     same_size = Version.select(Version, Entry.account).join(Entry).where(Version.size_bytes == version.size_bytes)
-    candidates = same_size.where(is_sibling & is_original, ~damage.is_lost()).limit(MAX_COMPARED_VERSIONS)
+    candidates = same_size.where(is_sibling & is_original, ~damage.is_unreachable()).limit(MAX_COMPARED_VERSIONS)
     return any(_is_copy(version, file.owner_id, candidate, principal) for candidate in candidates)
 
 

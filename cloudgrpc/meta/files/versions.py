@@ -145,7 +145,7 @@ def restore(principal: Principal, file_id: str, number: int, expected_version: i
     version = _get_visible_version(principal, file, number)
     newest = Version.get_by_id(file.version_id)
     is_same = _has_same_content(newest, version, sealing.get_wrapped_key(file.owner_id), principal)
-    if is_same and (damage.is_version_lost(version.version_id) or not damage.is_version_lost(newest.version_id)):
+    if is_same and not damage.is_more_available(version.version_id, newest.version_id):
         return int(newest.number)
     # A file is limited to `keep` versions, so the new one may push out old ones. The quota check takes the freed bytes
     # into account.

@@ -112,8 +112,8 @@ class OpenUpload:
     disabled_reason: str
     # Whether a file with this name was previously rejected from one of the uploader's devices.
     was_missing: bool
-    # See `damage.may_have_losses`.
-    may_have_losses: bool
+    # See `damage.may_have_unreachable`.
+    may_have_unreachable: bool
     key: KeyScope | None = None
     # Not used when committing.
     stored_request_id: str = ""
@@ -453,7 +453,7 @@ def _write_versions(checked: Sequence[_CheckedUpload], keep: int) -> dict[str, U
     for owner_id, size_bytes in bytes_by_owner.items():
         quota.commit_reservation(owner_id, size_bytes)
     devices.record_stored([_describe_stored_file(item.upload) for item in checked], committed_at)
-    checked = [_heal_lost_versions(item) for item in checked]
+    checked = [_heal_versions(item) for item in checked]
     # Many editors save by moving or deleting a document and uploading a new file at the freed name. Check only once
     # per access key whether it has freed any name.
     earliest_started_at = min((item.upload.created_at for item in checked), default=committed_at)
@@ -470,9 +470,9 @@ def _write_versions(checked: Sequence[_CheckedUpload], keep: int) -> dict[str, U
     return responses | _repay_overdrafts(checked, responses)
 
 
-def _heal_lost_versions(checked: _CheckedUpload) -> _CheckedUpload:
-    """Repair the lost versions that have this upload's content. A repaired file doesn't need a new version too."""
-    healed_ids = healing.heal_from(checked.version_id) if checked.upload.may_have_losses else set()
+def _heal_versions(checked: _CheckedUpload) -> _CheckedUpload:
+    """Repair unreachable versions that have this upload's content. A repaired file needs no new version."""
+    healed_ids = healing.heal_from(checked.version_id) if checked.upload.may_have_unreachable else set()
     if checked.target.existing_id not in healed_ids:
         return checked
     return replace(checked, version_write=replace(checked.version_write, only_if_changed=True))
@@ -697,7 +697,7 @@ def _lock_open_uploads(ids: Sequence[str], moment: int) -> Select:
                     MissingFile.account == Upload.actor_id, MissingFile.name == Upload.name
                 )
             ).alias("was_missing"),
-            damage.may_have_losses().alias("may_have_losses"),
+            damage.may_have_unreachable().alias("may_have_unreachable"),
         )
         .join(Account, on=(Account.account_id == Upload.actor_id))
         .where(Upload.upload_id.in_(ids), Upload.state == "open", Upload.lease_until_at > moment),

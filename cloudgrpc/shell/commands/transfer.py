@@ -196,7 +196,10 @@ def _build_sync_parser() -> CommandParser:
     parser.add_argument("--delete", action="store_true", help="delete items that exist only in TARGET")
     parser.add_argument("-n", "--dry-run", action="store_true", help="show what would happen without making changes")
     parser.add_argument(
-        "--checksum", action="store_true", help="read local files even if they haven't changed since the last sync"
+        "--checksum",
+        action="store_true",
+        help="read local files even if they haven't changed since the last sync, and upload any that the server "
+        "can't read",
     )
     backups = parser.add_mutually_exclusive_group()
     LOCAL.apply_to(

@@ -35,6 +35,7 @@ def to_json(place: RemotePlace) -> dict[str, object]:
     is_shared    whether the item is shared with other users
     is_deleted   whether the item is in the trash
     is_damaged   whether the server has lost part of the file; upload it again to repair it
+    is_unreadable  whether the file is damaged, or part of it is only on offline nodes
     permission   the user's access level: "own", "write" or "read"
     """
     # Fall back to empty messages. Their string fields are empty, which `or None` turns into null.
@@ -63,6 +64,7 @@ def to_json(place: RemotePlace) -> dict[str, object]:
         "is_shared": entry.is_shared,
         "is_deleted": place.is_deleted,
         "is_damaged": file.is_damaged,
+        "is_unreadable": file.is_unreadable or file.is_damaged,
         "permission": place.permission,
     }
 

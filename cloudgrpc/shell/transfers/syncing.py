@@ -155,6 +155,7 @@ class SyncCommand:
             BackupOptions(self._options.keeps_backups, Path(backup_dir) if backup_dir else None),
             is_upload=is_upload,
             is_dry_run=self._options.is_dry_run,
+            resends_unreadable=is_upload and self._options.ignores_cached_checksums,
         )
         return open_sync(self._places, self._transfers, request)
 

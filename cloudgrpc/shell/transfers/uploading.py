@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers.attributes import (
+    is_unreadable,
     supports_attributes,
     update_in_drive,
 )
@@ -213,7 +214,7 @@ class UploadCommand:
         is_expected = expected in {None, version}
         # With --resume, the unexpected version may have been created by the interrupted command.
         may_skip = (is_expected or self._options.is_resuming) and not self._options.is_forced
-        is_intact_file = existing and not (existing.is_damaged or existing.attributes.link_target)
+        is_intact_file = existing and not (is_unreadable(existing) or existing.attributes.link_target)
         if existing and may_skip and is_intact_file and existing.file_size == source.size:
             with show_progress("Comparing", source.size) as meter:
                 if source.whole_checksum(meter.moved) == existing.checksum:

@@ -506,6 +506,7 @@ export interface FileEntry {
   madeByName?: string;
   marks?: string[];
   isDamaged?: boolean;
+  isUnreadable?: boolean;
 }
 
 export interface MediaInfo {
@@ -534,6 +535,7 @@ export interface FolderEntry {
   stamp?: string;
   marks?: string[];
   mayHaveDamagedFiles?: boolean;
+  mayHaveUnreadableFiles?: boolean;
 }
 
 export interface SharedFileEntry {

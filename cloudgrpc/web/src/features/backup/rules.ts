@@ -76,7 +76,7 @@ async function shrink(upload: Upload): Promise<void> {
  * Give the upload an unused name.
  *
  * If a file with that name already has the same content (after a lost response, for example), return that file instead.
- * If it's damaged, the upload takes its name and repairs it.
+ * If it can't be read, the upload takes its name and repairs it.
  */
 async function assignName(upload: Upload, folderId: string): Promise<StoredFile | undefined> {
   const [name, folder] = [basename(upload.path), dirname(upload.path)];
@@ -85,7 +85,7 @@ async function assignName(upload: Upload, folderId: string): Promise<StoredFile 
     found = [...found, ...await drive.find(folderId, [numberedName(name, 2).replace(/2\)[^)]*$/, "")])];
     const checksum = await runInWorker("checksum", upload.file);
     const [sameName, same] = found.find(([, existing]) => checksum && existing.checksum === checksum) ?? [];
-    if (same?.isDamaged) return void Object.assign(upload, { name: sameName, expectedVersion: same.version });
+    if (same?.isUnreadable) return void Object.assign(upload, { name: sameName, expectedVersion: same.version });
     if (same && await isContentIntact(upload.file.size, same.checksum)) {
       return { fileId: same.id, version: same.version };
     }

@@ -16,7 +16,7 @@ export interface ExistingItem {
   madeByName?: string | undefined;
   storedAt?: string | undefined;
   marks?: string[] | undefined;
-  isDamaged?: boolean | undefined;
+  isUnreadable?: boolean | undefined;
 }
 
 /** Server operations for looking up names and creating folders. */
@@ -59,7 +59,7 @@ function collectItems(
       madeByName,
       modifiedAt: storedAt,
       marks,
-      isDamaged,
+      isUnreadable,
     } of files
   ) {
     found.set(normalizeName(filename), {
@@ -71,7 +71,7 @@ function collectItems(
       madeByName,
       storedAt,
       marks,
-      isDamaged,
+      isUnreadable,
     });
   }
   for (const { folderId = "", folderName = "" } of folders) {

@@ -34,7 +34,7 @@ export async function prepareUploads(batch: Batch, uploads: Upload[], emptyFolde
     // expect to be asked.
     const { stored, tab } = known.get(upload.fingerprint) ?? {};
     const existing = taken.get(upload.path);
-    if (existing?.isDamaged) return true;
+    if (existing?.isUnreadable) return true;
     const isDone = stored && tab !== TAB_ID && stored.fileId === existing?.id && stored.version === existing.version;
     if (isDone) Object.assign(upload, { stored, state: "done" });
     return !isDone;
@@ -56,12 +56,12 @@ export async function prepareUploads(batch: Batch, uploads: Upload[], emptyFolde
   return left;
 }
 
-/** Return the uploads that have the same content as the damaged file with their name. They repair it without asking. */
+/** Return the uploads that have the same content as an unreadable file of that name. They repair it without asking. */
 async function prepareRepairs(uploads: Upload[], taken: Map<string, ExistingItem>): Promise<Set<Upload>> {
   const repairs = new Set<Upload>();
   for (const upload of uploads) {
     const existing = taken.get(upload.path);
-    if (!existing?.isDamaged) continue;
+    if (!existing?.isUnreadable) continue;
     const checksum = await runInWorker("checksum", upload.file).catch(() => undefined);
     if (!checksum || checksum !== existing.checksum) continue;
     upload.expectedVersion = existing.version;

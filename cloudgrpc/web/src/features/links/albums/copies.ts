@@ -109,7 +109,7 @@ async function findOrCreateCopy(photo: Entry, folderId: string, forSharing: bool
 async function findExistingCopy(original: Entry, folderId: string, name: string): Promise<string | undefined> {
   const existing = await lookUp(folderId, name);
   if (!existing) return "";
-  if (existing.file?.isDamaged) return undefined;
+  if (existing.file?.isUnreadable) return undefined;
   const { file } = await call("FileService/ResolvePath", { folderId: original.id });
   return file?.checksum && file.checksum === existing.file?.checksum ? existing.file.fileId : undefined;
 }
