@@ -99,7 +99,7 @@ def subtract(account_id: str, deleted: DriveSums) -> None:
 
 def remove_versions(account_id: str, version_ids: Sequence[str]) -> None:
     """Like `subtract`, but for previous versions."""
-    subtract(account_id, _sum_groups(_list_version_groups(version_ids)))
+    subtract(account_id, _count_versions(version_ids))
 
 
 def add(account_id: str, restored: DriveSums) -> None:
@@ -109,7 +109,7 @@ def add(account_id: str, restored: DriveSums) -> None:
 
 def add_versions(account_id: str, version_ids: Sequence[str]) -> None:
     """Undo `remove_versions` for versions that have just returned to their file."""
-    add(account_id, _sum_groups(_list_version_groups(version_ids)))
+    add(account_id, _count_versions(version_ids))
 
 
 def recount() -> None:
@@ -123,6 +123,13 @@ def recount() -> None:
             ),
             1,
         )
+
+
+def _count_versions(version_ids: Sequence[str]) -> DriveSums:
+    """Compute the totals for versions, but not for their file, which stays even if one of them is its newest."""
+    totals = _sum_groups(_list_version_groups(version_ids))
+    del totals.counts[ENTRY, "file"]
+    return totals
 
 
 def _sum_groups(groups: Iterable[_TotalsGroup]) -> DriveSums:
