@@ -416,6 +416,16 @@ def test_stray_of_needed_chunk_is_deleted_only_after_other_copies_are_verified(d
     assert marked_chunks(database) == {chunk_id}
 
 
+@pytest.mark.parametrize("column", ["distrusted_at", "draining_at"])
+def test_stray_is_kept_if_other_copy_is_on_distrusted_or_draining_node(database, alice, column):
+    chunk_id = put(database, alice, "node2", "node3")
+    add_stray(database, "node1", chunk_id)
+    age_strays(database)
+    database.sql(f"UPDATE node SET {column} = 1 WHERE node_id = 'node3'")
+    assert get_due_strays(database) == {}
+    assert not mark_stray(database, chunk_id, "node2", "node3")
+
+
 def test_last_file_of_needed_chunk_is_kept_when_all_nodes_are_draining(database: Meta, alice: Caller) -> None:
     only = put(database, alice, "node1")
     database.sql("UPDATE node SET draining_at = 1")

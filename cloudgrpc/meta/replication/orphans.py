@@ -76,8 +76,8 @@ class InventoryDifferences:
 class DueStray:
     """A stray whose grace period has expired.
 
-    `keepers` lists the nodes with good copies of the same chunk, which must be verified before the stray is deleted.
-    It's empty if no file needs the chunk.
+    `keepers` lists the reliable nodes with good copies of the same chunk, which must be verified before the stray is
+    deleted. It's empty if no file needs the chunk.
     """
 
     chunk_id: str
@@ -268,7 +268,7 @@ def find_due_strays(node_id: str, grace_us: int, factor: int, limit: int) -> lis
         return []
     wanted = count_target_copies(factor, count_staying_nodes())
     is_needed = fn.EXISTS(Extent.select().where(Extent.chunk == Stray.chunk_id))
-    good_copy_count = Copy.select(fn.COUNT(Copy.node)).where((Copy.chunk == Stray.chunk_id) & (Copy.state == "good"))
+    good_copy_count = Copy.select(fn.COUNT(Copy.node)).where(Copy.chunk == Stray.chunk_id, _is_reliable_copy())
     query = (
         Stray.select(Stray.chunk_id, is_needed)
         .where(
@@ -281,9 +281,8 @@ def find_due_strays(node_id: str, grace_us: int, factor: int, limit: int) -> lis
         if not is_referenced:
             due.append(DueStray(chunk_id, checksum="", keepers=()))
             continue
-        keepers = rows(Copy.select(Copy.node).where((Copy.chunk == chunk_id) & (Copy.state == "good")))
         checksum = Chunk.get_by_id(chunk_id).checksum
-        due.append(DueStray(chunk_id, checksum, tuple(keeper for (keeper,) in keepers)))
+        due.append(DueStray(chunk_id, checksum, _list_keepers(chunk_id)))
     return due
 
 
@@ -313,14 +312,24 @@ def mark_stray_for_deletion(node_id: str, chunk_id: str, grace_us: int, verified
     if Copy.get_or_none((Copy.chunk == chunk_id) & (Copy.node == node_id)) is not None:
         return False
     if _is_referenced(chunk_id):
-        keepers = {
-            keeper
-            for (keeper,) in rows(Copy.select(Copy.node).where((Copy.chunk == chunk_id) & (Copy.state == "good")))
-        }
+        keepers = set(_list_keepers(chunk_id))
         if len(keepers & set(verified)) < count_target_copies(factor, count_staying_nodes()):
             return False
     Stray.update(doomed_at=now()).where((Stray.node == node_id) & (Stray.chunk_id == chunk_id)).execute()
     return True
+
+
+def _is_reliable_copy() -> Expression:
+    """Return the condition that `Copy` is good, and that its node is trusted and isn't being drained."""
+    reliable_nodes = Node.select(Node.node_id).where(Node.distrusted_at.is_null(), Node.draining_at.is_null())
+    # The concatenation stops the database from using the node index, which would read all of a node's copies.
+    return (Copy.state == "good") & Copy.node.concat("").in_(reliable_nodes)
+
+
+def _list_keepers(chunk_id: str) -> tuple[str, ...]:
+    return tuple(
+        node_id for (node_id,) in rows(Copy.select(Copy.node).where(Copy.chunk == chunk_id, _is_reliable_copy()))
+    )
 
 
 def _has_orphan_older_than(age_us: int) -> bool:
