@@ -19,6 +19,7 @@ import msgspec
 
 from cloudgrpc.core.nodes.proxy_check import CHECK_PATH, ProxyCheck
 from cloudgrpc.integrations.http_transport import HttpFailure, HttpTransport
+from cloudgrpc.network import system_cas
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -112,7 +113,7 @@ def record_success(config: Config) -> None:
 
 def _create_tls_context(config: Config) -> ssl.SSLContext:
     """Trust the system's CAs and `[tls] ca_file`. Raises: OSError."""
-    context = ssl.create_default_context()
+    context = system_cas.create_default_context()
     if config.tls.ca_file:
         context.load_verify_locations(Path(config.tls.ca_file).expanduser())
     return context

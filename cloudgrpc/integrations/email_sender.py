@@ -24,6 +24,7 @@ from cloudgrpc.core.accounts.otp import VALID_US
 from cloudgrpc.errors import MailBusy, MailFailed, SettingsWrong
 from cloudgrpc.integrations.smtp_connections import SIGN_IN_BACKOFF, TIMED_OUT, SmtpConnectionPool, SmtpSignInPaused
 from cloudgrpc.languages import TranslatableText, to_tag
+from cloudgrpc.network import system_cas
 from cloudgrpc.system import clock
 from cloudgrpc.text.invisible_characters import sanitise_for_log
 
@@ -350,7 +351,7 @@ def _domain(mail: Mail) -> str:
 
 def _create_tls_context(ca_file: str) -> ssl.SSLContext:
     try:
-        return ssl.create_default_context(cafile=ca_file or None)
+        return ssl.create_default_context(cafile=ca_file) if ca_file else system_cas.create_default_context()
     except OSError as error:
         raise SettingsWrong(faults=f"[mail] ca_file: {ca_file}: {error.strerror or error}") from error
 
