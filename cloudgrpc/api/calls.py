@@ -17,6 +17,7 @@ from cloudgrpc.core.accounts.access_keys import is_access_key
 from cloudgrpc.core.accounts.admin_roles import AdminIdentity, AdminRole
 from cloudgrpc.core.nodes.peers import CURRENT_PEER, PeerInfo
 from cloudgrpc.errors import CloudError, ImportSessionLimited, Internal, NotOffered
+from cloudgrpc.meta.db_errors import hide_connection_details
 from cloudgrpc.network.rpc_rules import load_rules, method_name, needs_next_role
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.system import clock
@@ -194,7 +195,7 @@ def report_error(method: str, error: Exception, on_error: OnError) -> CloudError
     if isinstance(error, CloudError):
         log.debug("%s: %s: %s", method, error.code, error)
         on_error(method, error)
-        return error
+        return hide_connection_details(error)
     reference = secrets.token_hex(4)
     log.error("%s failed, reference %s", method, reference, exc_info=error)
     return Internal(reference=reference)

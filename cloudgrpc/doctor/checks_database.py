@@ -21,8 +21,9 @@ from cloudgrpc.errors import (
     SqliteNotMoved,
     SqliteTooOld,
 )
-from cloudgrpc.meta import connection, db, schema_steps
+from cloudgrpc.meta import connection, db, pooler_check, schema_steps
 from cloudgrpc.meta.backups import inspection
+from cloudgrpc.meta.pooler_check import PoolerProblem
 from cloudgrpc.servers import postgres_diagnosis, unmoved_sqlite
 from cloudgrpc.terminal.language import tr, translate, translate_advice, trn
 from cloudgrpc.trust.secrets import load_existing_master_keys
@@ -148,6 +149,18 @@ def _check_postgres(config: Config, label: str) -> Iterator[DoctorFinding]:
     with the database server's (`clock`) at the same instant. Recorded clock jumps are only read if the user has access
     to every table.
     """
+    if pooler_problem := pooler_check.find_problem(config.database):
+        advice = tr("If you use PgBouncer, set pool_mode = transaction and default_pool_size = 40 in pgbouncer.ini.")
+        if pooler_problem is PoolerProblem.NO_FREE_CONNECTION:
+            message = tr(
+                "{place} accepts connections but isn't answering queries; a connection pooler in session mode may have "
+                "run out of connections",
+                place=label,
+            )
+            yield make_problem(CHECK, message, advice)
+            return
+        message = tr("the connection pooler is in session mode, so a busy gateway may use up its connections and hang")
+        yield make_note(CHECK, message, advice)
     info = inspection.inspect_postgres(config.database)
     responding = tr("{place} (version {version}) is responding", place=label, version=info.version)
     if info.steps:

@@ -15,31 +15,28 @@ from cloudgrpc.admin.client import AdminClient
 from cloudgrpc.admin.key import load_admin_key
 from cloudgrpc.client.trusted_gateways import connect
 from cloudgrpc.config import Web
-from cloudgrpc.core.monitoring import admin_warnings
-from cloudgrpc.core.nodes.problems import UNWRITABLE
+from cloudgrpc.doctor import checks_status
 from cloudgrpc.doctor.findings import (
     DoctorFinding,
-    describe_warning,
     from_error,
     has_only_nodes,
     make_note,
     make_ok,
     make_problem,
 )
-from cloudgrpc.errors import CallTooSlow, CloudError, GatewayUnreachable, GrpcNotForwarded, PortInUse
+from cloudgrpc.errors import CallTooSlow, CloudError, GatewayUnreachable, GrpcNotForwarded, PortInUse, Unavailable
 from cloudgrpc.network import rpc, tls_diagnosis
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.terminal.language import tr, translate, translate_advice
 from cloudgrpc.text.reasons import describe_os_error
 from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
 from cloudgrpc.trust.identity import GATEWAY_IDENTITY, node_identity
 from cloudgrpc.trust.join_record import read_join_record
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterator
 
     from cloudgrpc.client.session import Gateway
     from cloudgrpc.config import Config
-    from cloudgrpc.pb import cloud_storage_pb2 as pb
     from cloudgrpc.trust.join_record import JoinRecord
 
 GATEWAY = "gateway"
@@ -52,28 +49,13 @@ WILDCARD_TO_LOOPBACK = {"0.0.0.0": "127.0.0.1", "::": "::1", "[::]": "[::1]"}
 # The state code of a listening socket in /proc/net/tcp.
 LISTENING = "0A"
 
-# Warnings that mean files wouldn't survive the loss of one machine.
-REDUNDANCY_WARNINGS = frozenset(
-    {admin_warnings.CopiesInSameZone.code, admin_warnings.TooFewZones.code, admin_warnings.NodeDistrustedWarning.code}
-)
-RETENTION_WARNINGS = frozenset({admin_warnings.RetentionLowerWaiting.code, admin_warnings.RetentionDiffers.code})
-# A dead disk shows up as one of these warnings, or as a node that can't write.
-FAILURE_WARNINGS = frozenset(
-    {
-        admin_warnings.DataLostWarning.code,
-        admin_warnings.NodeOfflineWarning.code,
-        admin_warnings.NodeUnreachableWarning.code,
-        admin_warnings.NodeDistrustedWarning.code,
-    }
-)
-
 
 def run_checks(config: Config) -> Iterator[DoctorFinding]:
     """Check the gateway's ports, and the gateway itself if it's running.
 
     On a machine that only runs nodes, connect to their gateway instead. If a program is listening on the gateway's port
     (`_check_port` returns None), send it a request to find out whether it's our gateway. A running gateway is also
-    asked for its replication warnings.
+    asked for its warnings.
     """
     host = config.gateway.host
     port = config.gateway.port
@@ -87,9 +69,9 @@ def run_checks(config: Config) -> Iterator[DoctorFinding]:
         return
     port_finding = _check_port(host, port, "--port")
     if port_finding is None:
-        finding = _check_gateway_health(config, rpc.address(WILDCARD_TO_LOOPBACK.get(host, host), port))
-        yield finding
-        is_ours = finding.check == GATEWAY
+        findings = list(_check_gateway(config, rpc.address(WILDCARD_TO_LOOPBACK.get(host, host), port)))
+        yield from findings
+        is_ours = findings[0].check == GATEWAY
     else:
         yield port_finding
         is_ours = False
@@ -97,44 +79,29 @@ def run_checks(config: Config) -> Iterator[DoctorFinding]:
             advice = tr("{remedy:start_server}")
             yield make_note(GATEWAY, tr("not running on this machine"), advice)
     yield from _check_other_ports(config, is_ours=is_ours)
-    if is_ours:
-        yield from _check_copies(config)
 
 
-def _check_copies(config: Config) -> Iterator[DoctorFinding]:
-    """Report the gateway's replication warnings. A rejected request is left for `--production` to report."""
-    with contextlib.suppress(CloudError), connect_to_gateway(config) as gateway:
-        client = AdminClient(gateway, load_admin_key(config, may_ask=False))
-        accepts_fewer = config.cluster.accepted_copies > 0
-        yield from assess_copies(client.status().concerns, client.nodes(), accepts_fewer=accepts_fewer)
-
-
-def assess_copies(
-    warnings: Sequence[pb.Concern], nodes: Sequence[pb.NodeInfo], *, accepts_fewer: bool
-) -> Iterator[DoctorFinding]:
-    """Convert the gateway's replication and retention warnings into findings.
-
-    `accepts_fewer`: the admin has chosen to run without a spare node. Repair then can't make up for a failed node, so a
-    failure is an error unless the node is being drained.
-    """
-    draining_ids = {node.node_id for node in nodes if node.draining_since}
-    unwritable_codes = {problem.code for problem in UNWRITABLE}
-    unwritable_ids = {node.node_id for node in nodes if node.problem.code in unwritable_codes}
-    for warning in warnings:
-        is_unwritable = warning.kind == admin_warnings.NodeRejectingChunks.code and warning.node_id in unwritable_ids
-        has_failed = warning.kind in FAILURE_WARNINGS or is_unwritable or warning.HasField("diagnosis")
-        if accepts_fewer and has_failed and warning.node_id not in draining_ids:
-            cause = admin_warnings.decode(warning.diagnosis.code, warning.diagnosis.facts)
-            disk_path = Path(cause.folder) if isinstance(cause, admin_warnings.NodeDiskFailed) else None
-            yield make_problem("copies", *describe_warning(warning), disk_path=disk_path)
-        elif warning.kind == admin_warnings.GatewayLacksKey.code:
-            yield make_problem("secrets", *describe_warning(warning))
-        elif warning.kind == admin_warnings.MasterKeysDiffer.code:
-            yield make_note("secrets", *describe_warning(warning))
-        elif warning.kind in REDUNDANCY_WARNINGS:
-            yield make_note("copies", *describe_warning(warning))
-        elif warning.kind in RETENTION_WARNINGS:
-            yield make_note("settings", *describe_warning(warning))
+def _check_running_gateway(config: Config, address: str, *, is_serving: bool) -> Iterator[DoctorFinding]:
+    """Report whether the gateway accepts files, and every warning in its status."""
+    try:
+        with connect_to_gateway(config) as gateway:
+            client = AdminClient(gateway, load_admin_key(config, may_ask=False))
+            warnings = client.status().concerns
+            nodes = client.nodes()
+    except CloudError as error:
+        message = tr(
+            "responding on {address}, but its status couldn't be read: {reason}",
+            address=address,
+            reason=translate(error),
+        )
+        is_failing = not is_serving or isinstance(error, Unavailable)
+        yield (make_problem if is_failing else make_note)(GATEWAY, message, translate_advice(error))
+        return
+    if is_serving and not checks_status.are_uploads_rejected(warnings):
+        yield make_ok(GATEWAY, tr("responding on {address} and accepting files", address=address))
+    else:
+        yield make_note(GATEWAY, tr("responding on {address}, but not accepting files right now", address=address))
+    yield from checks_status.assess_warnings(warnings, nodes, accepts_fewer=config.cluster.accepted_copies > 0)
 
 
 def connect_to_gateway(config: Config) -> Gateway:
@@ -251,34 +218,25 @@ def _connect_as_node(config: Config, joined: JoinRecord) -> DoctorFinding:
     )
 
 
-def _check_gateway_health(config: Config, address: str) -> DoctorFinding:
+def _check_gateway(config: Config, address: str) -> Iterator[DoctorFinding]:
     """Call the health service on the gateway's port, which is in use, and report what responds.
 
     `is_serving` is None if a different kind of server responds. That, or no response at all, means another program has
-    taken the port. `address` is only used in the finding's message.
+    taken the port. `address` is only used in the findings' messages.
     """
     try:
         with connect_to_gateway(config) as gateway:
             is_serving = gateway.is_serving(TIMEOUT_S)
     except (GatewayUnreachable, CallTooSlow, GrpcNotForwarded):
-        host, _, port = address.rpartition(":")
-        return _report_port_in_use(host, int(port), "--port")
+        is_serving = None
     except CloudError as error:
-        return from_error(GATEWAY, error)
+        yield from_error(GATEWAY, error)
+        return
     if is_serving is None:
         host, _, port = address.rpartition(":")
-        return _report_port_in_use(host, int(port), "--port")
-    if is_serving:
-        return make_ok(GATEWAY, tr("responding on {address} and accepting files", address=address))
-    return make_note(
-        GATEWAY,
-        tr(
-            "responding on {address}, but not accepting files right now: too few nodes are online, a master key is "
-            "missing, or a restore hasn't been reconciled",
-            address=address,
-        ),
-        tr("Check the status with: {cloudgrpc:admin --status}"),
-    )
+        yield _report_port_in_use(host, int(port), "--port")
+    else:
+        yield from _check_running_gateway(config, address, is_serving=is_serving)
 
 
 def _report_port_in_use(host: str, port: int, flag: str) -> DoctorFinding:

@@ -13,15 +13,13 @@ from cloudgrpc.core.units import format_day
 from cloudgrpc.deployment import format_command
 from cloudgrpc.doctor import checks_terms
 from cloudgrpc.doctor.checks_ports import connect_to_gateway
-from cloudgrpc.doctor.findings import DoctorFinding, decode_warning, make_note, make_ok, make_problem
+from cloudgrpc.doctor.findings import DoctorFinding, make_note, make_ok, make_problem
 from cloudgrpc.meta.backups import inspection
 from cloudgrpc.terminal.language import (
     current_locale,
     format_name_list,
     size_words,
     tr,
-    translate,
-    translate_advice,
     trn,
 )
 from cloudgrpc.trust.secret_files import list_statuses
@@ -124,20 +122,13 @@ def check_cluster(config: Config) -> Iterator[DoctorFinding]:
 
 
 def _check_health(status: pb.SystemStatusResponse) -> DoctorFinding:
-    message = "; ".join(
-        _format_warning(warning) for warning in status.concerns if warning.kind != MasterKeyNotBackedUp.code
-    )
+    """Sum up the status. The gateway check lists its warnings, and `check_keys` covers unsaved keys."""
     advice = tr("Resolve the warnings shown by: {cloudgrpc:admin --status}")
     if status.chunks.lost or status.chunks.unreachable or not status.can_write or status.mode != "open":
-        return make_problem("cluster", message, advice)
-    if message:
-        return make_note("cluster", message, advice)
+        return make_problem("cluster", tr("some files can't be read or stored"), advice)
+    if count := sum(warning.kind != MasterKeyNotBackedUp.code for warning in status.concerns):
+        return make_note("cluster", trn("{n} warning, listed above", "{n} warnings, listed above", count), advice)
     return make_ok("cluster", tr("accepting files, with no warnings"))
-
-
-def _format_warning(warning: pb.Concern) -> str:
-    translated = decode_warning(warning)
-    return f"{translate(translated)} {translate_advice(translated)}".rstrip() if translated else warning.message
 
 
 def check_spare_space(

@@ -56,6 +56,7 @@ LABELS = (
     TranslatableText("settings", context="label of a check"),
     TranslatableText("setup", context="label of a check"),
     TranslatableText("spare space", context="label of a check"),
+    TranslatableText("status", context="label of a check"),
     TranslatableText("terms", context="label of a check"),
     TranslatableText("webhook", context="label of a check"),
 )
@@ -104,13 +105,23 @@ def count_problems(findings: Sequence[DoctorFinding]) -> int:
     return paths.count(None) + len(disks)
 
 
+def drop_repeats(findings: Sequence[DoctorFinding], earlier: Sequence[DoctorFinding]) -> list[DoctorFinding]:
+    """Leave out the notes that repeat an earlier finding. The gateway also warns about things that doctor checks."""
+    shown = {finding.words.rstrip(".:") for finding in earlier}
+    return [
+        finding
+        for finding in findings
+        if finding.status is not CheckStatus.NOTE or finding.words.rstrip(".:") not in shown
+    ]
+
+
 def check_label(check: str) -> str:
     return next((tr(label) for label in LABELS if label == check), check)
 
 
 def describe_warning(warning: pb.Concern) -> tuple[str, str]:
     """Return the title and advice of a gateway warning."""
-    translatable = decode_warning(warning)
+    translatable = _decode_warning(warning)
     return (
         (translate(translatable), translatable.format_advice(current_locale()))
         if translatable
@@ -118,7 +129,7 @@ def describe_warning(warning: pb.Concern) -> tuple[str, str]:
     )
 
 
-def decode_warning(warning: pb.Concern) -> AdminWarning | None:
+def _decode_warning(warning: pb.Concern) -> AdminWarning | None:
     """Rebuild a warning from its facts so that it can be translated.
 
     Return None if the gateway's English text can be used as it is, or if the warning's code is unknown.

@@ -22,6 +22,7 @@ from cloudgrpc.doctor.findings import (
     DoctorFinding,
     check_label,
     count_problems,
+    drop_repeats,
     has_only_nodes,
     make_note,
     make_ok,
@@ -113,7 +114,7 @@ def _run_checks(load: Callable[[list[str]], Config], args: argparse.Namespace) -
         # Print results in the order of `CHECKS`, each as soon as that check and all earlier ones have finished.
         findings = [
             _apply_production_rules(finding) if args.production else finding
-            for finding in check.wait_for_findings(deadline)
+            for finding in drop_repeats(check.wait_for_findings(deadline), results)
         ]
         results += findings
         if not args.json:

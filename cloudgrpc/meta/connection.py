@@ -5,7 +5,6 @@ from __future__ import annotations
 import ipaddress
 import os
 import re
-import ssl
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -13,6 +12,7 @@ import psycopg2.extensions
 
 from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, DatabaseExposed
 from cloudgrpc.languages import Phrase, TranslatableText
+from cloudgrpc.network import system_cas
 
 if TYPE_CHECKING:
     from cloudgrpc import config
@@ -114,12 +114,15 @@ def is_misconfigured(reason: str, settings: config.Database) -> bool:
     return bool(is_rejected or MISCONFIGURATION_ERRORS.search(reason))
 
 
-def is_full(reason: str, *, is_connected: bool) -> bool:
-    """Return whether a connection failed because the server has none left.
+def is_full(reason: str) -> bool:
+    """Return whether a connection failed because the server has none left. Only English messages are recognised."""
+    return bool(FULL_ERRORS.search(reason))
 
-    The message may be in any language. So any rejection counts while we're connected to the same server.
-    """
-    return bool(FULL_ERRORS.search(reason) or (is_connected and SERVER_MESSAGE.search(reason)))
+
+def find_rejection(reason: str) -> str:
+    """Return the server's own message if it rejected a connection, or "" if it didn't respond."""
+    server_message = SERVER_MESSAGE.search(reason)
+    return server_message[1] if server_message else ""
 
 
 def format_addresses(settings: config.Database) -> str:
@@ -164,11 +167,14 @@ def _find_ca_file(settings: config.Database) -> str | None:
     """
     if settings.ca_file:
         return str(Path(settings.ca_file).expanduser())
-    libpq_ca_file = os.path.expanduser("~/.postgresql/root.crt")  # noqa: PTH111 - Path raises for a user without a home
+    if os.name == "nt":
+        libpq_ca_file = os.path.expandvars(r"%APPDATA%\postgresql\root.crt")
+    else:
+        libpq_ca_file = os.path.expanduser("~/.postgresql/root.crt")  # noqa: PTH111 - Path raises without a home
     if settings.sslmode != VERIFY_FULL or "PGSSLROOTCERT" in os.environ or os.access(libpq_ca_file, os.R_OK):
         return None
     # Don't use libpq's "system" value, which looks in the path built into the OpenSSL in psycopg2's wheel.
-    return ssl.get_default_verify_paths().cafile
+    return system_cas.find_ca_file()
 
 
 def _is_local(host: str) -> bool:

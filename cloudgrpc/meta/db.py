@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 
 import peewee
 
+from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, DatabaseLoginRejected
 from cloudgrpc.errors import DatabaseDamaged, DatabaseUnavailable, SqliteTooOld, SqliteUnsupported
 from cloudgrpc.meta import connection, prepared, sqlite_writer
 from cloudgrpc.meta.db_errors import translate_error
@@ -108,6 +109,10 @@ class Database:
         if self._readers is self._writers:
             return {"read and write": self._writers}
         return {"write": self._writers, "read": self._readers}
+
+    def get_warnings(self) -> list[AdminWarning]:
+        rejection = self.engine.login_rejection if isinstance(self.engine, PostgresPool) else ""
+        return [DatabaseLoginRejected(error=rejection)] if rejection else []
 
     @property
     def queued(self) -> int:

@@ -9,12 +9,17 @@ import peewee
 import psycopg2
 from psycopg2 import errorcodes
 
-from cloudgrpc.errors import DatabaseDamaged, DatabaseUnavailable
+from cloudgrpc.errors import CloudError, DatabaseDamaged, DatabaseUnavailable
+from cloudgrpc.meta.postgres_session import STANDBY_MESSAGE
+from cloudgrpc.meta.postgres_slots import FULL_MESSAGE
 
 log = logging.getLogger(__name__)
 
 # An error that Python's sqlite3 module can raise after a bit flip in a text value. It has no error code.
 _NOT_UTF_8 = "Could not decode to UTF-8"
+
+# The classes of SQLSTATE codes for a failed connection, a rejected login and an unknown database.
+_CONNECTION_CLASSES = ("08", "28", "3D")
 
 
 def translate_error(error: Exception) -> Exception:
@@ -31,6 +36,19 @@ def translate_error(error: Exception) -> Exception:
         unavailable.__cause__ = error
         return unavailable
     return error
+
+
+def hide_connection_details(error: CloudError) -> CloudError:
+    """Return an error that's safe to send to any client.
+
+    PostgreSQL's connection errors name its address, the user and the database. `translate_error` has logged them.
+    """
+    cause = _find_root_cause(error.__cause__) if type(error) is DatabaseUnavailable and error.__cause__ else None
+    if not isinstance(cause, psycopg2.Error) or str(cause) in {FULL_MESSAGE, STANDBY_MESSAGE}:
+        return error
+    if cause.pgcode and not cause.pgcode.startswith(_CONNECTION_CLASSES):
+        return error
+    return DatabaseUnavailable(reason="the gateway can't connect to it")
 
 
 def reports_damage(error: BaseException) -> bool:
@@ -59,10 +77,15 @@ def describe_denied_permission(error: BaseException) -> str:
     return describe_denied_permission(cause) if cause else ""
 
 
-def _find_root_cause_message(error: BaseException) -> str:
-    """Return the first error message in a chain. Later errors, such as a failed rollback, hide the cause."""
+def _find_root_cause(error: BaseException) -> BaseException:
+    """Return the first database error in a chain. Later errors, such as a failed rollback, hide the cause."""
     while isinstance(error.__context__, peewee.PeeweeException | sqlite3.Error | psycopg2.Error):
         error = error.__context__
+    return error
+
+
+def _find_root_cause_message(error: BaseException) -> str:
+    error = _find_root_cause(error)
     if str(error).startswith(_NOT_UTF_8):
         # The rest of the message quotes the value, which could be a file name or a key.
         return str(error).partition(" with text ")[0]

@@ -49,6 +49,11 @@ RESIZE_S = 5
 # How long an unused connection stays open.
 SPARE_S = 300
 
+# How long a rejected login is remembered. A quiet gateway may not try again for a long time.
+REJECTION_S = 900
+
+log = logging.getLogger(__name__)
+
 # A context manager that converts psycopg2 errors to peewee errors.
 _PEEWEE_ERRORS = peewee.__exception_wrapper__  # type: ignore[attr-defined]
 
@@ -73,6 +78,8 @@ class PostgresPool(peewee.PostgresqlDatabase):
         self._sessions = set[Session]()
         self._slots = ConnectionSlots()
         self._resized_s = 0.0
+        self._rejection = ""
+        self._rejected_s = 0.0
         self._numbers = itertools.count()
         self._servers = settings.servers
         self.read_timeouts = TransactionTimeouts(
@@ -83,6 +90,11 @@ class PostgresPool(peewee.PostgresqlDatabase):
     def size(self) -> int:
         """The number of transactions that can currently run concurrently."""
         return min(self._slots.size, MAX_CONNECTIONS)
+
+    @property
+    def login_rejection(self) -> str:
+        """The server's message if it has been rejecting new connections although it isn't full, or ""."""
+        return self._rejection if time.monotonic() < self._rejected_s + REJECTION_S else ""
 
     def begin(self, isolation_level: str | None = None, timeouts: TransactionTimeouts = UNLIMITED) -> None:
         with _PEEWEE_ERRORS:
@@ -182,11 +194,26 @@ class PostgresPool(peewee.PostgresqlDatabase):
                 return self._reuse_or_open()
             except Exception as error:
                 self._slots.release()
-                is_full = connection.is_full(str(error), is_connected=bool(self._sessions))
-                if not is_full or time.monotonic() > deadline_s:
+                if not self._adapt_to_failure(str(error)) or time.monotonic() > deadline_s:
                     raise
-            self._slots.resize(compute_pool_size(len(self._sessions)))
             time.sleep(FULL_RETRY_S)
+
+    def _adapt_to_failure(self, reason: str) -> bool:
+        """Limit the pool after a failed attempt to connect. Return whether it's worth waiting for a connection."""
+        if connection.is_full(reason):
+            self._slots.resize(compute_pool_size(len(self._sessions)))
+            return True
+        rejection = connection.find_rejection(reason)
+        if not (rejection and self._sessions):
+            return False
+        # The password may have changed, so the open connections can't be replaced. If the server is just full and says
+        # so in another language, `_resize` finds that out.
+        if not self.login_rejection:
+            log.warning("PostgreSQL rejected a new connection, so only the open ones are being used: %s", rejection)
+        self._rejection = rejection
+        self._rejected_s = time.monotonic()
+        self._slots.resize(max(MIN_CONNECTIONS, len(self._sessions)))
+        return True
 
     def _reuse_or_open(self) -> Session:
         while idle := self._take_idle():
@@ -194,6 +221,7 @@ class PostgresPool(peewee.PostgresqlDatabase):
                 return idle
             self._discard(idle)
         session = self.open_connection()
+        self._rejection = ""
         session.number = next(self._numbers)
         session.set_up(self.read_timeouts)
         self._sessions.add(session)
@@ -224,11 +252,13 @@ class PostgresPool(peewee.PostgresqlDatabase):
             with contextlib.suppress(psycopg2.Error):
                 allowed, taken = read_tightest_limit(session.cursor())
                 size = compute_pool_size(allowed - taken + len(self._sessions))
+                if taken >= allowed:
+                    self._rejection = ""
         self._slots.resize(size)
 
     def _close_spares(self) -> None:
         """Close idle connections that exceed the pool's size or are no longer used. The caller holds `_idle_lock`."""
-        while self._idle and len(self._sessions) > MIN_CONNECTIONS:
+        while self._idle and len(self._sessions) > MIN_CONNECTIONS and not self.login_rejection:
             is_unused = time.monotonic() > self._idle[-1].returned_s + SPARE_S
             if not is_unused and len(self._sessions) <= self._slots.size:
                 break

@@ -22,6 +22,7 @@ from cloudgrpc.trust.certificate_authority import DAY_S, CertificateAuthority
 from cloudgrpc.trust.credentials import Credentials
 from cloudgrpc.trust.gateway_credentials import certify
 from cloudgrpc.trust.identity import GATEWAY_IDENTITY
+from support.clients.admin_cli import admin
 from support.processes.program import HOST, ROOT, free_port
 from support.servers.campay_sandbox import SandboxServer
 from support.servers.smtp import SelfSignedCertificate, SmtpServer
@@ -173,6 +174,21 @@ def test_running_cluster_passes_checks_and_is_left_unchanged(
     report = doctor(gateway_port=cluster.port)
     assert "not running on this machine" in report.text("gateway", "note")
     assert "schema is up to date (0" in report.text("database", "ok")
+
+
+def test_read_only_server_fails_checks_and_is_not_said_to_accept_files(make_cluster, doctor, folder):
+    cluster = make_cluster(nodes=3)
+    cluster.data.chmod(0o700)
+    folder.symlink_to(cluster.data)
+    cluster.take_offline("node3")
+    report = doctor(gateway_port=cluster.port)
+    assert (report.code, "node3 is offline" in report.text("copies", "note")) == (0, True)
+    cluster.start_nodes("node3")
+    admin(cluster, "move", "--yes")
+    report = doctor(gateway_port=cluster.port)
+    assert report.code == 1
+    assert "read-only" in report.text("status", "wrong")
+    assert "not accepting files" in report.text("gateway", "note")
 
 
 def test_port_in_use_is_reported_with_its_process(doctor: Doctor) -> None:

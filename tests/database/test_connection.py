@@ -9,8 +9,10 @@ import threading
 from contextlib import closing, contextmanager, suppress
 from typing import TYPE_CHECKING
 
+import grpc
 import peewee
 import pytest
+import requests
 from msgspec.structs import replace
 
 from cloudgrpc import config
@@ -19,9 +21,11 @@ from cloudgrpc.errors import DatabaseUnavailable, SettingsWrong
 from cloudgrpc.meta import db
 from cloudgrpc.meta.backups import inspection
 from support.clients.admin_cli import admin
+from support.clients.dav_client import DavClient
+from support.clients.file_transfers import new_user
 from support.clusters.settings import IDLE
 from support.metadata.meta_database import database_settings, opened
-from support.processes.program import HOST
+from support.processes.program import HOST, free_port
 from support.servers.postgres import Database, Postgres
 from support.servers.smtp import SelfSignedCertificate
 
@@ -136,3 +140,32 @@ def test_gateway_without_sslmode_starts_with_warning(
         config.Config(database=replace(database_settings(postgres_database), host=hosts))
     )
     assert any("verify-full" in finding.to_do for finding in findings)
+
+
+@pytest.mark.slow
+def test_clients_are_not_told_where_unavailable_database_is(postgres, postgres_database, make_cluster):
+    http_port = free_port()
+    cluster = make_cluster(nodes=1, start=False, web_port=free_port(), http_port=http_port, **IDLE)
+    cluster.database = postgres_database
+    cluster.start()
+    anna = new_user(cluster)
+    dav = DavClient(anna)
+    postgres._sql(f"ALTER DATABASE {postgres_database.name} ALLOW_CONNECTIONS false")
+    postgres._sql(f"SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = '{postgres_database.name}'")
+
+    def read_readiness():
+        return requests.get(f"http://{HOST}:{http_port}/readyz", timeout=60)
+
+    # Until then, the errors come from the closed connections.
+    cluster.wait(lambda: read_readiness().status_code == 503)
+    cluster.wait(
+        lambda: dav("GET", "/a", 503) is not None and "not currently accepting" in cluster.gateway.err.read_text()
+    )
+    with pytest.raises(grpc.RpcError) as rejection:
+        anna.resolve("/")
+    grpc_text = f"{rejection.value.details()} {rejection.value.trailing_metadata()}"
+    for text in (grpc_text, dav("GET", "/a", 503).text, read_readiness().text):
+        assert "database is unavailable" in text
+        assert postgres_database.name not in text
+        assert str(postgres_database.port) not in text
+    postgres._sql(f"ALTER DATABASE {postgres_database.name} ALLOW_CONNECTIONS true")

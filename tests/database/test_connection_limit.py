@@ -10,10 +10,14 @@ from dataclasses import replace
 import psycopg2
 import pytest
 
+from cloudgrpc import config
+from cloudgrpc.doctor import checks_database
+from cloudgrpc.meta import pooler_check
 from cloudgrpc.meta.backups import inspection
 from cloudgrpc.meta.models import DATABASE
 from support.metadata.meta_database import database_settings, opened
 from support.runs.waiting import wait_until
+from support.servers.pgbouncer import pooled
 from support.servers.postgres import query_postgres
 
 pytestmark = [pytest.mark.quick, pytest.mark.lengthy, pytest.mark.usefixtures("keyring")]
@@ -62,3 +66,37 @@ def test_calls_wait_while_server_is_full_and_share_one_connection(postgres, limi
         wait_until(lambda: rejection in (postgres.folder / "log").read_text(errors="replace"), "a rejected connection")
         taken[0].close()
         assert len(waiting.result()) == 60
+
+
+def test_rejected_login_keeps_working_connections_and_warns_until_it_works(postgres_database, limited, tmp_path):
+    query_postgres(postgres_database, f"ALTER ROLE {limited.user} CONNECTION LIMIT 6")
+    with opened(database_settings(limited), tmp_path) as meta:
+
+        def grow_to(size):
+            run_concurrently(meta, "SELECT pg_sleep(0.02)")
+            return meta.rows(COUNT_POOL)[0][0] >= size
+
+        wait_until(lambda: grow_to(4), "a pool of four")
+        query_postgres(postgres_database, f"ALTER ROLE {limited.user} NOLOGIN CONNECTION LIMIT {LIMIT}")
+        (warning,) = wait_until(lambda: grow_to(0) and meta.database.get_warnings(), "a warning")
+        assert "not permitted to log in" in warning.message
+        assert grow_to(4)
+
+        query_postgres(postgres_database, f"ALTER ROLE {limited.user} LOGIN")
+        wait_until(lambda: grow_to(5), "a larger pool")
+        assert meta.database.get_warnings() == []
+
+
+@pytest.mark.slow
+def test_doctor_names_session_mode_of_pooler(postgres_database, tmp_path):
+    assert pooler_check.find_problem(database_settings(postgres_database)) is None
+    with pooled(postgres_database, tmp_path) as database:
+        assert pooler_check.find_problem(database_settings(database)) is None
+    with pooled(postgres_database, tmp_path, sessions=2, mode="session") as database, ExitStack() as gateway:
+        settings = config.Config(database=database_settings(database))
+        finding = next(checks_database.run_checks(settings))
+        assert (finding.status, "in session mode" in finding.words) == ("note", True)
+        for _ in range(2):
+            gateway.enter_context(connect(database)).cursor().execute("SELECT 1")
+        (finding,) = checks_database.run_checks(settings)
+        assert (finding.status, "pool_mode = transaction" in finding.to_do) == ("wrong", True)

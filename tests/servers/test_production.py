@@ -15,8 +15,8 @@ import pytest
 import requests
 
 from cloudgrpc import Drive, cli
-from cloudgrpc.doctor.checks_ports import assess_copies
 from cloudgrpc.doctor.checks_recovery import check_spare_space, check_standbys
+from cloudgrpc.doctor.checks_status import assess_warnings
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clusters.settings import IDLE
 from support.clusters.tls_cluster import TlsCluster
@@ -212,16 +212,16 @@ def test_accepted_copies_requires_enough_space_but_no_spare_node(sizes, status, 
     ("kind", "state", "statuses"),
     [
         ("offline", {}, ["wrong"]),
-        ("offline", {"draining_since": "x"}, []),
+        ("offline", {"draining_since": "x"}, ["note"]),
         ("refusing", {"problem": pb.Coded(code="write_failed")}, ["wrong"]),
-        ("refusing", {"problem": pb.Coded(code="late_heartbeat")}, []),
+        ("refusing", {"problem": pb.Coded(code="late_heartbeat")}, ["note"]),
     ],
 )
 def test_failed_node_is_a_problem_only_with_accepted_copies(kind, state, statuses):
     warnings = [pb.Concern(kind=kind, node_id="box")]
     nodes = [pb.NodeInfo(node_id="box", **state)]
-    assert [finding.status for finding in assess_copies(warnings, nodes, accepts_fewer=True)] == statuses
-    assert [*assess_copies(warnings, nodes, accepts_fewer=False)] == []
+    assert [finding.status for finding in assess_warnings(warnings, nodes, accepts_fewer=True)] == statuses
+    assert [finding.status for finding in assess_warnings(warnings, nodes, accepts_fewer=False)] == ["note"]
 
 
 def test_standby_check_passes_only_with_connected_synchronous_standby():

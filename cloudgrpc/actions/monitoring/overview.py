@@ -192,7 +192,7 @@ class StatusCollector:
             has_other_gateways=self._has_other_gateways(),
             together=count.together,
             zones=0 if is_all_local else len({state.failure_zone or state.node_id for state in remaining}),
-            others=[*other_warnings, *connection.get_warnings(self._settings)],
+            others=[*other_warnings, *self._db.get_warnings(), *connection.get_warnings(self._settings)],
             awaits_backup=totals.awaits_backup,
             disk=count.disk,
             copies_wanted=count.copies_wanted,

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.actions.single_flight import SingleFlight
 from cloudgrpc.core.monitoring.admin_warnings import WriteQuorumLost
 from cloudgrpc.errors import CloudError, MasterKeyMissing
+from cloudgrpc.meta.db_errors import hide_connection_details
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -55,7 +56,7 @@ class ReadinessCheck:
             writable_nodes = len(await self._nodes.find_writable_nodes())
             (_, quorum) = await self._nodes.copy_counts()
         except CloudError as error:
-            return ReadinessResult(False, False, [str(error)])
+            return ReadinessResult(False, False, [str(hide_connection_details(error))])
         if missing := self._list_missing_keys():
             # The gateway can still respond, so that load balancers keep sending it admins' requests.
             return ReadinessResult(True, False, [str(MasterKeyMissing(key_id=key_id)) for key_id in missing])

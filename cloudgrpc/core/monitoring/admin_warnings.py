@@ -6,6 +6,7 @@ apply. The status, admin console, alerts and metrics all use these same entries.
 
 import json
 from collections.abc import Callable, Mapping
+from enum import Enum, auto
 from typing import Any, ClassVar
 
 from cloudgrpc import deployment
@@ -18,6 +19,15 @@ from cloudgrpc.core.payments.money import format_totals
 from cloudgrpc.errors import BackupAwaited, DriveReplaced, MasterKeyMissing, RecoveryCodeOutdated, RecoveryKitHeldBack
 
 
+class Harm(Enum):
+    """What is going wrong now, as opposed to being at risk. `doctor` fails on any of these."""
+
+    # Files are lost, unreadable, or about to be deleted without an admin's consent.
+    FILES = auto()
+    BACKUPS = auto()
+    UPLOADS = auto()
+
+
 class AdminWarning(Entry):
     """A warning for admins. `extra_hint` is additional advice that is left out of the short line in `admin
     --status`.
@@ -26,6 +36,11 @@ class AdminWarning(Entry):
     shown_in = Shown.CONSOLE | Shown.TERMINAL
 
     gravity: ClassVar[Gravity] = "warning"
+    harm: ClassVar[Harm | None] = None
+    # Whether a node's copies can no longer be counted on, which is harmful if there's no spare node.
+    is_node_failure: ClassVar[bool] = False
+    # The check under which `doctor` lists the warning.
+    doctor_check: ClassVar[str] = "status"
     extra_hint: ClassVar[str] = ""
     formats: ClassVar[Mapping[str, Callable[[Any], str]]] = units.FORMATS
     node_id: str = ""
@@ -90,6 +105,8 @@ class MachineWarning(AdminWarning):
 
 class DataLostWarning(AdminWarning):
     code = "lost"
+    harm = Harm.FILES
+    doctor_check = "copies"
     words = "Data has been lost: {count} chunks have no good copies left."
     singular_words = "Data has been lost: {count} chunk has no good copies left."
     counted_by = "count"
@@ -103,6 +120,8 @@ class DataLostWarning(AdminWarning):
 
 class FilesUnreadable(AdminWarning):
     code = "unreadable"
+    harm = Harm.FILES
+    doctor_check = "copies"
     words = "Some files can't be read: all copies of {count} chunks are on offline nodes."
     singular_words = "Some files can't be read: all copies of {count} chunk are on offline nodes."
     counted_by = "count"
@@ -112,6 +131,7 @@ class FilesUnreadable(AdminWarning):
 
 class WriteQuorumLost(AdminWarning):
     code = "no_writes"
+    harm = Harm.UPLOADS
     words = "Nothing can be stored: only {takers} of the {quorum} required nodes can accept new chunks."
     gravity = "critical"
     extra_hint = "Bring the nodes back online, or add a node."
@@ -121,6 +141,8 @@ class WriteQuorumLost(AdminWarning):
 
 class DisksFull(RootCauseWarning):
     code = "no_writes.disks_full"
+    harm = Harm.UPLOADS
+    doctor_check = "copies"
     words = "New files can't be stored because the disks are full ({nodes})."
     gravity = "critical"
     hint = "{remedy:add_disks} Or delete some files, empty the trash, and run: {cloudgrpc:admin reclaim}"
@@ -129,6 +151,7 @@ class DisksFull(RootCauseWarning):
 
 class DatabaseEmpty(AdminWarning):
     code = "database_empty"
+    harm = Harm.UPLOADS
     words = BackupAwaited.words
     gravity = "critical"
     hint = BackupAwaited.hint
@@ -136,6 +159,7 @@ class DatabaseEmpty(AdminWarning):
 
 class ReadOnlyAfterRestore(AdminWarning):
     code = "restored"
+    harm = Harm.UPLOADS
     words = "The server was restored from a backup on {restored_at:minute} and is read-only."
     hint = "{remedy:allow_changes}"
     restored_at: int
@@ -143,6 +167,7 @@ class ReadOnlyAfterRestore(AdminWarning):
 
 class DatabaseBehind(AdminWarning):
     code = "database_behind"
+    harm = Harm.UPLOADS
     words = (
         "The server is read-only because the nodes have changes that are missing from its database, made up to "
         "{newer_at:minute}."
@@ -154,6 +179,7 @@ class DatabaseBehind(AdminWarning):
 
 class TimelineAbandonedWarning(AdminWarning):
     code = "timeline_abandoned"
+    harm = Harm.FILES
     words = (
         "Some changes made up to {made_at:minute} are missing from the database and will be deleted from the nodes on "
         "{expires_at:minute}. Payments and revocations aren't affected."
@@ -166,6 +192,7 @@ class TimelineAbandonedWarning(AdminWarning):
 
 class TimelineUnreadable(AdminWarning):
     code = "timeline_abandoned.unreadable"
+    harm = Harm.FILES
     words = (
         "Some changes made up to {made_at:minute} are missing from the database and will be deleted from the nodes on "
         "{expires_at:minute}. The payments and revocations in these changes can't be read."
@@ -183,6 +210,7 @@ class TimelineUnreadable(AdminWarning):
 
 class ServerMoveInProgress(AdminWarning):
     code = "moving"
+    harm = Harm.UPLOADS
     words = "This server is read-only because the cluster is moving to another server."
     hint = (
         "Once the new server is accepting changes, shut this one down. To cancel the move, run: "
@@ -192,6 +220,7 @@ class ServerMoveInProgress(AdminWarning):
 
 class ServerReplaced(AdminWarning):
     code = "replaced"
+    harm = Harm.UPLOADS
     words = DriveReplaced.words
     hint = DriveReplaced.hint
     gravity = "critical"
@@ -212,6 +241,8 @@ class NodeDuplicated(AdminWarning):
 
 class NodeOfflineWarning(AdminWarning):
     code = "offline"
+    is_node_failure = True
+    doctor_check = "copies"
     words = "{node_id} is offline."
     gravity = "critical"
     extra_hint = (
@@ -225,6 +256,8 @@ class NodeOfflineWarning(AdminWarning):
 
 class NodeDiskFailed(RootCauseWarning, MachineWarning):
     code = "offline.disk"
+    is_node_failure = True
+    doctor_check = "copies"
     words = "The disk at {folder} ({node_id}) is missing or has failed."
     gravity = "critical"
     hint = "{remedy:replace_disk}"
@@ -233,6 +266,8 @@ class NodeDiskFailed(RootCauseWarning, MachineWarning):
 
 class NodeStopped(RootCauseWarning, MachineWarning):
     code = "offline.stopped"
+    is_node_failure = True
+    doctor_check = "copies"
     words = "{node_id} is offline, although its disk at {folder} is present."
     gravity = "critical"
     hint = "{remedy:restart_node}"
@@ -241,6 +276,8 @@ class NodeStopped(RootCauseWarning, MachineWarning):
 
 class NodeUnreachableWarning(AdminWarning):
     code = "unreachable"
+    is_node_failure = True
+    doctor_check = "copies"
     words = "{node_id} is sending heartbeats, but no gateway can read from it."
     gravity = "critical"
     hint = "Check its port, network connection and disk."
@@ -254,6 +291,8 @@ class NodeCutOff(AdminWarning):
 
 class NodeDistrustedWarning(AdminWarning):
     code = "distrusted"
+    is_node_failure = True
+    doctor_check = "copies"
     words = "{node_id} couldn't return chunks it should have stored, so its copies are no longer trusted."
     gravity = "critical"
     extra_hint = (
@@ -270,6 +309,7 @@ class NodeUnproven(AdminWarning):
 
 class NodeRejectingChunks(AdminWarning):
     code = "refusing"
+    doctor_check = "copies"
     words = "{node_id} isn't accepting new chunks[: {problem}]."
     extra_hint = "Check its disk, then run: {cloudgrpc:admin --nodes}"
     problem: NodeProblem | None
@@ -297,6 +337,7 @@ class TooManyStrayFiles(AdminWarning):
 
 class TooFewNodes(AdminWarning):
     code = "few_nodes"
+    doctor_check = "copies"
     words = "Not enough nodes: each chunk has only {copies} of the {promised} expected copies."
     hint = "Add a node, or accept fewer copies by setting [cluster] accepted_copies = {copies}."
     copies: int
@@ -305,6 +346,7 @@ class TooFewNodes(AdminWarning):
 
 class TooFewZones(AdminWarning):
     code = "few_zones"
+    doctor_check = "copies"
     words = (
         "Each chunk has {copies} copies, but there aren't enough machines or zones to keep them apart (only {zones})."
     )
@@ -315,6 +357,7 @@ class TooFewZones(AdminWarning):
 
 class CopiesInSameZone(AdminWarning):
     code = "together"
+    doctor_check = "copies"
     words = "{count} chunks have multiple copies on the same machine or in the same zone."
     singular_words = "{count} chunk has multiple copies on the same machine or in the same zone."
     counted_by = "count"
@@ -327,6 +370,7 @@ class CopiesInSameZone(AdminWarning):
 
 class CopiesMissingWarning(AdminWarning):
     code = "missing"
+    doctor_check = "copies"
     words = "{count} chunks don't have enough copies. Copies to create: {copies} ({size_bytes:size})."
     singular_words = "{count} chunk doesn't have enough copies. Copies to create: {copies} ({size_bytes:size})."
     counted_by = "count"
@@ -365,6 +409,8 @@ class RetentionWarning(AdminWarning):
 
 class RetentionLowerWaiting(RetentionWarning):
     code = "retention_lowered"
+    harm = Harm.FILES
+    doctor_check = "settings"
     words = (
         "{setting} was lowered from {value} to {lower}. This can delete data, so it won't apply until "
         "{applies_at:minute}."
@@ -379,6 +425,7 @@ class RetentionLowerWaiting(RetentionWarning):
 
 class RetentionDiffers(RetentionWarning):
     code = "retention_differs"
+    doctor_check = "settings"
     words = "The gateways have different values for {setting} ({values}). The value in effect is {value}."
     hint = "Give all gateways the same value, then restart them."
     values: str
@@ -408,19 +455,30 @@ class ServerDiskLow(MachineWarning):
 
 class ServerDiskFull(ServerDiskLow):
     code = "disk_low.full"
+    harm = Harm.UPLOADS
     words = "The server's own disk is full. Downloads still work, but uploads and new sign-ins will fail."
 
 
 class DatabaseFailing(AdminWarning):
     code = "database_fails"
+    harm = Harm.UPLOADS
     words = "The database isn't working, so no one can sign in or upload files."
     gravity = "critical"
     hint = "{error} To diagnose the problem, run: {cloudgrpc:doctor}"
     error: str
 
 
+class DatabaseLoginRejected(AdminWarning):
+    code = "database_login_rejected"
+    words = "PostgreSQL is rejecting new connections, so the server will stop working when its current ones close."
+    gravity = "critical"
+    hint = "{error}. To diagnose the problem, run: {cloudgrpc:doctor}"
+    error: str
+
+
 class DatabaseCorrupt(AdminWarning):
     code = "database_damaged"
+    harm = Harm.FILES
     words = "The database is damaged: {reason}."
     gravity = "critical"
     hint = "{remedy:restore_database}"
@@ -429,6 +487,7 @@ class DatabaseCorrupt(AdminWarning):
 
 class KeysDamaged(AdminWarning):
     code = "keys_damaged"
+    harm = Harm.FILES
     words = "{count} encryption keys are damaged, and no online node has a good copy."
     singular_words = "{count} encryption key is damaged, and no online node has a good copy."
     counted_by = "count"
@@ -576,6 +635,7 @@ class LocalHostnameChanged(MachineWarning):
 
 class ProxyDown(MachineWarning):
     code = "proxy_down"
+    harm = Harm.UPLOADS
     words = "No one can access the server because its proxy isn't running."
     gravity = "critical"
     hint = "{remedy:start_proxy}"
@@ -608,6 +668,7 @@ class ProxyCertificateExpiring(AdminWarning):
 
 class BackupFailedWarning(AdminWarning):
     code = "backup.failed"
+    harm = Harm.BACKUPS
     words = "The backup failed:"
     hint = "{error} To try again, run: {cloudgrpc:admin backups --now}"
     error: str
@@ -627,6 +688,7 @@ class BackupForged(AdminWarning):
 
 class BackupMissing(AdminWarning):
     code = "backup.missing"
+    harm = Harm.BACKUPS
     words = "There's no backup on the nodes."
     hint = "To create a backup, run: {cloudgrpc:admin backups --now}"
 
@@ -670,6 +732,8 @@ class RecoveryKitHeldBackWarning(MasterKeyWarning):
 
 class MasterKeyMissingWarning(MasterKeyWarning):
     code = "master_key_missing"
+    harm = Harm.FILES
+    doctor_check = "secrets"
     words = MasterKeyMissing.words
     hint = MasterKeyMissing.hint
     gravity = "critical"
@@ -677,6 +741,8 @@ class MasterKeyMissingWarning(MasterKeyWarning):
 
 class GatewayLacksKey(MasterKeyWarning):
     code = "gateway_lacks_key"
+    harm = Harm.FILES
+    doctor_check = "secrets"
     words = "The gateway at {gateway} can't read files, because it doesn't have master key {key_id}."
     hint = "Add the key on that gateway: {cloudgrpc:secrets add master --from PATH}"
     gravity = "critical"
@@ -689,6 +755,7 @@ class GatewayLacksKey(MasterKeyWarning):
 
 class MasterKeysDiffer(AdminWarning):
     code = "master_keys_differ"
+    doctor_check = "secrets"
     words = "Key rotation is paused because the gateways use different master keys ({gateways})."
     hint = "Add the new key on every gateway, then run this on each one: {cloudgrpc:secrets use master ID}"
     gateways: str
@@ -696,6 +763,7 @@ class MasterKeysDiffer(AdminWarning):
 
 class ExportOverdue(MachineWarning):
     code = "export_overdue"
+    harm = Harm.BACKUPS
     words = "The nightly export to {folder} hasn't succeeded since {since_at:day}."
     hint = "{remedy:fix_export}"
     folder: str

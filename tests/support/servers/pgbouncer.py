@@ -1,4 +1,4 @@
-"""Run a real PgBouncer in transaction mode in front of a test PostgreSQL server."""
+"""Run a real PgBouncer in front of a test PostgreSQL server."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ listen_port = {port}
 unix_socket_dir =
 auth_type = trust
 auth_file = {users}
-pool_mode = transaction
+pool_mode = {mode}
 default_pool_size = {sessions}
 server_round_robin = 1
 server_login_retry = 1
@@ -37,14 +37,14 @@ query_wait_timeout = 10
 
 
 @contextmanager
-def pooled(database: Database, folder: Path, sessions: int = 40) -> Iterator[Database]:
+def pooled(database: Database, folder: Path, sessions: int = 40, mode: str = "transaction") -> Iterator[Database]:
     """Yield the connection details for reaching the same database through PgBouncer."""
     program = installed("pgbouncer")
     port = free_port()
     settings, log = folder / f"pgbouncer-{port}.ini", folder / f"pgbouncer-{port}.log"
     users = folder / f"pgbouncer-{port}.users"
     users.write_text(f'"{database.user}" ""\n')
-    settings.write_text(SETTINGS.format(database=database, port=port, sessions=sessions, users=users))
+    settings.write_text(SETTINGS.format(database=database, port=port, sessions=sessions, users=users, mode=mode))
     user = ["-u", OS_USER] if os.geteuid() == 0 else []
     with log.open("wb") as output, subprocess.Popen([program, *user, settings], stderr=output) as process:
         try:

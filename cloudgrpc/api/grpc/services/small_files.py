@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.actions.transfers.small_uploads import SmallFile
 from cloudgrpc.api.grpc.services import serializers, upload_stream
 from cloudgrpc.errors import CloudError, InvalidField, UploadSizeWrong
+from cloudgrpc.meta.db_errors import hide_connection_details
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -56,8 +57,9 @@ def serialize_downloaded_file(file: File, content: bytes) -> pb.DownloadedFile:
 
 def serialize_upload_outcome(result: UploadResult | CloudError) -> pb.UploadOutcome:
     if isinstance(result, CloudError):
+        error = hide_connection_details(result)
         return pb.UploadOutcome(
-            error_code=result.code, status=result.status, message=rpc.short(str(result)), facts=rpc.encode_facts(result)
+            error_code=error.code, status=error.status, message=rpc.short(str(error)), facts=rpc.encode_facts(error)
         )
     return pb.UploadOutcome(
         file_id=result.file_id,

@@ -4197,6 +4197,7 @@ export interface Concerns {
   "retention_differs": { node_id: string; setting: string; value: string; values: string };
   "gateway_clock": { node_id: string; ahead_s: number; behind_s: number; offset: string };
   "database_fails": { node_id: string; error: string };
+  "database_login_rejected": { node_id: string; error: string };
   "database_damaged": { node_id: string; reason: string };
   "keys_damaged": { node_id: string; count: number };
   "database_exposed": { node_id: string; protection: string };
