@@ -16,7 +16,7 @@ from cloudgrpc import cli
 from cloudgrpc.config.settings import Sms
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.accounts.notification_texts import build_sms
-from cloudgrpc.core.accounts.notifications import DeviceUploadRejected
+from cloudgrpc.core.accounts.notifications import NOTIFICATION_TYPES, DeviceUploadRejected, PlanExpiring
 from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.errors import AlertNotSent, Exit
 from cloudgrpc.integrations.sms import SmsSender
@@ -157,11 +157,21 @@ def test_sms_is_not_sent_if_token_request_fails(httpserver, status, answer, reas
 
 
 @pytest.mark.parametrize("name", ["IMG_1[1]~2.jpg" * 9, "{^|\\}" * 30, "l`été à Yaoundé 🙂 " * 9])
-def test_notification_with_long_file_name_fills_one_sms_and_keeps_link(name):
-    notice = DeviceUploadRejected(used_bytes=1, quota_bytes=1, device="Android", name=name)
+def test_notification_with_long_plan_name_fills_one_sms_and_keeps_link(name):
+    notice = PlanExpiring(bytes=1, until_at=1, renewal_name=name)
     text = build_sms(notice, Locale("en"), "https://a.example", SiteSettings())
-    assert re.fullmatch(r"[ -_a-~àéèù]+ https://a\.example/storage", text)
+    assert re.fullmatch(r"[ -_a-~àéèù]+ https://a\.example/(storage|buy\?renew=1)", text)
     assert len(text) + len(re.findall(r"[\^{}\\\[~\]|]", text)) in {159, 160}
+
+
+def test_sms_leaves_out_file_and_device_names():
+    kinds = [kind for kind in NOTIFICATION_TYPES.values() if kind.is_costly and hasattr(kind, "device")]
+    assert DeviceUploadRejected in kinds
+    for kind in kinds:
+        notice = kind(used_bytes=1, quota_bytes=2, device="Pixel", name="clinic.pdf")
+        text = build_sms(notice, Locale("en"), "", SiteSettings())
+        assert re.search("1.B of 2.B used", text)
+        assert not re.search("Pixel|clinic", text)
 
 
 def test_doctor_sends_test_sms_and_shows_rejection_reason(httpserver, tmp_path, monkeypatch, capsys):

@@ -61,4 +61,4 @@ def build_sms(notification: Notification, locale: Locale, base_url: str, site: S
     if not sms_text.can_encode(locale.tr(notification.subject)):
         locale = Locale(ENGLISH, locale.zone)
     link = f" {base_url}{notification.page_for(site)}" if base_url else ""
-    return sms_text.fit(f"{locale.tr(notification.subject)}. {notification.line(locale)}", ending=link)
+    return sms_text.fit(f"{locale.tr(notification.subject)}. {notification.without_names().line(locale)}", ending=link)

@@ -75,6 +75,10 @@ class Notification(Entry):
     def line(self, locale: Locale) -> str:
         return _flatten_text(locale.words(self))
 
+    def without_names(self) -> "Notification":
+        """Return this notification without file or device names, for an SMS, which may reach someone else's phone."""
+        return self
+
     def format_summary(self, locale: Locale) -> str:
         """Return the line for the notification list in the web app and the sync apps."""
         return _flatten_text(locale.fill(self, self.summary)) if self.summary else self.line(locale)
@@ -225,19 +229,10 @@ class FilesReceived(Notification):
         return FilesReceived(path=self.folder, bytes=earlier.bytes + self.bytes, count=(earlier.count or 1) + 1)
 
 
-class MovedOutOfShare(Notification):
-    """A member moved the item at `path` out of a shared folder. If combined, `path` is the folder of `count` items."""
+class MemberChangeNotification(Notification):
+    """A member's change to the item at `path`. If combined, `path` is the folder of `count` items."""
 
-    code = "moved_out"
-    words = "{member}: [{count} items from ]{path}"
-    page = "/trash"
-    rank = EmailPriority.NEWS
     comes_in_bursts = True
-    subject = "Someone moved items out of your shared folder"
-    closing = (
-        "Other people can no longer open them there. If the items left your drive, you can restore them from your "
-        "trash. Otherwise, the folder's history shows where they went."
-    )
     member: str
     path: str
     # 0 for a single item.
@@ -248,9 +243,33 @@ class MovedOutOfShare(Notification):
         return self.path if self.count else self.path.rpartition("/")[0]
 
     def combine(self, earlier: Notification) -> Notification | None:
-        if not isinstance(earlier, MovedOutOfShare) or (earlier.member, earlier.folder) != (self.member, self.folder):
+        if not isinstance(earlier, type(self)) or (earlier.member, earlier.folder) != (self.member, self.folder):
             return None
-        return MovedOutOfShare(member=self.member, path=self.folder, count=(earlier.count or 1) + 1)
+        return type(self)(member=self.member, path=self.folder, count=(earlier.count or 1) + 1)
+
+
+class MovedOutOfShare(MemberChangeNotification):
+    code = "moved_out"
+    words = "{member}: [{count} items from ]{path}"
+    page = "/trash"
+    rank = EmailPriority.NEWS
+    subject = "Someone moved items out of your shared folder"
+    closing = (
+        "Other people can no longer open them there. If the items left your drive, you can restore them from your "
+        "trash. Otherwise, the folder's history shows where they went."
+    )
+
+
+class RestoredByEditor(MemberChangeNotification):
+    code = "restored_by_editor"
+    words = "{member}: [{count} items in ]{path}"
+    page = "/shared?by=me"
+    subject = "An editor restored something that more people can now open"
+    closing = (
+        "A deleted item or a previous version is back. Either it has a link that works again, or it was removed before "
+        "some of the people or links had access. If they shouldn't see it, move it out of the shared folder and check "
+        "its links."
+    )
 
 
 class LinksPaused(Notification):
@@ -367,6 +386,14 @@ class StorageNearlyFull(Notification):
     past_bytes: int = 0
     device: str = ""
     name: str = ""
+
+    def without_names(self) -> Notification:
+        return type(self)(
+            used_bytes=self.used_bytes,
+            quota_bytes=self.quota_bytes,
+            needed_bytes=self.needed_bytes,
+            past_bytes=self.past_bytes,
+        )
 
 
 class StorageNearlyFullFreeable(StorageNearlyFull):
@@ -639,6 +666,14 @@ class PaidStorageReduced(Notification):
     closing = "None of your files were deleted. If you think this is a mistake, contact the admin."
     quota_bytes: int
     paid_bytes: int
+
+
+class SmsTurnedOff(Notification):
+    code = "sms_turned_off"
+    words = "Your latest payment came from a different phone number."
+    page = "/notices"
+    subject = "SMS warnings were turned off"
+    closing = "If that number is yours, open your notifications in the web app and turn SMS back on."
 
 
 class OrderPlaced(Notification):

@@ -20,12 +20,12 @@ from cloudgrpc.core.payments.paid_storage import QuotaParts
 from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
 from cloudgrpc.core.payments.reasons import PaymentUsedTwice
 from cloudgrpc.errors import BackupUnreadable
-from cloudgrpc.meta.accounts import accounts, overcommit
+from cloudgrpc.meta.accounts import accounts, overcommit, sms
 from cloudgrpc.meta.accounts.models import Account, SiteSetting
 from cloudgrpc.meta.backups import journal, restoring
 from cloudgrpc.meta.db import disable_timeouts, now, rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.payments import paid_storage, payment_numbers, plans, receipt_numbers
+from cloudgrpc.meta.payments import paid_storage, paying_number, payment_numbers, plans, receipt_numbers
 from cloudgrpc.meta.payments.models import (
     IncomingReversal,
     IncomingTransaction,
@@ -213,11 +213,13 @@ def _store_payment(theirs: Row, ours: Row | None, account_id: str) -> None:
         ).execute()
 
     # The file contains complete rows, so take the column names from it.
+    former_phone = sms.get_paid_phone(account_id)
     columns: Columns = {getattr(Payment, name): value for name, value in row.items()}
     if ours:
         Payment.update(columns).where(Payment.payment_id == row["payment_id"]).execute()
     else:
         Payment.insert(columns).execute()
+    paying_number.turn_off_sms_if_changed(account_id, former_phone)
 
 
 def _store_grant(theirs: Row, account_id: str) -> None:

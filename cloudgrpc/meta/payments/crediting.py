@@ -10,10 +10,10 @@ from cloudgrpc.core.accounts.notifications import GiftReceipt, PaymentReceipt
 from cloudgrpc.core.payments import payment_states as states
 from cloudgrpc.core.payments.offers import REAL_MODES
 from cloudgrpc.core.payments.payment_states import PaymentState
-from cloudgrpc.meta.accounts import notifications, overcommit
+from cloudgrpc.meta.accounts import notifications, overcommit, sms
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now
-from cloudgrpc.meta.payments import paid_storage, plans, receipt_numbers
+from cloudgrpc.meta.payments import paid_storage, paying_number, plans, receipt_numbers
 from cloudgrpc.meta.payments.models import Countdown, Payment, Plan, RejectedSale, StorageGrant
 from cloudgrpc.meta.payments.payment_changes import change
 
@@ -29,6 +29,7 @@ def complete(payment_id: str, account_id: str) -> bool:
     overcommit.lock_quotas()
     # Lock the account so that it can't be removed between the payment update and the quota update.
     account = paid_storage.lock_account(account_id)
+    former_phone = sms.get_paid_phone(account_id)
     if account is None or not change(
         payment_id,
         Payment.state.in_(states.CREDITABLE),
@@ -43,6 +44,7 @@ def complete(payment_id: str, account_id: str) -> bool:
     ):
         return False
     payment = Payment.get_by_id(payment_id)
+    paying_number.turn_off_sms_if_changed(account_id, former_phone)
     RejectedSale.delete().where(RejectedSale.account == account_id).execute()
     if not payment.is_gift:
         _grant_storage(payment, account)
