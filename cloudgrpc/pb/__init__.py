@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 116122b49585393b2133385b3f80859a2af83ba84262f8a6f463a75cc9920b27
+# sha256 of the proto: 466327f00720f0ee856c178bcde5130c2dc5e0977b58b8ff535e80747a7d6152

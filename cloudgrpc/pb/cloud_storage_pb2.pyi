@@ -6027,7 +6027,7 @@ class VersionEntry(_message.Message):
     """true if kept beyond the version limit while there's free storage; doesn't count towards the quota"""
     is_unpublished: _builtins.bool
     """True if this version has never been visible through one of the file's links or shares, but would be if restored.
-    Only returned to the owner.
+    Only returned to the owner and to editors.
     """
     change_token: _builtins.str
     """for if_match in DeleteVersion"""
@@ -7836,11 +7836,16 @@ class PreviewAccessChangeRequest(_message.Message):
     ACTION_FIELD_NUMBER: _builtins.int
     FILE_IDS_FIELD_NUMBER: _builtins.int
     TARGET_FOLDER_ID_FIELD_NUMBER: _builtins.int
+    SINCE_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     action: _builtins.str
     """"move", "copy" or "restore" """
     target_folder_id: _builtins.str
-    """for a move or copy; "" for the root folder"""
+    """For a move or copy, "" is the root folder. For a restore, it's the folder chosen for items that the caller deleted
+    from someone else's drive, or "" for their original folders.
+    """
+    since: _builtins.str
+    """for a restore, only count items deleted at or after this RFC 3339 time"""
     @_builtins.property
     def file_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """up to 5,000; for a restore, none means the whole trash"""
@@ -7852,10 +7857,11 @@ class PreviewAccessChangeRequest(_message.Message):
         action: _builtins.str = ...,
         file_ids: _abc.Iterable[_builtins.str] | None = ...,
         target_folder_id: _builtins.str = ...,
+        since: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["action", b"action", "file_ids", b"file_ids", "session_token", b"session_token", "target_folder_id", b"target_folder_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["action", b"action", "file_ids", b"file_ids", "session_token", b"session_token", "since", b"since", "target_folder_id", b"target_folder_id"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -202,6 +202,14 @@ def test_sessions_command_lists_and_ends_sessions(person: ShellUser) -> None:
     assert person.store.known(person.cluster.address) is None
 
 
+def test_signing_out_other_sessions_lists_remaining_sync_apps(person: ShellUser, alice: GrpcUser) -> None:
+    alice.add_key("old laptop", for_device=True)
+    alice.add_key("nightly")
+    terminal = person.terminal("sessions", "end", "--others")
+    terminal.expect(r"still connected and can open your files:\s+old laptop\s+To disconnect one")
+    assert terminal.wait_for_exit() == Exit.OK
+
+
 @pytest.mark.parametrize("words", [["end"], ["end", "abc", "--others"]])
 def test_sessions_command_with_invalid_arguments_ends_no_session(
     person: ShellUser, alice: GrpcUser, words: list[str]

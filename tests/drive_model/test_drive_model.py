@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from drive_model.runner import ModelTestRunner, choose_focus, list_topic_names
-from drive_model.steps import backup_keys, folder_transfers
+from drive_model.steps import backup_keys, folder_transfers, trash
 from support.processes.program import ROOT
 
 SOAK_STEPS = 100_000
@@ -43,6 +43,8 @@ def test_invariants_hold_for_history(tmp_path: Path, topic: str) -> None:
     runner = make_runner(tmp_path)
     if topic == "backup_keys":
         runner.required_steps = list(backup_keys.REQUIRED_STEPS)
+    if topic == "trash":
+        runner.required_steps = list(trash.REQUIRED_STEPS)
     runner.run(seed, step_count=1)
     assert set(REQUIRED_STEPS.get(topic, ())) <= set(runner.taken)
 

@@ -72,7 +72,9 @@ def test_share_is_listed_for_owner_and_recipient(database: Meta, alice: Caller, 
     (seen,), (own,) = received_shares(database, bob), owned_shares(database, alice)
     fields = share_id, inner, "a.txt", False, 15, alice.email, terms, seen.created_at, "a.txt"
     assert seen == IncomingShare(*fields, is_waiting=True)
-    assert own == OutgoingShare(share_id, inner, "/letters/a.txt", False, bob.email, terms, seen.created_at)
+    assert own == OutgoingShare(
+        share_id, inner, "/letters/a.txt", False, bob.email, terms, seen.created_at, current_email=bob.email
+    )
     assert database.read(sharing.find_received, bob, share_id) == seen
     assert (received_shares(database, alice), owned_shares(database, bob)) == ([], [])
     assert last_event(database) == ("share.made", alice.account_id, "")

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.errors import Exit
+from support.clients.file_transfers import new_user
 from support.clients.shell_user import ShellUser
 from support.clusters.settings import IDLE
 
@@ -323,6 +324,31 @@ def test_mv_and_cp_ask_at_prompt_before_changing_who_has_access(alice: ShellUser
     single.expect_exact("Gains access: cleo@example.org")
     single.expect_exact("Copied /office/salary")
     assert single.wait_for_exit() == Exit.OK
+
+
+def test_restore_asks_editor_at_terminal_before_publishing(alice: ShellUser, alice_api: GrpcUser) -> None:
+    owner = new_user(alice_api.cluster)
+    folder_id = owner.mkdir("office")
+    owner.share(folder_id, alice_api.email, "write")
+    alice_api.answer(owner.email)
+    for name in ("pay", "plan"):
+        alice_api.delete(owner.upload(name, b"x", folder=folder_id).file_id)
+    owner.share(folder_id, "cleo@example.org")
+    prompt = alice.terminal()
+    for command, answer, outcome in (
+        ("restore --since 1h", "n", "Nothing was changed."),
+        ("restore pay", "y", "Restored"),
+    ):
+        prompt.give(command)
+        prompt.expect_exact("Gains access: 1 other person")
+        prompt.expect_exact("Change who has access?")
+        prompt.sendline(answer)
+        prompt.expect_exact(outcome)
+    assert owner.names(folder_id) == ["pay"]
+    prompt.give("exit")
+    assert prompt.wait_for_exit() == Exit.OK
+    alice.shell("restore", "plan")
+    assert owner.names(folder_id) == ["pay", "plan"]
 
 
 def test_rm_at_prompt_shows_restore_command(alice: ShellUser, alice_api: GrpcUser) -> None:

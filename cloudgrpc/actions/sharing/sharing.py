@@ -151,12 +151,13 @@ class ShareManager:
         return await self._db.read(access_reports.report, principal, entry_ids)
 
     async def preview_access_change(
-        self, principal: Principal, action: str, entry_ids: Sequence[str], folder_id: str
+        self, principal: Principal, action: str, entry_ids: Sequence[str], folder_id: str, since: str = ""
     ) -> AccessChange:
         """Return who would gain or lose access through an action. Raises: InvalidField, Missing."""
         _check_entry_count(entry_ids)
         if action == "restore":
-            return await self._db.read(access_reports.preview_restore, principal, entry_ids)
+            since_at = units.parse_timestamp_us(since, "since") if since else 0
+            return await self._db.read(access_reports.preview_restore, principal, entry_ids, folder_id, since_at)
         if action not in {"move", "copy"}:
             raise InvalidField(field="action", reason="must be move, copy or restore")
         is_move = action == "move"
@@ -197,7 +198,10 @@ class ShareManager:
         if bar_rejoining:
             # This comes first, because a request can only be repeated while there's a share left to remove.
             folder_ids = {entry_id, *(share.entry_id for share in plan.removed)} if entry_id else None
-            await self._db.run(invitation_limits.add, principal.account_id, folder_ids, email, InvitationLimit.REMOVED)
+            for address in sorted({share.current_email for share in plan.removed}):
+                await self._db.run(
+                    invitation_limits.add, principal.account_id, folder_ids, address, InvitationLimit.REMOVED
+                )
         await self._remove(principal, plan, entry_id)
         return plan
 

@@ -50,6 +50,8 @@ class Grant:
     label: str = ""
     # "" for a selection, which has no name.
     album_name: str = ""
+    # The address to show for a share's recipient. It's a former one if they changed it before accepting.
+    shown_email: str = ""
 
     @property
     def reader_key(self) -> tuple[str, str]:

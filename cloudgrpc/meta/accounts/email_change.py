@@ -19,7 +19,7 @@ from cloudgrpc.meta.backups import revocations
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import authors
-from cloudgrpc.meta.sharing import contacts, share_names, share_tombstones
+from cloudgrpc.meta.sharing import contacts, share_names, share_tombstones, typed_addresses
 from cloudgrpc.meta.sharing.models import Share
 
 if TYPE_CHECKING:
@@ -100,6 +100,7 @@ def _move_shares(account: Account, email: str) -> None:
             Share.delete().where(
                 Share.share_id == min(new_address_share, current_share, key=_share_priority).share_id
             ).execute()
+    typed_addresses.remember_for_shares(account.email)
     Share.update(email=email).where(Share.email == account.email).execute()
 
 

@@ -288,12 +288,13 @@ def _apply_to_block_list(account_id: str, records: JournalRecords, *, may_unbloc
     if account is None or later is None or not later["root_id"]:
         return False
     contact_rows = [row for row in records.rows[Contact].values() if row["email"] == later["email"]]
-    later_emails = {row["other_email"] for row in contact_rows if row["consent"] == BLOCKED}
-    restored_emails = set(contacts.list_blocked(account.email))
+    typed_emails = {row["other_email"]: row.get("typed_email") for row in contact_rows if row["consent"] == BLOCKED}
+    later_emails = set(typed_emails)
+    restored_emails = set(contacts.map_blocked(account.email))
     if not may_unblock:
         later_emails |= restored_emails
     for email in later_emails - restored_emails:
-        contacts.set_consent(account.email, email, BLOCKED)
+        contacts.set_consent(account.email, email, BLOCKED, typed_email=typed_emails[email])
     for email in restored_emails - later_emails:
         contacts.set_consent(account.email, email, WAITING)
     return later_emails != restored_emails

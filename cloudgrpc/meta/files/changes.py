@@ -293,8 +293,8 @@ def record(
     A member sees `seen_path` and `seen_source` in place of the event's `path` and `source` fields, because only the
     owner may see the folders above the shared entry.
 
-    `change` is what appears in the history of the entry's ancestor folders. For the owner's own changes, `by` overrides
-    the author named in the event.
+    `change` is what appears in the history of the entry's ancestor folders. `by` overrides the author named in the
+    event.
     """
     if change and principal.key:
         change = change.without_temporary_files()
@@ -304,9 +304,8 @@ def record(
         )
     else:
         seen = {"path": seen_path} | ({"source": seen_source} if seen_source else {})
-        events.record(
-            event, account_id=owner_id, actor_id=principal.account_id, change=change, by=principal.email, seen=seen
-        )
+        author = by or principal.email
+        events.record(event, account_id=owner_id, actor_id=principal.account_id, change=change, by=author, seen=seen)
 
 
 def _check_path_limits(moved: AccessibleEntry, target: AccessibleEntry, name: str, limits: DriveLimits) -> None:

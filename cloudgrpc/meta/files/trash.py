@@ -48,7 +48,7 @@ from cloudgrpc.meta.files import (
 from cloudgrpc.meta.files.entry_updates import RestoreEntry
 from cloudgrpc.meta.files.models import DisplacedEntry, Entry, Version
 from cloudgrpc.meta.prepared import fetch_records
-from cloudgrpc.meta.sharing import shared_trash
+from cloudgrpc.meta.sharing import editor_restores, shared_trash
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -220,8 +220,8 @@ def restore(
 
     The entry's unexpired shares start working again. Share members can restore what they deleted themselves. If the
     original folder has been given a link or share since the deletion, the entry only returns there if the owner
-    specifies that folder. The entry is also removed from albums that have been given a link since then. For
-    `extra_updates`, see `changes.move`.
+    specifies that folder, or if a member restores it, in which case the owner is notified. The entry is also removed
+    from albums that have been given a link since then. For `extra_updates`, see `changes.move`.
 
     Raises: NotInTrash, PlaceGone, PlacePublished, Missing (the target folder), OtherDrive, ReadOnlyShare, NameTaken,
     TooDeep, PathTooLong.
@@ -253,6 +253,8 @@ def restore(
         path,
         change=FolderHistoryChange("restored", folder.path_entries_to(entry_id, name)),
     )
+    if not folder.is_own:
+        editor_restores.notify_if_published(principal, entry_id, original_folder_id, trashed_at)
 
     # Apps restore entries in any order. If an entry couldn't return to its folder, record that, so it can be moved
     # there if the folder is restored soon afterwards.
@@ -475,8 +477,7 @@ def _get_original_folder(principal: Principal, folder_id: str, name: str, trashe
     except Missing as error:
         raise PlaceGone(name=name) from error
 
-    # Only check this for the owner. A share member has no private folder in this drive, and could upload the same file
-    # to the folder anyway.
+    # Only check this for the owner. A share member has no private folder in this drive. See `editor_restores`.
     if folder.is_own and audiences.is_any_newer(audiences.find_for_entries(folder.path_ids), folder_id, trashed_at):
         raise PlacePublished(name=name)
     return folder
@@ -498,10 +499,12 @@ def _move_followers(principal: Principal, folder_id: str, limits: DriveLimits) -
 
 def _move_back(principal: Principal, displaced: DisplacedEntry, limits: DriveLimits) -> None:
     """Move a displaced entry back into its newly restored folder. If the move is rejected, leave it alone."""
-    # Both calls raise before they change anything.
+    # These calls raise before they change anything.
     with suppress(CloudError):
-        _get_original_folder(principal, displaced.folder_id, displaced.name, displaced.trashed_at)
+        folder = _get_original_folder(principal, displaced.folder_id, displaced.name, displaced.trashed_at)
         changes.move(principal, displaced.entry_id, changes.MoveTarget(displaced.folder_id, displaced.name), limits)
+        if not folder.is_own:
+            editor_restores.notify_if_published(principal, displaced.entry_id, folder.entry_id, displaced.trashed_at)
 
 
 def _choose_name(entry: Entry, folder: AccessibleEntry, target: RestoreTarget) -> str:

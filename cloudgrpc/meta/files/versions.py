@@ -37,7 +37,7 @@ from cloudgrpc.meta.files.entry_updates import RewindVersion, SetVersion, Versio
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.new_versions import EntryClone, add_copies
 from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.sharing import shared_versions
+from cloudgrpc.meta.sharing import editor_restores, shared_versions
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -59,7 +59,7 @@ class ListedVersion:
     is_newest: bool
     attributes: FileAttributes = NO_ATTRIBUTES
     is_extra: bool = False
-    # Whether restoring this version would reveal it to a link or share that has never shown it. Only set for the owner.
+    # Whether restoring this version would reveal it to a link or share that has never shown it. Not set for viewers.
     is_unpublished: bool = False
     change_token: str = ""
     # The author's name, unless the author is the caller.
@@ -96,8 +96,8 @@ def list_page(
     If `before` isn't None, only versions with lower numbers are returned. The second return value is the `before` for
     the next page, or None at the end.
 
-    A share member doesn't see versions that were replaced before the file was shared with them. For the owner,
-    `is_unpublished` marks the versions that a link or share would show for the first time if they were restored.
+    A share member doesn't see versions that were replaced before the file was shared with them. For the owner and
+    editors, `is_unpublished` marks the versions that a link or share would show for the first time if restored.
 
     Raises: Missing.
     """
@@ -108,7 +108,7 @@ def list_page(
     if before is not None:
         query = query.where(Version.number < before)
     versions = list(query.order_by(Version.number.desc()).limit(limit + 1))
-    unpublished = _find_unpublished_numbers(file) if file.is_own else set()
+    unpublished = _find_unpublished_numbers(file) if file.is_own or file.permission == "write" else set()
     names = authors.get_names(
         {authors.get_visible_email(version.made_by, principal) for version in versions} - {principal.email}
     )
@@ -136,7 +136,7 @@ def restore(principal: Principal, file_id: str, number: int, expected_version: i
     """Add a new version with the content of a previous version, and return the new version's number.
 
     If the newest version already has that content, return its number without changing anything. This lets a client
-    safely retry after a lost response.
+    safely retry after a lost response. The owner is notified if an editor restores an unpublished version.
 
     Raises: Missing, VersionUnknown, ReadOnlyShare, VersionMoved, QuotaExceeded.
     """
@@ -152,6 +152,8 @@ def restore(principal: Principal, file_id: str, number: int, expected_version: i
     freed = get_bytes_freed_by_next(file.owner_id, file.entry_id, principal, keep)
     quota.add_items(file.owner_id, item_limits.NEW_VERSION, replaces_version=freed > 0, actor_id=principal.account_id)
     is_overdrawn = quota.charge(principal, file.owner_id, file.name, version.size_bytes, freed, file_id=file.entry_id)
+    if not file.is_own and number in _find_unpublished_numbers(file):
+        editor_restores.notify_owner(principal, file)
     new_number = add(principal, file.owner_id, file.entry_id, version.version_id, version.wrapped_key)
     restored = kinds.VersionRestored(path=file.owner_path, file_id=file.entry_id, restored=number, version=new_number)
     record(restored, principal, file.owner_id, file.seen_path, change=FolderHistoryChange("changed", file.path_entries))
@@ -406,17 +408,19 @@ def _find_unpublished_numbers(file: AccessibleEntry) -> set[int]:
     """Return the numbers of the versions that were replaced before one of the file's audiences had access.
 
     An audience is the set of people who have access through one share or link. Restoring such a version would reveal it
-    to them for the first time, so it's flagged in the owner's version list.
+    to them for the first time, so it's flagged in the version list.
     """
     file_audiences = audiences.find_for_entries(file.path_ids)
     if not file_audiences:
         return set()
     query = Version.select(Version.number, Version.created_at).where(Version.entry == file.entry_id)
-    return {
-        number
-        for (number, _), (_, replaced_at) in pairwise(rows(query.order_by(Version.number)))
-        if audiences.is_any_newer(file_audiences, file.entry_id, replaced_at)
-    }
+    unpublished = set()
+    for (number, created_at), (next_number, next_at) in pairwise(rows(query.order_by(Version.number))):
+        # If the version that replaced this one has been deleted, that could have happened at any time in between.
+        moments = [next_at] if next_number == number + 1 else [created_at, next_at]
+        if any(audiences.is_any_newer(file_audiences, file.entry_id, moment) for moment in moments):
+            unpublished.add(number)
+    return unpublished
 
 
 def _has_same_content(version: Version, other: Version, owner_key: str, principal: Principal) -> bool:

@@ -14,13 +14,14 @@ from peewee import ModelSelect, fn
 
 from cloudgrpc.core.sharing.audience import PEOPLE, Grant, GrantKind, ReaderCounts, count_readers, subtract
 from cloudgrpc.meta import prepared
+from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.files import authors, trash, tree
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.kept_items import IS_KEPT
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.links import albums
 from cloudgrpc.meta.links.models import AlbumMember
-from cloudgrpc.meta.sharing import readers
+from cloudgrpc.meta.sharing import readers, shared_trash
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -143,16 +144,29 @@ def preview_placing(principal: Principal, entry_ids: Sequence[str], folder_id: s
     )
 
 
-def preview_restore(principal: Principal, entry_ids: Sequence[str]) -> AccessChange:
-    """Return who would get access again if the user restored these entries, or with none, their whole trash.
+def preview_restore(
+    principal: Principal, entry_ids: Sequence[str], folder_id: str = "", since_at: int = 0
+) -> AccessChange:
+    """Return who would get access if the user restored these entries, or with none, all that they can restore.
 
-    Entries in someone else's trash are ignored, because the Trash page says whose folder they return to.
+    Only entries deleted at or after `since_at` count. `folder_id` is where entries in someone else's trash would go, or
+    "" for their original folders.
+
+    Raises: AccessKeyConfined, Missing.
     """
     trash.check_unconfined(principal)
-    if entry_ids:
-        trashed = _list_trashed_among([tree.replace_nul(entry_id) for entry_id in entry_ids], principal.account_id)
-    else:
-        trashed = _list_all_trashed(principal.account_id)
+    entry_ids = [tree.replace_nul(entry_id) for entry_id in entry_ids]
+    gained = [
+        *_list_gained_as_owner(principal, entry_ids, since_at),
+        *_list_gained_as_editor(principal, entry_ids, folder_id, since_at),
+    ]
+    return AccessChange(_describe(principal, gained), _describe(principal, []))
+
+
+def _list_gained_as_owner(principal: Principal, entry_ids: Sequence[str], since_at: int) -> list[Grant]:
+    owner_id = principal.account_id
+    candidates = _list_trashed_among(entry_ids, owner_id) if entry_ids else _list_all_trashed(owner_id)
+    trashed = [(entry_id, folder_id, at) for entry_id, folder_id, at in candidates if at >= since_at]
     entry_readers = readers.find(principal.account_id, [(entry_id,) for entry_id, _, _ in trashed], with_inside=True)
     # The latest deletion from a folder is the likeliest to be allowed back into it.
     deleted_at = {folder_id: at for _, folder_id, at in sorted(trashed, key=lambda row: row[2]) if folder_id}
@@ -160,8 +174,31 @@ def preview_restore(principal: Principal, entry_ids: Sequence[str]) -> AccessCha
     shared_ids = {grant.entry_id for grant in readers.find(principal.account_id, paths).grants}
     shared_paths = [path for path in paths if not shared_ids.isdisjoint(path)]
     returning = [path for path in shared_paths if trash.can_return(principal, path[-1], deleted_at[path[-1]])]
-    gained = [*readers.find(principal.account_id, returning).grants, *entry_readers.grants, *entry_readers.inside]
-    return AccessChange(_describe(principal, gained), _describe(principal, []))
+    return [*readers.find(principal.account_id, returning).grants, *entry_readers.grants, *entry_readers.inside]
+
+
+def _list_gained_as_editor(
+    principal: Principal, entry_ids: Sequence[str], target_id: str, since_at: int
+) -> list[Grant]:
+    """Return the grants that would cover what the user deleted from other drives, whose owners can already see it."""
+    query = Entry.select(Entry.entry_id, Entry.trashed_from_id)
+    query = query.where(shared_trash.deleted_by(principal), Entry.trashed_at >= since_at)
+    if entry_ids:
+        query = query.where(Entry.entry_id.in_(entry_ids))
+    ids_by_folder = defaultdict(list)
+    for entry_id, folder_id in rows(query):
+        ids_by_folder[folder_id or ""].append(entry_id)
+
+    paths_by_owner = defaultdict[str, list[tuple[str, ...]]](list)
+    for folder_id, deleted_ids in ids_by_folder.items():
+        if origin := shared_trash.find_origin(principal, folder_id):
+            folder = tree.resolve_folder(principal, target_id) if target_id else origin.nearest
+            paths_by_owner[origin.nearest.owner_id] += [(*folder.path_ids, entry_id) for entry_id in deleted_ids]
+    gained: list[Grant] = []
+    for owner_id, paths in paths_by_owner.items():
+        entry_readers = readers.find(owner_id, paths, with_inside=True)
+        gained += [*entry_readers.grants, *entry_readers.inside]
+    return gained
 
 
 def _resolve_by_drive(principal: Principal, entry_ids: Sequence[str]) -> list[list[_Subject]]:
@@ -223,9 +260,7 @@ def _without_user(principal: Principal, grants: Iterable[Grant]) -> list[Grant]:
 def _describe(principal: Principal, grants: Iterable[Grant], limit: int = MAX_EXAMPLES) -> Audience:
     others = _without_user(principal, grants)
     visible = [grant for grant in others if grant.owner_id == principal.account_id or grant.kind is GrantKind.OWNER]
-    listed = sorted(visible, key=lambda grant: (list(GrantKind).index(grant.kind), grant.reader, grant.entry_id))[
-        :limit
-    ]
+    listed = sorted(visible, key=_get_sort_key)[:limit]
     entries = _list_entry_names(sorted({grant.entry_id for grant in listed}))
     entry_names = {entry_id: name for entry_id, name, _ in entries}
     folder_ids = {entry_id for entry_id, _, kind in entries if kind == "folder"}
@@ -238,12 +273,16 @@ def _describe(principal: Principal, grants: Iterable[Grant], limit: int = MAX_EX
             NamedGrant(
                 grant,
                 entry_names.get(grant.entry_id, ""),
-                full_names.get(grant.reader, ""),
+                "" if grant.kind is GrantKind.INVITED else full_names.get(grant.reader, ""),
                 is_folder=grant.entry_id in folder_ids,
             )
             for grant in listed
         ],
     )
+
+
+def _get_sort_key(grant: Grant) -> tuple[int, str, str]:
+    return list(GrantKind).index(grant.kind), grant.shown_email or grant.reader, grant.entry_id
 
 
 def _select_deleted(owner_id: str) -> ModelSelect[Entry]:

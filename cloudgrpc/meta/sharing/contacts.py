@@ -13,7 +13,7 @@ from cloudgrpc.core.sharing.consent import ACCEPTED, BLOCKED, WAITING
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.sharing import share_tombstones
+from cloudgrpc.meta.sharing import share_tombstones, typed_addresses
 from cloudgrpc.meta.sharing.models import Contact, Share
 
 if TYPE_CHECKING:
@@ -26,9 +26,22 @@ def get_consent(email: str, owner_email: str) -> str:
 
 
 def list_blocked(email: str) -> list[str]:
-    """Return the addresses that a person has blocked, in alphabetical order."""
-    query = Contact.select(Contact.other_email).where(Contact.email == email, Contact.consent == BLOCKED)
-    return sorted(address for (address,) in rows(query))
+    """Return the addresses that a person has blocked, as they typed them, in alphabetical order."""
+    return sorted(set(map_blocked(email).values()))
+
+
+def map_blocked(email: str) -> dict[str, str]:
+    """Map the current address of everyone that a person has blocked to the address that the person typed."""
+    query = Contact.select(Contact.other_email, typed_addresses.select_blocked_address())
+    return dict(rows(query.where(Contact.email == email, Contact.consent == BLOCKED)))
+
+
+def unblock(email: str, owner_email: str) -> bool:
+    """Remove the blocks that have this typed or current address, and return whether there were any."""
+    blocked = [current for current, typed in map_blocked(email).items() if owner_email in {current, typed}]
+    for current in blocked:
+        set_consent(email, current, WAITING)
+    return bool(blocked)
 
 
 def shares_from(email: str, owner_email: str) -> Expression:
@@ -37,14 +50,15 @@ def shares_from(email: str, owner_email: str) -> Expression:
     return (Share.email == email) & Share.account.in_(owner)
 
 
-def set_consent(email: str, owner_email: str, answer: str) -> None:
+def set_consent(email: str, owner_email: str, answer: str, *, typed_email: str | None = None) -> None:
     """Save the recipient's response for an owner's future shares, and apply it to unaccepted ones.
 
-    Passing WAITING deletes the contact.
+    Passing WAITING deletes the contact. `typed_email` is the owner's former address, if a block was made with it.
     """
     Contact.delete().where(_is_contact(email, owner_email)).execute()
     if answer != WAITING:
-        Contact.insert(email=email, other_email=owner_email, consent=answer).on_conflict_ignore().execute()
+        contact = Contact.insert(email=email, other_email=owner_email, consent=answer, typed_email=typed_email)
+        contact.on_conflict_ignore().execute()
 
     not_accepted = shares_from(email, owner_email) & (Share.consent != ACCEPTED)
     # Accepted shares reach the recipient's sync apps, so each one needs a tombstone when it ends.
@@ -64,16 +78,16 @@ def change_email(old_email: str, new_email: str) -> None:
     Contact.update(email=new_email).where(Contact.email == old_email).execute()
 
     # Other people's responses move too, but an existing block on the new address stays in place.
-    responses_to_account = Contact.select(Contact.email, Contact.consent).where(Contact.other_email == old_email)
-    for recipient_email, response in rows(responses_to_account):
+    responses_to_account = Contact.select(Contact.email, Contact.consent, typed_addresses.select_blocked_address())
+    for recipient_email, response, typed_email in rows(responses_to_account.where(Contact.other_email == old_email)):
         if get_consent(recipient_email, new_email) != BLOCKED:
-            set_consent(recipient_email, new_email, response)
+            set_consent(recipient_email, new_email, response, typed_email=typed_email if response == BLOCKED else None)
     Contact.delete().where(Contact.other_email == old_email).execute()
 
     # The new address may have pending shares, so apply the account's responses to them.
-    own_responses = Contact.select(Contact.other_email, Contact.consent).where(Contact.email == new_email)
-    for owner_email, response in rows(own_responses):
-        set_consent(new_email, owner_email, response)
+    own_responses = Contact.select(Contact.other_email, Contact.consent, Contact.typed_email)
+    for owner_email, response, typed_email in rows(own_responses.where(Contact.email == new_email)):
+        set_consent(new_email, owner_email, response, typed_email=typed_email)
 
 
 def delete_for_account(email: str) -> None:

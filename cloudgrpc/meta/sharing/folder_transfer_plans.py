@@ -105,7 +105,7 @@ def make_plan(proposal: ProposedTransfer) -> FolderTransferPlan:
     if len(shares) + len(links) > MAX_GRANTS:
         raise TooManyGrantsToTransfer(name=folder.name, most=MAX_GRANTS)
 
-    blocked_emails = set(contacts.list_blocked(proposal.recipient.email))
+    blocked_emails = contacts.map_blocked(proposal.recipient.email)
     for share in shares:
         if share.email == proposal.recipient.email:
             plan.recipient_shares.append(share)

@@ -18,7 +18,14 @@ from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import authors, folder_copies, tree
 from cloudgrpc.meta.links.links import get_state
-from cloudgrpc.meta.sharing import folder_offers, folder_transfer_plans, folder_transfers, readers
+from cloudgrpc.meta.sharing import (
+    contacts,
+    folder_offers,
+    folder_transfer_plans,
+    folder_transfers,
+    readers,
+    typed_addresses,
+)
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
@@ -131,6 +138,10 @@ def _list_ended(plan: FolderTransferPlan, *, is_recipient: bool) -> list[Preview
     if not is_recipient:
         return ended
     blocked = [_describe_share(plan, share) for share in plan.blocked_shares]
+    typed_emails = contacts.map_blocked(plan.proposal.recipient.email)
+    blocked = [
+        replace(item, grant=replace(item.grant, shown_email=typed_emails[item.grant.reader])) for item in blocked
+    ]
     return [
         *(replace(item, grant=replace(item.grant, state="blocked")) for item in blocked),
         *map(_remove_private_names, ended),
@@ -151,6 +162,7 @@ def _describe_share(plan: FolderTransferPlan, share: Share) -> PreviewedGrant:
         share.email,
         can_write=share.permission == "write",
         state="suspended" if share.is_suspended else "active",
+        shown_email=typed_addresses.get_share_address(share),
     )
     return PreviewedGrant(grant, share.entry.name, plan.paths[share.entry_id], share.until_at)
 

@@ -10,6 +10,8 @@ from collections import Counter, defaultdict
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from peewee import SQL
+
 from cloudgrpc.core.sharing.consent import ACCEPTED
 from cloudgrpc.core.sharing.removal import RemovalScope, ShareFate, decide_fate
 from cloudgrpc.errors import ShareUnknown
@@ -19,7 +21,7 @@ from cloudgrpc.meta.files import audiences, authors
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.kept_items import IS_KEPT
 from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.sharing import access_reports, sharing
+from cloudgrpc.meta.sharing import access_reports, sharing, typed_addresses
 from cloudgrpc.meta.sharing.models import Share
 
 if TYPE_CHECKING:
@@ -57,13 +59,17 @@ class RemovalPlan:
 def list_page(principal: Principal, after: str, limit: int) -> tuple[list[Member], str]:
     """Return a page of the people that the person shares with, by address, and the next `after` ("" at the end)."""
     is_owned = (Share.account == principal.account_id) & audiences.share_has_audience(now())
-    addresses = Share.select(Share.email).distinct().where(is_owned, Share.email > after).order_by(Share.email)
+    address = typed_addresses.select_share_address()
+    # PostgreSQL doesn't recognise a repeated expression that has parameters, so sort by its alias.
+    addresses = (
+        Share.select(address.alias("address")).distinct().where(is_owned, address > after).order_by(SQL("address"))
+    )
     emails = [email for (email,) in rows(addresses.limit(limit + 1))]
     page = emails[:limit]
     if not page:
         return [], ""
-    query = Share.select(Share.email, Share.entry, Share.consent)
-    shares = rows(query.where(is_owned, Share.email > after, Share.email <= page[-1]))
+    query = Share.select(address, Share.entry, Share.consent)
+    shares = rows(query.where(is_owned, address > after, address <= page[-1]))
     ancestry = Ancestry()
     ancestry.load(entry_id for _, entry_id, _ in shares)
     counts = Counter(email for email, entry_id, _ in shares if not ancestry.is_erased(entry_id))
@@ -74,7 +80,7 @@ def list_page(principal: Principal, after: str, limit: int) -> tuple[list[Member
 
 def find_owned_share(principal: Principal, share_id: str) -> tuple[str, str] | None:
     """Return the entry ID and the recipient's address of a share, or None unless the person owns it."""
-    query = Share.select(Share.entry, Share.email).where(
+    query = Share.select(Share.entry, typed_addresses.select_share_address()).where(
         Share.share_id == share_id, Share.account == principal.account_id
     )
     return next(((entry_id, email) for entry_id, email in rows(query)), None)

@@ -22,6 +22,7 @@ from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.links.links import get_state
 from cloudgrpc.meta.links.models import Album, AlbumMember, Link
+from cloudgrpc.meta.sharing import typed_addresses
 from cloudgrpc.meta.sharing.models import Share
 
 if TYPE_CHECKING:
@@ -47,6 +48,7 @@ class _ShareRow:
     entry_id: str
     parent_id: str | None
     email: str
+    shown_email: str
     permission: str
     consent: str
     is_suspended: bool
@@ -151,7 +153,8 @@ def _to_grant(row: _ShareRow | _LinkRow, owner_id: str, moment: int) -> Grant:
         # A recipient who has blocked the owner looks like one who hasn't responded.
         kind = GrantKind.MEMBER if row.consent == ACCEPTED else GrantKind.INVITED
         state = "suspended" if row.is_suspended else "active"
-        return Grant(kind, owner_id, row.entry_id, row.email, can_write=row.permission == "write", state=state)
+        can_write = row.permission == "write"
+        return Grant(kind, owner_id, row.entry_id, row.email, can_write, state, shown_email=row.shown_email)
     return Grant(
         get_link_kind(row.access, row.album_id),
         owner_id,
@@ -173,7 +176,10 @@ def get_link_kind(access: str, album_id: str | None) -> GrantKind:
 
 
 def _select_shares(condition: ColumnBase, moment: int) -> ModelSelect[Share]:
-    query = Share.select(Share.entry, Entry.parent, Share.email, Share.permission, Share.consent, Share.is_suspended)
+    query = Share.select(
+        Share.entry, Entry.parent, Share.email, typed_addresses.select_share_address().alias("shown_email")
+    )
+    query = query.select_extend(Share.permission, Share.consent, Share.is_suspended)
     return query.join(Entry).where(condition, audiences.share_has_audience(moment))
 
 

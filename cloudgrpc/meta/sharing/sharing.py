@@ -33,7 +33,7 @@ from cloudgrpc.meta.links import invitation_limits
 from cloudgrpc.meta.links.invitation_limits import InvitationLimit
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.prepared import fetch_records
-from cloudgrpc.meta.sharing import contacts, folder_offers, share_names, share_tombstones
+from cloudgrpc.meta.sharing import contacts, folder_offers, share_names, share_tombstones, typed_addresses
 from cloudgrpc.meta.sharing.models import Share, is_unexpired
 
 if TYPE_CHECKING:
@@ -88,10 +88,13 @@ class OutgoingShare:
     # "" while the entry is in the trash.
     path: str
     is_folder: bool
+    # The address to show. See `typed_addresses`.
     email: str
     terms: Terms
     created_at: int
     is_suspended: bool = False
+    # The recipient's current address, which the owner may not be allowed to see.
+    current_email: str = ""
 
 
 @dataclass(frozen=True)
@@ -101,6 +104,7 @@ class _ShareRow:
     share_id: str
     share_name: str
     email: str
+    shown_email: str
     permission: str
     created_at: int
     until_at: int | None
@@ -151,6 +155,9 @@ def create_or_update(
 
     Raises: TooManyShares, FolderTransferRunning unless the change only restricts access.
     """
+    typed_email = email
+    if not link_id:
+        email = _find_recipient(entry, typed_email)
     folder_offers.end_lapsed_for(entry.owner_id, email)
     condition = (Share.entry == entry.entry_id) & (Share.email == email)
     for expired in fetch_records(_ShareRow, _select_shares().where(condition & (Share.until_at <= now()))):
@@ -178,6 +185,9 @@ def create_or_update(
         # later, so that they never count as a visitor.
         if existing.link_id:
             Share.update(link_id=link_id).where(Share.share_id == share_id).execute()
+        if existing.typed_email and email == typed_email:
+            # The owner has learnt the new address.
+            Share.update(typed_email=None).where(Share.share_id == share_id).execute()
         if Terms(existing.permission, existing.until_at) == terms and not existing.is_suspended:
             return share_id, False
         change = Share.update(permission=terms.permission, until_at=terms.until_at, is_suspended=False)
@@ -195,7 +205,7 @@ def create_or_update(
     event = (kinds.ShareChanged if existing else kinds.EntryShared)(
         path=entry.path,
         entry_id=entry.entry_id,
-        email=email,
+        email=typed_email,
         permission=terms.permission,
         until=format_rfc3339(terms.until_at),
         link_id=link_id,
@@ -224,7 +234,7 @@ def unshare(principal: Principal, share_id: str) -> str:
 def unshare_with(principal: Principal, entry_id: str, email: str) -> None:
     """Stop sharing one of the person's own entries with `email`. Raises: ShareUnknown."""
     tree.lock([principal.account_id])
-    condition = (Share.entry == entry_id) & (Share.email == email) & (Share.account == principal.account_id)
+    condition = (Share.entry == entry_id) & _is_shown_as(email) & (Share.account == principal.account_id)
     if not _delete_shares(principal, condition):
         raise ShareUnknown(what=f"A share of {entry_id} with {email}")
 
@@ -268,10 +278,12 @@ def respond(principal: Principal, owner_email: str, verb: str) -> str | None:
     if verb == "block":
         share_tombstones.remove(principal.email, owner_email)
         contacts.set_consent(principal.email, owner_email, BLOCKED)
-    elif verb == "accept" or (verb, old_consent) == ("unblock", BLOCKED):
-        contacts.set_consent(principal.email, owner_email, ACCEPTED if verb == "accept" else WAITING)
+    elif verb == "accept":
+        contacts.set_consent(principal.email, owner_email, ACCEPTED)
+    has_unblocked = verb == "unblock" and contacts.unblock(principal.email, owner_email)
     # Record a revocation so that restoring a backup doesn't undo a block or an unblock.
-    if (contacts.get_consent(principal.email, owner_email) == BLOCKED) != (old_consent == BLOCKED):
+    is_blocked = contacts.get_consent(principal.email, owner_email) == BLOCKED
+    if has_unblocked or is_blocked != (old_consent == BLOCKED):
         revocations.record(RevocationKind.BLOCK_LIST, principal.account_id)
     return owner_id if has_removed_shares else None
 
@@ -351,7 +363,7 @@ def list_owned(
             tree.resolve_entry(principal, entry_id).check_own()
         condition &= Share.entry == entry_id
     if email:
-        condition &= Share.email == email
+        condition &= _is_shown_as(email)
     share_rows = fetch_records(_ShareRow, _paginate(_select_shares().where(condition), after, limit))
     ancestry = Ancestry()
     ancestry.load(row.entry_id for row in share_rows)
@@ -364,7 +376,7 @@ def list_owned(
 
 def list_shared_with(principal: Principal, email: str, ancestry: Ancestry) -> list[OutgoingShare]:
     """Return all of the person's shares with one recipient, even of purged entries, and load them into `ancestry`."""
-    query = _select_shares().where(Share.email == email, Share.account == principal.account_id, _is_active())
+    query = _select_shares().where(_is_shown_as(email), Share.account == principal.account_id, _is_active())
     share_rows = fetch_records(_ShareRow, query)
     ancestry.load(row.entry_id for row in share_rows)
     return [_to_outgoing_share(row, ancestry) for row in share_rows]
@@ -382,6 +394,14 @@ def _get_shareable_entry(principal: Principal, entry_id: str, terms: Terms) -> A
     if terms.until_at is not None and terms.until_at <= now():
         raise InvalidField(field="until", reason=field_errors.NotInFuture())
     return entry
+
+
+def _find_recipient(entry: AccessibleEntry, typed_email: str) -> str:
+    """Return the current address of the person that the entry's owner means by `typed_email`."""
+    shares = Share.select(Share.email).where(Share.entry == entry.entry_id, _is_active())
+    if shares.where(Share.email == typed_email).exists():
+        return typed_email
+    return str(shares.where(_is_shown_as(typed_email)).scalar() or typed_email)
 
 
 def _only_restricts(share: Share, terms: Terms) -> bool:
@@ -417,6 +437,10 @@ def _is_active() -> Expression:
     return is_unexpired(Share.until_at, now())
 
 
+def _is_shown_as(email: str) -> Expression:
+    return typed_addresses.select_share_address() == email
+
+
 def _select_shares() -> ModelSelect[Share]:
     """Return a query for the fields of `_ShareRow`."""
     return (
@@ -424,6 +448,7 @@ def _select_shares() -> ModelSelect[Share]:
             Share.share_id,
             Share.name.alias("share_name"),
             Share.email,
+            typed_addresses.select_share_address().alias("shown_email"),
             Share.permission,
             Share.created_at,
             Share.until_at,
@@ -475,7 +500,8 @@ def _to_outgoing_share(row: _ShareRow, ancestry: Ancestry) -> OutgoingShare:
         entry_id=row.entry_id,
         path="" if names is None else f"/{'/'.join(names)}",
         is_folder=row.kind == "folder",
-        email=row.email,
+        email=row.shown_email,
+        current_email=row.email,
         terms=Terms(row.permission, row.until_at),
         created_at=row.created_at,
         is_suspended=bool(row.is_suspended),
@@ -507,8 +533,12 @@ def _delete_shares(principal: Principal, which: Any) -> bool:
     deleted = [row for row in share_rows if Share.delete().where(Share.share_id == row.share_id).execute()]
     for row in deleted:
         revocations.record(RevocationKind.SHARE, row.share_id)
-        event = kinds.SharingStopped(path=tree.get_owner_path(row.entry_id), entry_id=row.entry_id, email=row.email)
-        record(event, principal, row.account_id, f"shared:{row.owner_email}/{row.share_name}")
+        event = kinds.SharingStopped(
+            path=tree.get_owner_path(row.entry_id), entry_id=row.entry_id, email=row.shown_email
+        )
+        # A recipient who declines or blocks mustn't reveal their new address as the event's author.
+        author = None if principal.account_id == row.account_id else row.shown_email
+        record(event, principal, row.account_id, f"shared:{row.owner_email}/{row.share_name}", by=author)
     return bool(deleted)
 
 
@@ -527,7 +557,7 @@ def _expire(row: _ShareRow) -> bool:
     """Delete an expired share. Return False if it has been removed or extended in the meantime."""
     if not Share.delete().where((Share.share_id == row.share_id) & (Share.until_at <= confirmed_now())).execute():
         return False
-    expired = kinds.ShareExpired(path=tree.get_owner_path(row.entry_id), entry_id=row.entry_id, email=row.email)
+    expired = kinds.ShareExpired(path=tree.get_owner_path(row.entry_id), entry_id=row.entry_id, email=row.shown_email)
     events.record(expired, account_id=row.account_id, by="")
     return True
 

@@ -11,6 +11,7 @@ from cloudgrpc.client import account
 from cloudgrpc.client.payments import is_without_purchases, tiers
 from cloudgrpc.core.accounts.otp import check_email
 from cloudgrpc.errors import AccountClosed, InvalidField, LocalFile, NameTaken
+from cloudgrpc.shell import connected_apps
 from cloudgrpc.system.files import write_private
 from cloudgrpc.terminal import dependents, render
 from cloudgrpc.terminal.parser import Command, CommandParser
@@ -127,6 +128,7 @@ class AccountCommands:
             "You'll keep your files, links and shares. Your other sessions will be signed out. Press Ctrl-D to cancel."
         )
         print(f"Your email address is now {self._sign_in.change_email(session.token, me.email, email).email}.")
+        connected_apps.print_remaining(session)
 
     def _export(self, args: argparse.Namespace) -> None:
         if args.file is None:

@@ -59,6 +59,7 @@ def _build_restore_parser() -> CommandParser:
         action="store_true",
         help="if the name is taken, add a number; if the folder no longer exists, use the root folder",
     )
+    parser.add_argument("--yes", action="store_true", help="don't ask before restoring to someone else's shared folder")
     return parser
 
 
@@ -238,12 +239,13 @@ class HistoryCommands:
                 reason="--since restores items to their original locations, so it can't be used with --to or --as"
             )
         places = self._places()
+        restorer = TrashRestorer(self._session(), places, kept=args.kept, is_confirmed=args.yes)
         if args.since is not None:
-            TrashRestorer(self._session(), places, kept=args.kept).restore_since(args.since)
+            restorer.restore_since(args.since)
             return
         folder = None if args.to is None else places.folder(args.to)
         options = RestoreOptions(folder, args.name, args.anyway)
-        TrashRestorer(self._session(), places, kept=args.kept).restore(args.names, options)
+        restorer.restore(args.names, options)
 
     def _rewind(self, args: argparse.Namespace) -> None:
         provided = (args.path is not None, args.to is not None, args.undo)

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.client import account
 from cloudgrpc.client.session import Session
 from cloudgrpc.errors import NotSignedIn, SessionUnknown, SignInLeft, UsageWrong
+from cloudgrpc.shell import connected_apps
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.client_names import format_client_name
 from cloudgrpc.terminal.parser import Command, CommandParser
@@ -132,6 +133,7 @@ class SessionCommands:
         if args.others:
             ended = account.sign_out_sessions(self._session(), None)
             print(f"Signed out of {render.count(ended, 'other session')}.")
+            connected_apps.print_remaining(self._session())
             return
         session = _find_session(args.session_id, account.list_sessions(self._session()))
         account.sign_out_sessions(self._session(), session.session_id)

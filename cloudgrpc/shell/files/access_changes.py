@@ -1,4 +1,4 @@
-"""Say who would gain or lose access through `mv` or `cp`."""
+"""Say who would gain or lose access through `mv`, `cp` or `restore`."""
 
 from __future__ import annotations
 
@@ -20,15 +20,21 @@ MAX_IDS_PER_REQUEST = 5000
 
 
 def describe(session: Session, action: str, sources: Sequence[RemotePlace], folder: RemotePlace) -> list[str]:
-    """Return lines that say whose access would change if the sources were moved or copied into the folder.
+    """Return lines that say whose access would change if the sources were moved or copied into the folder."""
+    entry_ids = [source.entry_id for source in sources if not source.is_shared_list]
+    return describe_ids(session, action, entry_ids, folder.entry_id)
+
+
+def describe_ids(session: Session, action: str, entry_ids: Sequence[str], folder_id: str) -> list[str]:
+    """Return lines that say whose access an action on these entries would change.
 
     There are none if the gateway can't tell, because it's too old or the user has signed in with an access key.
     """
     lines: list[str] = []
-    entry_ids = (source.entry_id for source in sources if not source.is_shared_list)
-    while batch := list(islice(entry_ids, MAX_IDS_PER_REQUEST)):
+    remaining_ids = iter(entry_ids)
+    while batch := list(islice(remaining_ids, MAX_IDS_PER_REQUEST)):
         request = pb.PreviewAccessChangeRequest(
-            session_token=session.token, action=action, file_ids=batch, target_folder_id=folder.entry_id
+            session_token=session.token, action=action, file_ids=batch, target_folder_id=folder_id
         )
         try:
             change = session.call(session.gateway.sharing.PreviewAccessChange, request)

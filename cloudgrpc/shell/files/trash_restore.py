@@ -7,10 +7,13 @@ different target.
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from datetime import datetime
+from itertools import takewhile
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client import history
 from cloudgrpc.errors import NameTaken, PathTooLong, PlaceGone, QuotaExceeded, UsageWrong
+from cloudgrpc.shell.files import access_changes
 from cloudgrpc.shell.files.bulk_operations import BulkOperation
 from cloudgrpc.shell.files.trash import ShellTrash, format_entry_path, format_item_count
 from cloudgrpc.terminal import dates, render, terminal
@@ -38,9 +41,13 @@ class RestoreOptions:
 
 
 class TrashRestorer:
-    def __init__(self, session: Session, places: Places, *, kept: bool = False) -> None:
-        """With `kept`, restore what backup keys have deleted or replaced."""
+    def __init__(self, session: Session, places: Places, *, kept: bool = False, is_confirmed: bool = False) -> None:
+        """With `kept`, restore what backup keys have deleted or replaced.
+
+        At a terminal, ask before restoring to someone else's folder gives anyone access, unless `is_confirmed` is set.
+        """
         self._kept = kept
+        self._should_ask = not is_confirmed and terminal.can_ask()
         self._session = session
         self._places = places
 
@@ -49,7 +56,10 @@ class TrashRestorer:
         if options.name and len(words) > 1:
             raise UsageWrong(reason="--as only works with a single item")
         operation = BulkOperation()
-        for entry in ShellTrash(self._session, self._places, kept=self._kept).resolve(words, operation):
+        entries = ShellTrash(self._session, self._places, kept=self._kept).resolve(words, operation)
+        if self._should_ask and not self._confirm_access(entries, options.folder):
+            return
+        for entry in entries:
             with operation.attempt():
                 self._restore(entry, options)
         operation.finish("restored")
@@ -57,6 +67,8 @@ class TrashRestorer:
     def restore_since(self, when: str) -> None:
         """Restore everything deleted since a time such as 2h. Raises: UsageWrong, PathTooLong, QuotaExceeded."""
         since = dates.start(when, self._session.now())
+        if self._should_ask and not self._confirm_access(self._list_deleted_since(since), folder=None):
+            return
         result = history.restore_since(self._session, since, kept=self._kept)
         if not result.restored and not result.failed:
             items = "kept items" if self._kept else "items in the trash"
@@ -78,6 +90,19 @@ class TrashRestorer:
                 f"Couldn't restore {format_item_count(result.failed)} from the trash because the path would be too "
                 "long."
             )
+
+    def _list_deleted_since(self, since: str) -> list[pb.TrashEntry]:
+        start = datetime.fromisoformat(since)
+        newest_first = ShellTrash(self._session, self._places, kept=self._kept).entries()
+        return list(takewhile(lambda entry: datetime.fromisoformat(entry.deleted_at) >= start, newest_first))
+
+    def _confirm_access(self, entries: Sequence[pb.TrashEntry], folder: RemotePlace | None) -> bool:
+        """Ask if anyone would get access to the items from other drives. The gateway protects the user's own."""
+        entry_ids = [entry.file_id for entry in entries if entry.owner_email]
+        lines = access_changes.describe_ids(self._session, "restore", entry_ids, folder.entry_id if folder else "")
+        for line in lines:
+            print(line)
+        return not lines or terminal.confirm_change("Change who has access?")
 
     def _restore(self, entry: pb.TrashEntry, options: RestoreOptions) -> None:
         """Restore an item, asking for a different target after each conflict until the user gives up.

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from grpc import StatusCode
 
-from drive_model import eviction
+from drive_model import editor_restores, eviction
 from drive_model.history import step
 from drive_model.invariants import require
 from drive_model.model import KEPT_VERSIONS, TEXT_EXTENSION, Entry, Version
@@ -139,6 +139,29 @@ def restore_version(history: ModelHistory) -> None:
 
     add_version(history, file, version.content, send)
     history.check()
+
+
+@step(1)
+def restore_version_as_editor(history: ModelHistory) -> None:
+    files = history.model.files(history.owner())
+    editors = history.model.active_users()
+    editable = [(editor, file) for file in files for editor in editors if history.can_write(editor, file)]
+    restore_editable_version(history, *history.pick(editable))
+
+
+def restore_editable_version(history: ModelHistory, editor: str, file: Entry) -> None:
+    """Restore one of the previous versions that an editor can see."""
+    listed = {item.version: item for item in history.call(editor, "ListVersions", file_id=file.entry_id).versions}
+    visible = [version for version in file.versions if version.is_promised and version.number in listed]
+    version = history.pick([version for version in visible if version.content != file.content])
+    history.say(f"{editor} restores version {version.number} of {file.owner}'s {history.model.path(file)}")
+    editor_restores.read_notifications(history, file.owner)
+
+    def send() -> int:
+        return history.call(editor, "RestoreVersion", file_id=file.entry_id, version=version.number).version
+
+    add_version(history, file, version.content, send, is_by_member=True)
+    editor_restores.check(history, file.owner, was_warned=listed[version.number].is_unpublished)
 
 
 @step(1)

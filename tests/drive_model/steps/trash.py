@@ -4,9 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from drive_model import editor_restores
 from drive_model.adoption import adopt_tree
 from drive_model.history import step
 from drive_model.invariants import require
+from drive_model.steps.files import restore_editable_version, write
+from drive_model.steps.links import link_entry
+from drive_model.steps.sharing import share_entry
 
 if TYPE_CHECKING:
     from drive_model.history import ModelHistory
@@ -17,8 +21,11 @@ if TYPE_CHECKING:
 def trash(history: ModelHistory) -> None:
     owner = history.owner()
     entry = history.pick(history.model.live_entries(owner))
-    writer = history.pick_writer(owner, entry.parent_id)
-    history.say(f"{writer} moves {owner}'s {history.model.path(entry)} to the trash")
+    _move_to_trash(history, history.pick_writer(owner, entry.parent_id), entry)
+
+
+def _move_to_trash(history: ModelHistory, writer: str, entry: Entry) -> None:
+    history.say(f"{writer} moves {entry.owner}'s {history.model.path(entry)} to the trash")
     history.users[writer].delete(entry.entry_id)
     entry.trashed_at_s = history.drive.now_s
     history.check()
@@ -37,6 +44,55 @@ def restore(history: ModelHistory) -> None:
     history.append_to_log(f" to {restored.path}")
     record_restored_in_place(history, entry)
     history.check(is_giving=False)
+
+
+@step(1)
+def restore_as_editor(history: ModelHistory) -> None:
+    owner = history.owner()
+    editor = history.pick_other_user(owner)
+    listed_ids = {item.file_id for item in history.call(editor, "ListTrash").entries}
+    entry = history.pick([entry for entry in history.model.trash(owner) if entry.entry_id in listed_ids])
+    _restore_as_editor(history, editor, entry)
+
+
+@step(0.1, focused=1)
+def restore_as_editor_after_linking(history: ModelHistory) -> None:
+    editor, folder, file = _pick_edited_file(history)
+    _move_to_trash(history, editor, file)
+    link_entry(history, folder, days=0)
+    _restore_as_editor(history, editor, file)
+
+
+@step(0.1, focused=1)
+def restore_version_as_editor_after_linking(history: ModelHistory) -> None:
+    editor, folder, file = _pick_edited_file(history)
+    write(history, file, editor)
+    link_entry(history, folder, days=0)
+    restore_editable_version(history, editor, file)
+
+
+def _pick_edited_file(history: ModelHistory) -> tuple[str, Entry, Entry]:
+    """Return an editor, a folder and a file in it. Share the folder first if necessary."""
+    model = history.model
+    owner = history.owner()
+    editor = history.pick_other_user(owner)
+    file = history.pick([file for file in model.files(owner) if file.parent_id in model.entries])
+    folder = model.entries[file.parent_id]
+    if not history.can_write(editor, folder):
+        history.skip_unless(not model.shares_covering(folder, editor))
+        share_entry(history, folder, editor, "write", days=0)
+    return editor, folder, file
+
+
+def _restore_as_editor(history: ModelHistory, editor: str, entry: Entry) -> None:
+    history.say(f"{editor} restores {entry.owner}'s {entry.name} from the trash")
+    gained = history.users[editor].preview_access("restore", entry.entry_id).gained
+    require(not gained.grants, 2, f"the preview shows {editor} who has access: {gained}")
+    editor_restores.read_notifications(history, entry.owner)
+    history.call(editor, "RestoreFile", file_id=entry.entry_id, make_room=True)
+    record_restored_in_place(history, entry)
+    was_warned = any([gained.people, gained.public_links, gained.invitation_links])
+    editor_restores.check(history, entry.owner, was_warned=was_warned)
 
 
 def record_restored_in_place(history: ModelHistory, entry: Entry) -> None:
@@ -99,3 +155,6 @@ def empty_trash(history: ModelHistory) -> None:
     history.call(owner, "EmptyTrash")
     history.model.empty_trash(owner)
     history.check()
+
+
+REQUIRED_STEPS = (restore_as_editor_after_linking, restore_version_as_editor_after_linking)

@@ -21,6 +21,22 @@ from support.servers.smtp import SelfSignedCertificate, SmtpServer
 pytestmark = pytest.mark.slow
 
 
+def test_email_change_disconnects_sync_apps_but_keeps_other_keys(visit, user):
+    user.add_key("laptop", for_device=True)
+    user.add_key("nightly")
+    new = f"new-{user.email}"
+    tab = visit(user, "/account")
+    tab.press("Change")
+    tab.sees("Also disconnect my sync apps ({n})", n=1)
+    tab.field("New email address").fill(new)
+    tab.enter_code(new, lambda: (tab.enter_code(user.email, lambda: tab.press("Continue")), tab.sees("Code 2 of 2")))
+    tab.sees("Your email address was changed to {mail}.", mail=new)
+    expect(tab.page.locator(".devices li")).to_have_count(1)
+    tab.sees("Sign out all other devices")
+    tab.expand("Access keys")
+    tab.sees("nightly")
+
+
 def test_account_email_change_export_close_and_reopen(visit, user):
     link = user.link(user.upload("a.txt", b"mine").file_id, password="a secret")
     taken, new = new_user(user.cluster).email, f"new-{user.email}"

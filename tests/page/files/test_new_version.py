@@ -45,3 +45,14 @@ def test_new_version_keeps_file_and_asks_about_type_and_unseen_changes(visit, us
     tab.press("Replace")
     wait_for_content(b"merged")
     assert user.names(folder) == ["Budget.xlsx"]
+
+
+def test_new_version_asks_about_colleagues_save_without_download_record(visit, user):
+    folder, member = user.mkdir("Office"), new_user(user.cluster)
+    file_id = user.upload("Budget.xlsx", b"theirs", folder=folder).file_id
+    user.share(folder, member.email, "write")
+    tab = visit(member, f"/shared/{folder}")
+    upload_version(tab, "Budget.xlsx", b"stale")
+    tab.sees("saved version 1")
+    tab.press("Cancel")
+    assert user.download(file_id) == b"theirs"

@@ -26,6 +26,7 @@ CUSTOMER_ONLY_CODES = {
     "paid_storage_reduced",
     "ordered",
     "claim_refused",
+    "sms_turned_off",
 }
 
 

@@ -33,7 +33,7 @@ class AudienceRpcs:
     ) -> pb.PreviewAccessChangeResponse:
         entry_ids = list(map(serializers.parse_file_id, request.file_ids))
         folder_id = serializers.parse_folder_id(request.target_folder_id)
-        change = await self._sharing.preview_access_change(caller, request.action, entry_ids, folder_id)
+        change = await self._sharing.preview_access_change(caller, request.action, entry_ids, folder_id, request.since)
         return pb.PreviewAccessChangeResponse(
             success=True,
             gained=serialize_audience(change.gained),
@@ -62,7 +62,7 @@ def serialize_access_grant(named: NamedGrant) -> pb.AccessGrant:
         file_id=grant.entry_id,
         filename=named.entry_name,
         is_folder=named.is_folder,
-        email=grant.reader if is_person else "",
+        email=(grant.shown_email or grant.reader) if is_person else "",
         full_name=named.full_name,
         link_id="" if is_person else grant.reader,
         label=grant.label,

@@ -1639,6 +1639,7 @@ export interface PreviewAccessChangeRequest {
   action?: string;
   fileIds?: string[];
   targetFolderId?: string;
+  since?: string;
 }
 
 export interface PreviewAccessChangeResponse {

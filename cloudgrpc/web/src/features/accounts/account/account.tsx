@@ -26,7 +26,7 @@ import { OnThisDayChoices } from "../../on_this_day/later.ts";
 import { ReopenButton } from "../closed_account.tsx";
 import { CodePrompt } from "../code_form.tsx";
 import { clearStep, getStep, sendCode, verifyEmail, withVerification } from "../code_step.ts";
-import { revokeKeys } from "../keys/revoke_keys.tsx";
+import { listSyncApps, revokeKeys } from "../keys/revoke_keys.tsx";
 import { AccessKeys } from "../keys/keys.tsx";
 import { LastPhoto, MissingFiles } from "./backup_state.tsx";
 import { deviceName, isPhone } from "./devices.ts";
@@ -177,11 +177,11 @@ type ConnectedDevice = NonNullable<Responses["AuthService/ListSessions"]["sessio
 function Devices({ onEnded }: { onEnded: () => void }): JSX.Element {
   const isOpen = !account.value?.closesAt;
   const devices = useFresh(async (): Promise<ConnectedDevice[]> => {
-    const [{ sessions = [] }, keys = []] = await Promise.all([
+    const [{ sessions = [] }, apps] = await Promise.all([
       call("AuthService/ListSessions", {}),
-      isOpen ? call("AuthService/ListAccessKeys", {}).then(({ keys }) => keys) : [],
+      isOpen ? listSyncApps() : [],
     ]);
-    return [...sessions, ...keys.filter((key) => key.forDevice)];
+    return [...sessions, ...apps];
   });
   const work = useAsyncAction();
   const signOutDevices = (which: { sessionId: string } | { others: true } | undefined, apps: ConnectedDevice[] = []) =>
@@ -240,15 +240,13 @@ function Devices({ onEnded }: { onEnded: () => void }): JSX.Element {
                 {t("Connect a device")}
               </Link>
             )}
-            {all.length > 2 && (
-              <button
-                type="button"
-                class="button"
-                onClick={() => signOutDevices({ others: true }, all.filter((one) => one.keyId))}
-              >
-                {t("Sign out all other devices")}
-              </button>
-            )}
+            <button
+              type="button"
+              class="button"
+              onClick={() => signOutDevices({ others: true }, all.filter((one) => one.keyId))}
+            >
+              {t("Sign out all other devices")}
+            </button>
           </div>
           {!!work.error && <p class="error" role="alert">{errorText(work.error)}</p>}
         </>

@@ -6,12 +6,14 @@ import type { JSX, TargetedInputEvent } from "preact";
 import { useState } from "preact/hooks";
 import { call } from "../../../lib/api.ts";
 import { t } from "../../../lib/language.ts";
+import { useFresh } from "../../../lib/loading.ts";
 import { account, refreshAccount } from "../../../lib/session.ts";
 import { toast } from "../../../ui/dialogs.tsx";
 import { submitHandler, useAsyncAction } from "../../../ui/forms.ts";
 import { FieldError } from "../../../ui/parts.tsx";
 import { CodePrompt } from "../code_form.tsx";
 import { getStep, sendCode, verifyEmail, withVerification } from "../code_step.ts";
+import { listSyncApps, revokeKeys } from "../keys/revoke_keys.tsx";
 
 export function EmailDialog({ close }: { close: () => void }): JSX.Element {
   const [present] = useState(account.value?.email ?? "");
@@ -20,6 +22,8 @@ export function EmailDialog({ close }: { close: () => void }): JSX.Element {
   const work = useAsyncAction();
   const [isAsking, setAsking] = useState(!!step && !step.proofs?.[step.email]);
   const asked = isAsking ? step : undefined;
+  const appCount = useFresh(listSyncApps).data?.length;
+  const [shouldDisconnect, setShouldDisconnect] = useState(true);
 
   const advance = async (newEmail: string) => {
     const { proofs = {} } = getStep("changeAddress") ?? {};
@@ -30,8 +34,11 @@ export function EmailDialog({ close }: { close: () => void }): JSX.Element {
     }
     const [verificationToken, newVerificationToken] = [proofs[present], proofs[newEmail]];
     await withVerification(call("AuthService/ChangeEmail", { newEmail, verificationToken, newVerificationToken }));
+    // The address has already changed, so a failure here mustn't look like a failure of the whole change.
+    const isSafe = !shouldDisconnect || await listSyncApps().then(revokeKeys).catch(() => false);
     await refreshAccount();
-    toast(t("Your email address was changed to {mail}.", { mail: newEmail }));
+    const warning = isSafe ? "" : t("Your sync apps may still be connected. Check them under Devices.");
+    toast(`${t("Your email address was changed to {mail}.", { mail: newEmail })} ${warning}`.trim());
     close();
   };
   const submit = submitHandler(({ email = wanted, code }) =>
@@ -59,6 +66,16 @@ export function EmailDialog({ close }: { close: () => void }): JSX.Element {
             </>
           )
           : <NewEmailStep present={present} wanted={wanted} error={work.error} />}
+        {!!appCount && (
+          <label class="check">
+            <input
+              type="checkbox"
+              checked={shouldDisconnect}
+              onChange={({ currentTarget }) => setShouldDisconnect(currentTarget.checked)}
+            />
+            {t("Also disconnect my sync apps ({n})", { n: appCount })}
+          </label>
+        )}
       </div>
       <footer>
         <button type="button" class="button" onClick={close}>{t("Cancel")}</button>

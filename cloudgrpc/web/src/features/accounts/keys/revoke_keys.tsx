@@ -5,6 +5,11 @@ import type { AccessKeyInfo } from "../../../lib/rpc_types.ts";
 import { openDialog } from "../../../ui/dialogs.tsx";
 import { submitHandler } from "../../../ui/forms.ts";
 
+export async function listSyncApps(): Promise<AccessKeyInfo[]> {
+  const { keys = [] } = await call("AuthService/ListAccessKeys", {});
+  return keys.filter((key) => key.forDevice);
+}
+
 /** Revoke the keys. Return false if the user cancels. */
 export async function revokeKeys(keys: AccessKeyInfo[]): Promise<boolean> {
   // Recount the links: someone else's device may have created more since the list was loaded.

@@ -19,6 +19,8 @@ const MAX_IDS_PER_REQUEST = 5000;
 interface Options {
   targetFolderId?: string;
   hasPhotos?: boolean;
+  /** For a restore, the earliest deletion that counts. */
+  since?: string;
 }
 
 /**
@@ -28,12 +30,13 @@ interface Options {
 export async function confirmAccessChange(
   action: Action,
   ids: string[],
-  { targetFolderId, hasPhotos = false }: Options = {},
+  { targetFolderId, hasPhotos = false, since }: Options = {},
 ): Promise<boolean> {
   let change: AccessChange = {};
   try {
     for (const fileIds of ids.length ? inBatches(ids, MAX_IDS_PER_REQUEST) : [[]]) {
-      change = merge(change, await call("SharingService/PreviewAccessChange", { action, fileIds, targetFolderId }));
+      const request = { action, fileIds, targetFolderId, since };
+      change = merge(change, await call("SharingService/PreviewAccessChange", request));
     }
   } catch (error) {
     toast(errorText(error));

@@ -8,6 +8,7 @@ import { refreshStorage, storage } from "../../../lib/session.ts";
 import { toast } from "../../../ui/dialogs.tsx";
 import { useAsyncAction } from "../../../ui/forms.ts";
 import { Icon } from "../../../ui/parts.tsx";
+import { confirmAccessChange } from "../audience/access_change.tsx";
 import { restoreSince } from "./restore_since.ts";
 import { showRewind } from "./rewind.tsx";
 
@@ -26,6 +27,9 @@ export function MassChangePage(): JSX.Element {
     // A rewind would bring the originals back, and leave the moved files where they are.
     const isRewindable = !movedTo.length || overwritten > 0;
     const rewind = () => showRewind("", "", Date.parse(since) - MARGIN_MS);
+    const restore = async () => {
+      if (await confirmAccessChange("restore", [], { since })) await restoreSince(since, keyId);
+    };
     const dismiss = answer(() => call("HistoryService/DismissMassChange", { keyId }));
     return (
       <div class="note warn mass-change" key={keyId}>
@@ -62,7 +66,7 @@ export function MassChangePage(): JSX.Element {
             <button
               type="button"
               class="button main"
-              onClick={answer(() => restoreSince(since, keyId))}
+              onClick={answer(restore)}
             >
               {t("Restore them")}
             </button>

@@ -320,8 +320,8 @@ function Row({ entry, change, isPicked, pick }: RowProps): JSX.Element {
 
 /** Restore the most recent deletion first, so that a folder is back before the files that were deleted from it. */
 async function restore(entries: TrashedEntry[]): Promise<unknown> {
-  const ownIds = entries.filter(isOwn).map(({ fileId = "" }) => fileId);
-  if (ownIds.length && !await confirmAccessChange("restore", ownIds)) return CANCELLED;
+  const ids = entries.map(({ fileId = "" }) => fileId);
+  if (ids.length && !await confirmAccessChange("restore", ids)) return CANCELLED;
   let folder = "";
   let displaced = 0;
   const isInRoot = (path: string) => path.lastIndexOf("/") === 0;

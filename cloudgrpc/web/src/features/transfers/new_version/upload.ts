@@ -10,6 +10,7 @@ import type { Entry } from "../../files/index.ts";
 import { confirmPublicVersion, fetchIsPublic, getDownloadedVersion, recordDownloads } from "../../files/later.ts";
 import { addFiles } from "../queue.ts";
 import { withRetries } from "../sending/retries.ts";
+import { findUnseenVersion } from "./unseen_version.ts";
 
 export async function uploadNewVersion(entry: Entry, file: File): Promise<void> {
   const { id, name, mime, parent } = entry;
@@ -32,14 +33,11 @@ async function confirmIfPublic({ id }: Entry): Promise<boolean> {
 }
 
 /** Return the version to replace, or undefined if the user would rather keep someone else's changes. */
-async function confirmVersion({ id, version: listedVersion }: Entry): Promise<number | undefined> {
+async function confirmVersion({ id }: Entry): Promise<number | undefined> {
   const { versions = [] } = await withRetries(() => call("HistoryService/ListVersions", { fileId: id }));
   versions.sort((a, b) => b.version! - a.version!);
   const latest = versions[0].version!;
-  const seenVersion = getDownloadedVersion(id) ?? listedVersion;
-  const unseen = versions.find(({ version, madeByEmail }) =>
-    version! > seenVersion && madeByEmail !== account.peek()?.email
-  );
+  const unseen = findUnseenVersion(versions, getDownloadedVersion(id), account.peek()?.email);
   if (!unseen) return latest;
   const who = unseen.madeByName || unseen.madeByEmail || "";
   const facts = { who, n: unseen.version!, when: shortDateTime(new Date(unseen.createdAt ?? 0)) };
