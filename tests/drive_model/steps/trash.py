@@ -56,18 +56,18 @@ def restore_as_editor(history: ModelHistory) -> None:
 
 
 @step(0.1, focused=1)
-def restore_as_editor_after_linking(history: ModelHistory) -> None:
+def restore_as_editor_after_wider_sharing(history: ModelHistory) -> None:
     editor, folder, file = _pick_edited_file(history)
     _move_to_trash(history, editor, file)
-    link_entry(history, folder, days=0)
+    _share_more_widely(history, folder)
     _restore_as_editor(history, editor, file)
 
 
 @step(0.1, focused=1)
-def restore_version_as_editor_after_linking(history: ModelHistory) -> None:
+def restore_version_as_editor_after_wider_sharing(history: ModelHistory) -> None:
     editor, folder, file = _pick_edited_file(history)
     write(history, file, editor)
-    link_entry(history, folder, days=0)
+    _share_more_widely(history, folder)
     restore_editable_version(history, editor, file)
 
 
@@ -82,6 +82,15 @@ def _pick_edited_file(history: ModelHistory) -> tuple[str, Entry, Entry]:
         history.skip_unless(not model.shares_covering(folder, editor))
         share_entry(history, folder, editor, "write", days=0)
     return editor, folder, file
+
+
+def _share_more_widely(history: ModelHistory, folder: Entry) -> None:
+    """Add a link and, because the link may be rejected or blocked, a member."""
+    model = history.model
+    link_entry(history, folder, days=0)
+    others = [name for name in model.active_users() if name != folder.owner]
+    if newcomers := [name for name in others if not model.shares_covering(folder, name)]:
+        share_entry(history, folder, history.pick(newcomers), "read", days=0)
 
 
 def _restore_as_editor(history: ModelHistory, editor: str, entry: Entry) -> None:
@@ -157,4 +166,4 @@ def empty_trash(history: ModelHistory) -> None:
     history.check()
 
 
-REQUIRED_STEPS = (restore_as_editor_after_linking, restore_version_as_editor_after_linking)
+REQUIRED_STEPS = (restore_as_editor_after_wider_sharing, restore_version_as_editor_after_wider_sharing)

@@ -107,6 +107,8 @@ def test_class_is_invited_by_email_list_and_link_and_shares_folder(visit, user, 
     student.sees("shared by {who}", who=user.email)
     expect(student.page.get_by_role("button", name=student.say("Empty trash"))).to_have_count(0)
     student.press("Restore")
+    student.sees("Who will get access")
+    student.page.get_by_role("dialog").get_by_role("button", name=student.say("Restore")).click()
     teacher.lists("notes.txt")
 
     open_history(newcomer)
