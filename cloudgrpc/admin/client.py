@@ -558,6 +558,10 @@ class AdminClient:
         for page in paging.iter_pages(self._gateway, self._admin.ListInvitations, request, VIEW_TIMEOUT_S):
             yield from page.invitations
 
+    def list_waiting(self) -> list[pb.WaitingPerson]:
+        request = pb.ListInvitationsRequest(admin_key=self._key, with_waiting=True)
+        return list(self._gateway.call(self._admin.ListInvitations, request, VIEW_TIMEOUT_S).waiting)
+
     def revoke_invitation(self, email: str) -> None:
         request = pb.RevokeInvitationRequest(admin_key=self._key, email=email)
         self._gateway.call(self._admin.RevokeInvitation, request, VIEW_TIMEOUT_S)

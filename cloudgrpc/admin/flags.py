@@ -30,7 +30,7 @@ _GROUPS = {
         ("sign-in-link", "sign_in_links", "let a user sign in without an emailed code"),
         ("access-key", "access_keys", "manage an account's access keys for apps"),
         ("import", "folder_import", "copy a folder into a user's drive"),
-        ("offer-folder", "folder_offers", "offer a disabled account's folder to an editor"),
+        ("offer-folder", "folder_offers", "offer a disabled account's folder to a member"),
     ),
     "Site": (
         ("site", "site", "set sign-up rules, branding and terms; send announcements"),

@@ -112,6 +112,8 @@ class Missing(CloudError):
     console_words = ("This file or folder no longer exists.",)
     # Optional, because most subclasses use other facts instead.
     what: str = ""
+    # Set if the entry is still shared with the caller, and will open again once its owner's account is enabled.
+    is_unavailable: bool | None = None
 
 
 class Exists(CloudError):

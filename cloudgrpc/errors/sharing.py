@@ -53,13 +53,15 @@ class OtherDrive(NotAllowed):
 class NotAnEditor(NotNow):
     code = "not_an_editor"
     words = (
-        "{email} isn't an editor of {name}. You can only offer a folder to someone who has accepted it and can edit it."
+        "{email} isn't an editor of {name}. You can only offer a folder to someone who has accepted it"
+        "[{is_by_admin:unless} and can edit it]."
     )
     hint = "Choose one of the folder's editors."
     customer_words = (
         "{email} isn't an editor of “{name}”. You can only offer ownership to someone who has accepted the shared "
         "folder and can edit it."
     )
+    is_by_admin: bool | None = None
     email: str
     name: str
 

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 466327f00720f0ee856c178bcde5130c2dc5e0977b58b8ff535e80747a7d6152
+# sha256 of the proto: 8048e59fd3790d9ab12b534ca1eb854f38bc2ba8d18c60b1717e8a68a85fad95

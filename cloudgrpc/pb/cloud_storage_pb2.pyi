@@ -5255,6 +5255,7 @@ class TrashEntry(_message.Message):
     DELETED_BY_EMAIL_FIELD_NUMBER: _builtins.int
     DELETED_BY_NAME_FIELD_NUMBER: _builtins.int
     IS_REPLACED_FIELD_NUMBER: _builtins.int
+    OWNER_NAME_FIELD_NUMBER: _builtins.int
     file_id: _builtins.str
     """a file or folder ID"""
     name: _builtins.str
@@ -5280,6 +5281,8 @@ class TrashEntry(_message.Message):
     """For a kept item: the file was replaced, not deleted. Restoring it without a target or a new name makes the replaced
     content the file's latest version again, unless the file has since been deleted, shared or given a link.
     """
+    owner_name: _builtins.str
+    """set with owner_email"""
     def __init__(
         self,
         *,
@@ -5295,10 +5298,11 @@ class TrashEntry(_message.Message):
         deleted_by_email: _builtins.str = ...,
         deleted_by_name: _builtins.str = ...,
         is_replaced: _builtins.bool = ...,
+        owner_name: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["change_token", b"change_token", "deleted_at", b"deleted_at", "deleted_by_email", b"deleted_by_email", "deleted_by_name", b"deleted_by_name", "ends_at", b"ends_at", "file_id", b"file_id", "file_size", b"file_size", "is_folder", b"is_folder", "is_replaced", b"is_replaced", "name", b"name", "owner_email", b"owner_email", "path", b"path"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["change_token", b"change_token", "deleted_at", b"deleted_at", "deleted_by_email", b"deleted_by_email", "deleted_by_name", b"deleted_by_name", "ends_at", b"ends_at", "file_id", b"file_id", "file_size", b"file_size", "is_folder", b"is_folder", "is_replaced", b"is_replaced", "name", b"name", "owner_email", b"owner_email", "owner_name", b"owner_name", "path", b"path"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -7983,6 +7987,7 @@ class DependentFolder(_message.Message):
     MEMBER_COUNT_FIELD_NUMBER: _builtins.int
     EDITOR_EMAILS_FIELD_NUMBER: _builtins.int
     OFFERED_TO_EMAIL_FIELD_NUMBER: _builtins.int
+    VIEWER_EMAILS_FIELD_NUMBER: _builtins.int
     folder_id: _builtins.str
     path: _builtins.str
     """in the owner's drive"""
@@ -7995,6 +8000,10 @@ class DependentFolder(_message.Message):
     def editor_emails(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """up to 50 of the people it can be offered to"""
 
+    @_builtins.property
+    def viewer_emails(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """for admins only: up to 200 members who can only view it"""
+
     def __init__(
         self,
         *,
@@ -8004,10 +8013,11 @@ class DependentFolder(_message.Message):
         member_count: _builtins.int = ...,
         editor_emails: _abc.Iterable[_builtins.str] | None = ...,
         offered_to_email: _builtins.str = ...,
+        viewer_emails: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["editor_emails", b"editor_emails", "folder_id", b"folder_id", "member_count", b"member_count", "offered_to_email", b"offered_to_email", "path", b"path", "size_bytes", b"size_bytes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["editor_emails", b"editor_emails", "folder_id", b"folder_id", "member_count", b"member_count", "offered_to_email", b"offered_to_email", "path", b"path", "size_bytes", b"size_bytes", "viewer_emails", b"viewer_emails"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -8282,20 +8292,24 @@ class FindTransferredFolderResponse(_message.Message):
     SUCCESS_FIELD_NUMBER: _builtins.int
     FOLDER_ID_FIELD_NUMBER: _builtins.int
     OWN_PATH_FIELD_NUMBER: _builtins.int
+    FILE_ID_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     folder_id: _builtins.str
     own_path: _builtins.str
     """"" unless the folder is in the caller's drive"""
+    file_id: _builtins.str
+    """set instead of the other fields if the request led to a file"""
     def __init__(
         self,
         *,
         success: _builtins.bool = ...,
         folder_id: _builtins.str = ...,
         own_path: _builtins.str = ...,
+        file_id: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "own_path", b"own_path", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_id", b"file_id", "folder_id", b"folder_id", "own_path", b"own_path", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -14333,17 +14347,20 @@ class ListInvitationsRequest(_message.Message):
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
     PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    WITH_WAITING_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     page_token: _builtins.str
+    with_waiting: _builtins.bool
     def __init__(
         self,
         *,
         admin_key: _builtins.str = ...,
         page_token: _builtins.str = ...,
+        with_waiting: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "page_token", b"page_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "page_token", b"page_token", "with_waiting", b"with_waiting"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -14358,24 +14375,55 @@ class ListInvitationsResponse(_message.Message):
     SUCCESS_FIELD_NUMBER: _builtins.int
     INVITATIONS_FIELD_NUMBER: _builtins.int
     NEXT_PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    WAITING_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     next_page_token: _builtins.str
     @_builtins.property
     def invitations(self) -> _containers.RepeatedCompositeFieldContainer[Global___InvitationInfo]: ...
+    @_builtins.property
+    def waiting(self) -> _containers.RepeatedCompositeFieldContainer[Global___WaitingPerson]:
+        """only with with_waiting: the first 1,000, sorted by email address"""
+
     def __init__(
         self,
         *,
         success: _builtins.bool = ...,
         invitations: _abc.Iterable[Global___InvitationInfo] | None = ...,
         next_page_token: _builtins.str = ...,
+        waiting: _abc.Iterable[Global___WaitingPerson] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["invitations", b"invitations", "next_page_token", b"next_page_token", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["invitations", b"invitations", "next_page_token", b"next_page_token", "success", b"success", "waiting", b"waiting"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___ListInvitationsResponse: _TypeAlias = ListInvitationsResponse  # noqa: Y015
+
+@_typing.final
+class WaitingPerson(_message.Message):
+    """Someone whom a user has shared with, but who can't sign up without an invitation."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    EMAIL_FIELD_NUMBER: _builtins.int
+    SHARED_BY_EMAILS_FIELD_NUMBER: _builtins.int
+    email: _builtins.str
+    @_builtins.property
+    def shared_by_emails(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    def __init__(
+        self,
+        *,
+        email: _builtins.str = ...,
+        shared_by_emails: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["email", b"email", "shared_by_emails", b"shared_by_emails"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___WaitingPerson: _TypeAlias = WaitingPerson  # noqa: Y015
 
 @_typing.final
 class InvitationInfo(_message.Message):

@@ -3992,8 +3992,8 @@ class SharingServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def FindTransferredFolder(self, request, context):
-        """Added: find where a folder went when it, or a folder above it, was transferred. The web app uses this for
-        bookmarks. The response is empty unless the caller can open the new folder. Other RPCs never follow a transfer.
+        """Added: find where a file or folder went when it, or a folder above it, was transferred. The web app uses this for
+        bookmarks. The response is empty unless the caller can open it there. Other RPCs never follow a transfer.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -7736,7 +7736,7 @@ class AdminServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def OfferUserFolder(self, request, context):
-        """Offer a disabled account's folder to one of its editors, or withdraw the offer.
+        """Offer a disabled account's folder to one of its members, or withdraw the offer.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -1362,8 +1362,8 @@ class SharingServiceStub:
     ListFolderOffers: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListFolderOffersRequest, _cloud_storage_pb2.ListFolderOffersResponse]
     """List the pending offers that the caller has made or received, newest first."""
     FindTransferredFolder: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.FindTransferredFolderRequest, _cloud_storage_pb2.FindTransferredFolderResponse]
-    """Added: find where a folder went when it, or a folder above it, was transferred. The web app uses this for
-    bookmarks. The response is empty unless the caller can open the new folder. Other RPCs never follow a transfer.
+    """Added: find where a file or folder went when it, or a folder above it, was transferred. The web app uses this for
+    bookmarks. The response is empty unless the caller can open it there. Other RPCs never follow a transfer.
     """
     AnswerFolderOffer: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AnswerFolderOfferRequest, _cloud_storage_pb2.AnswerFolderOfferResponse]
     """Accept, decline or withdraw an offer. Accepting transfers the folder, which can take minutes if it's large."""
@@ -1442,8 +1442,8 @@ class SharingServiceAsyncStub(SharingServiceStub):
     ListFolderOffers: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListFolderOffersRequest, _cloud_storage_pb2.ListFolderOffersResponse]  # type: ignore[assignment]
     """List the pending offers that the caller has made or received, newest first."""
     FindTransferredFolder: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.FindTransferredFolderRequest, _cloud_storage_pb2.FindTransferredFolderResponse]  # type: ignore[assignment]
-    """Added: find where a folder went when it, or a folder above it, was transferred. The web app uses this for
-    bookmarks. The response is empty unless the caller can open the new folder. Other RPCs never follow a transfer.
+    """Added: find where a file or folder went when it, or a folder above it, was transferred. The web app uses this for
+    bookmarks. The response is empty unless the caller can open it there. Other RPCs never follow a transfer.
     """
     AnswerFolderOffer: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AnswerFolderOfferRequest, _cloud_storage_pb2.AnswerFolderOfferResponse]  # type: ignore[assignment]
     """Accept, decline or withdraw an offer. Accepting transfers the folder, which can take minutes if it's large."""
@@ -1603,8 +1603,8 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.FindTransferredFolderRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.FindTransferredFolderResponse, _abc.Awaitable[_cloud_storage_pb2.FindTransferredFolderResponse]]:
-        """Added: find where a folder went when it, or a folder above it, was transferred. The web app uses this for
-        bookmarks. The response is empty unless the caller can open the new folder. Other RPCs never follow a transfer.
+        """Added: find where a file or folder went when it, or a folder above it, was transferred. The web app uses this for
+        bookmarks. The response is empty unless the caller can open it there. Other RPCs never follow a transfer.
         """
 
     @_abc_1.abstractmethod
@@ -2524,7 +2524,7 @@ class AdminServiceStub:
     RemoveUser: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RemoveUserRequest, _cloud_storage_pb2.RemoveUserResponse]
     """Delete an account and its files immediately and permanently. Its payments are kept."""
     OfferUserFolder: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.OfferUserFolderRequest, _cloud_storage_pb2.OfferUserFolderResponse]
-    """Offer a disabled account's folder to one of its editors, or withdraw the offer."""
+    """Offer a disabled account's folder to one of its members, or withdraw the offer."""
     InviteUsers: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.InviteUsersRequest, _cloud_storage_pb2.InviteUsersResponse]
     """Invite people by email address to create an account."""
     ListInvitations: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListInvitationsRequest, _cloud_storage_pb2.ListInvitationsResponse]
@@ -2763,7 +2763,7 @@ class AdminServiceAsyncStub(AdminServiceStub):
     RemoveUser: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RemoveUserRequest, _cloud_storage_pb2.RemoveUserResponse]  # type: ignore[assignment]
     """Delete an account and its files immediately and permanently. Its payments are kept."""
     OfferUserFolder: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.OfferUserFolderRequest, _cloud_storage_pb2.OfferUserFolderResponse]  # type: ignore[assignment]
-    """Offer a disabled account's folder to one of its editors, or withdraw the offer."""
+    """Offer a disabled account's folder to one of its members, or withdraw the offer."""
     InviteUsers: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.InviteUsersRequest, _cloud_storage_pb2.InviteUsersResponse]  # type: ignore[assignment]
     """Invite people by email address to create an account."""
     ListInvitations: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListInvitationsRequest, _cloud_storage_pb2.ListInvitationsResponse]  # type: ignore[assignment]
@@ -3239,7 +3239,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.OfferUserFolderRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.OfferUserFolderResponse, _abc.Awaitable[_cloud_storage_pb2.OfferUserFolderResponse]]:
-        """Offer a disabled account's folder to one of its editors, or withdraw the offer."""
+        """Offer a disabled account's folder to one of its members, or withdraw the offer."""
 
     @_abc_1.abstractmethod
     def InviteUsers(

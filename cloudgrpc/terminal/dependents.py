@@ -10,6 +10,8 @@ from cloudgrpc.terminal import render
 if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
+MAX_VIEWERS_SHOWN = 10
+
 ITEM_LABELS = {
     "unsynced": "changes left behind after a transfer",
     "file": "shared file",
@@ -34,6 +36,9 @@ def _describe_folder(folder: pb.DependentFolder) -> str:
         state = f"offered to {folder.offered_to_email}"
     elif folder.editor_emails:
         state = f"editors: {', '.join(folder.editor_emails)}"
+    elif folder.viewer_emails:
+        more = ", …" if len(folder.viewer_emails) > MAX_VIEWERS_SHOWN else ""
+        state = f"viewers: {', '.join(folder.viewer_emails[:MAX_VIEWERS_SHOWN])}{more}"
     else:
         state = "no editors"
     return f"{folder.path} ({format_size(folder.size_bytes)}, {render.count(folder.member_count, 'member')}; {state})"

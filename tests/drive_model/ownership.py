@@ -15,9 +15,24 @@ def list_editors(model: ClusterModel, folder: Entry) -> list[str]:
     """Return the users who can edit a folder, or could if its owner's account weren't closed or disabled."""
 
     def lets_edit(share: ModelGrant) -> bool:
-        return share.may_write and not share.is_ended and not share.is_lost and share.ends_at_s > model.now_s
+        return share.may_write and _is_current(model, share)
 
     return [name for name in model.active_users() if any(map(lets_edit, model.shares_covering(folder, name)))]
+
+
+def list_recipients(model: ClusterModel, folder: Entry) -> list[str]:
+    """Return who can be offered a folder: its editors, or any member if the admin offers it for a disabled owner."""
+    if not model.accounts[folder.owner].is_disabled:
+        return list_editors(model, folder)
+    return [
+        name
+        for name in model.active_users()
+        if any(_is_current(model, share) for share in model.shares_covering(folder, name))
+    ]
+
+
+def _is_current(model: ClusterModel, share: ModelGrant) -> bool:
+    return not share.is_ended and not share.is_lost and share.ends_at_s > model.now_s
 
 
 def is_valid(model: ClusterModel, offer: ModelOffer) -> bool:
@@ -26,7 +41,7 @@ def is_valid(model: ClusterModel, offer: ModelOffer) -> bool:
     if folder is None or offer.is_ended or offer.ends_at_s <= model.now_s:
         return False
     is_owner_disabled = model.accounts[offer.owner].is_disabled
-    return is_owner_disabled == offer.is_by_admin and offer.recipient in list_editors(model, folder)
+    return is_owner_disabled == offer.is_by_admin and offer.recipient in list_recipients(model, folder)
 
 
 def update_offers(model: ClusterModel) -> None:

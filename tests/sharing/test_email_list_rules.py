@@ -53,7 +53,7 @@ def test_common_address_list_formats_are_parsed(text):
         ("a@x.org, carl@gmail, b@y.cm", ["carl@gmail"]),
         ("a@x.org carl.gmail.com b@y.cm", ["carl.gmail.com"]),
         ("a@x.org, Carl Ewane, b@y.cm", ["Carl Ewane"]),
-        ("Name\tMail\nAïcha\ta@x.org\nCarl\t\nB\tb@y.cm", ["Name Mail", "Carl"]),
+        ("Name\tMail\nAïcha\ta@x.org\nCarl\t\nB\tb@y.cm", ["Carl"]),
         ("a@x.org\nCarl <carl ewane@z.org>\nb@y.cm", ["carl ewane@z.org"]),
         ("a@x.org\nc@z.org/d@z.org\nb@y.cm", ["c@z.org/d@z.org"]),
         ("a@x.org\ncarl. ewane@z.org\nB. b@y.cm", ["carl. ewane@z.org"]),

@@ -176,6 +176,10 @@ class SiteAdmin:
         page = await self._db.read(invitations.list_page, after, MAX_INVITATIONS_PER_REQUEST)
         return page, write_token(page[-1].email) if len(page) == MAX_INVITATIONS_PER_REQUEST else ""
 
+    async def list_waiting(self) -> list[invitations.WaitingPerson]:
+        """Return the people who are waiting for an invitation, up to as many as one request can invite."""
+        return await self._db.read(invitations.list_waiting, self._configured, MAX_INVITATIONS_PER_REQUEST)
+
     async def revoke_invitation(self, email: str, admin: AdminIdentity) -> None:
         """Revoke an invitation. Raises: InvalidField, Missing."""
         await self._db.run(invitations.revoke, check_email(email), admin.name)

@@ -63,7 +63,7 @@ class FolderTransfers:
         """
         owner_id, folder_id = await self._find_folder(user, folder)
         email = await self._sharing.resolve_address(recipient, "recipient_email")
-        await self._check_size(owner_id, folder_id, email)
+        await self._check_size(owner_id, folder_id, email, is_by_admin=True)
         return await self._db.run(folder_transfers.offer_as_admin, owner_id, folder_id, email, operator)
 
     async def withdraw_as_admin(self, user: str, folder: str, operator: str) -> ProposedTransfer:
@@ -78,11 +78,11 @@ class FolderTransfers:
     async def list_offers(self, principal: Principal) -> list[ProposedTransfer]:
         return await self._db.read(folder_offers.list_pending, principal)
 
-    async def list_dependent_folders(self, owner_id: str) -> DependentFolderList:
-        return await self._db.read(dependent_folders.list_for, owner_id)
+    async def list_dependent_folders(self, owner_id: str, *, is_for_admin: bool = False) -> DependentFolderList:
+        return await self._db.read(partial(dependent_folders.list_for, is_for_admin=is_for_admin), owner_id)
 
-    async def find_new_folder(self, principal: Principal, folder_id: str, path: str) -> AccessibleEntry | None:
-        return await self._db.read(past_transfers.find_new_folder, principal, folder_id, paths.split_path(path))
+    async def find_new_entry(self, principal: Principal, folder_id: str, path: str) -> AccessibleEntry | None:
+        return await self._db.read(past_transfers.find_new_entry, principal, folder_id, paths.split_path(path))
 
     async def answer(self, principal: Principal, offer_id: str, verb: str, if_match: str) -> AccessibleEntry | None:
         """Accept, decline or withdraw an offer. After accepting, return the new folder.
@@ -140,9 +140,10 @@ class FolderTransfers:
         await self._db.run(revoked_uploads.clean_up, run.copy.source.owner_id)
         return folder
 
-    async def _check_size(self, owner_id: str, folder_id: str, email: str) -> None:
+    async def _check_size(self, owner_id: str, folder_id: str, email: str, *, is_by_admin: bool = False) -> None:
         """Count the folder's contents on a reader, so that other users' writes don't wait for it."""
-        proposal = await self._db.read(folder_offers.propose, owner_id, folder_id, email)
+        propose = partial(folder_offers.propose, is_by_admin=is_by_admin)
+        proposal = await self._db.read(propose, owner_id, folder_id, email)
         await self._db.read(folder_transfer_previews.count_items, proposal.folder)
 
     async def _find_folder(self, user: str, folder: str) -> tuple[str, str]:

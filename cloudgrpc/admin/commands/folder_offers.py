@@ -1,4 +1,4 @@
-"""`admin offer-folder …`: offer a disabled account's shared folder to one of its editors."""
+"""`admin offer-folder …`: offer a disabled account's shared folder to one of its members."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ PROG = "cloudgrpc admin offer-folder"
 def build_parser(_subcommand: str) -> CommandParser:
     parser = CommandParser(
         PROG,
-        "Offer a disabled account's shared folder to one of its editors, who becomes its owner if they accept. "
+        "Offer a disabled account's shared folder to one of its members, who becomes its owner if they accept. "
         "Requires the gateway's own admin key. Without FOLDER, list what others would lose with the account.",
         f"""
         {PROG} alice@example.org
@@ -35,7 +35,13 @@ def build_parser(_subcommand: str) -> CommandParser:
     parser.set_defaults(handler=_run)
     parser.add_argument("who", metavar="WHO", help="account email address or ID")
     parser.add_argument("folder", metavar="FOLDER", nargs="?", default="", help="folder's path in that account's drive")
-    parser.add_argument("editor", metavar="EDITOR", nargs="?", default="", help="email address of the new owner")
+    parser.add_argument(
+        "editor",
+        metavar="EDITOR",
+        nargs="?",
+        default="",
+        help="email address of the new owner, an editor or a viewer",
+    )
     parser.add_argument("--withdraw", action="store_true", help="withdraw the folder's offer")
     add_yes(parser)
     return parser
@@ -49,14 +55,13 @@ def describe_dependents(details: pb.UserDetailsResponse) -> list[str]:
     email = details.user.email
     lines = [f"Other people use these items that {email} owns:", *listed]
     lines.append("They lose access while the account is disabled, and the items are deleted if it's removed.")
-    can_offer = [bool(folder.editor_emails) for folder in details.dependent_folders]
-    if any(can_offer):
-        command = format_command("admin offer-folder", email, "FOLDER", "EDITOR")
-        lines.append(f"Once it's disabled, you can offer each folder to one of its editors: {command}")
-    if details.dependent_items or not all(can_offer):
+    if details.dependent_folders:
+        command = format_command("admin offer-folder", email, "FOLDER", "MEMBER")
+        lines.append(f"Once it's disabled, you can offer each folder to one of its members: {command}")
+    if details.dependent_items:
         command = format_command("export", "FOLDER", "--user", email)
         lines.append(
-            f"Only folders with editors can be offered. To save other files, run this on the server: {command}"
+            f"Only folders with members can be offered. To save other files, run this on the server: {command}"
         )
     return [render.printable(line) for line in lines]
 

@@ -9,7 +9,7 @@ from cloudgrpc.core.accounts.otp import check_email
 from cloudgrpc.core.accounts.site import MAX_INVITATIONS_PER_REQUEST, OPEN
 from cloudgrpc.core.sharing import email_lists
 from cloudgrpc.deployment import format_command
-from cloudgrpc.errors import InvalidField
+from cloudgrpc.errors import InvalidField, UsageWrong
 from cloudgrpc.languages import placeholders
 from cloudgrpc.terminal import render, typed_text
 from cloudgrpc.terminal.flags import add_yes
@@ -40,6 +40,17 @@ def build_parser(_subcommand: str) -> CommandParser:
     )
     common.add_no_email(add)
     add_yes(add)
+    waiting = actions.add(
+        "waiting",
+        lambda _: None,
+        "List the people whom users have shared with, but who can't sign up without an invitation.",
+        f"{PROG} waiting\n{PROG} waiting --invite",
+    )
+    waiting.set_defaults(handler=_list_or_invite_waiting)
+    waiting.add_argument("--invite", action="store_true", help="invite them all")
+    common.add_no_email(waiting)
+    common.add_json(waiting)
+    add_yes(waiting)
     revoke = actions.add("revoke", lambda _: None, "Revoke an invitation.", f"{PROG} revoke bob@example.org")
     revoke.set_defaults(handler=_revoke)
     revoke.add_argument("email", metavar="EMAIL", help="email address that was invited")
@@ -64,12 +75,34 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
         common.print_status(
             f"No pending invitations. To invite someone, run: {format_command('admin invite add EMAIL')}"
         )
+    if not args.json and client.list_waiting():
+        common.print_status(
+            f"Some people are waiting for an invitation. To list them, run: {format_command('admin invite waiting')}"
+        )
+
+
+def _list_or_invite_waiting(client: AdminClient, args: argparse.Namespace) -> None:
+    if args.invite and args.json:
+        raise UsageWrong(reason="--invite can't be combined with --json")
+    people = client.list_waiting()
+    if args.json:
+        render.print_json_list({"email": person.email, "shared_by": list(person.shared_by_emails)} for person in people)
+    elif not people:
+        common.print_status("No one is waiting for an invitation.")
+    elif args.invite:
+        _invite(client, args, [person.email for person in people])
+    else:
+        rows = [
+            (render.printable(person.email), render.printable(", ".join(person.shared_by_emails))) for person in people
+        ]
+        render.print_table(("address", "shared by"), rows)
+        common.print_status(f"To invite them all, run: {format_command('admin invite waiting --invite')}")
 
 
 def _add(client: AdminClient, args: argparse.Namespace) -> None:
     """Invite the email addresses in the arguments. If any of them can't be parsed, invite no one.
 
-    Multi-line lists are the exception, because they often include a heading or a student with no email address. As with
+    Multi-line lists are the exception, because they often include a student with no email address. As with
     sharing, the valid addresses are invited and the rest is reported afterwards.
     """
     texts = [_read_argument(argument) for argument in args.emails]

@@ -47,6 +47,10 @@ _NAME = re.compile(r"[^\W\d_][\w'.-]*[ ,;]+\Z")
 # Matches an address with a dot typed instead of the @. A country-code domain needs a second dot, because "jean.de"
 # could be the start of a name.
 _MISTYPED_ADDRESS = re.compile(r"\.(com|org|net|[\w-]+\.[a-z]{2})\Z")
+# The title of a spreadsheet's email column, in English or French.
+_COLUMN_TITLE = re.compile(
+    r"(?<![^\W_])(?:e?mail(?:address)?|courriel|mél|adresse|address)(?:e?s)?(?![^\W_])", re.IGNORECASE
+)
 _CONJUNCTIONS = frozenset({"and", "or", "et", "ou"})
 
 _REPLACEMENTS = {"\u2019": "'", "\uff0c": ",", "\uff1b": ";", "\uff20": "@", "&lt;": "<", "&gt;": ">"}
@@ -63,10 +67,12 @@ class EmailList:
 def parse(text: str, field: str, max_addresses: int = MAX_ADDRESSES) -> EmailList:
     """Return the addresses in pasted text, along with the parts that the user needs to correct.
 
-    Names next to an address are ignored. An ambiguous address is reported as unclear rather than guessed, because a
-    wrong guess would share files with the wrong person. This applies to numbered lists such as "1.name@...", an address
-    with a space after a dot, a name joined to an address, and a word that could be the first part of an address.
-    `field` is the request field to name in errors.
+    Names next to an address are ignored, and so is a header row.
+
+    An ambiguous address is reported as unclear rather than guessed, because a wrong guess would share files with the
+    wrong person. This applies to numbered lists such as "1.name@...", an address with a space after a dot, a name
+    joined to an address, and a word that could be the first part of an address. `field` is the request field to name in
+    errors.
 
     Raises: InvalidField if the list is empty or too long.
     """
@@ -79,7 +85,7 @@ def parse(text: str, field: str, max_addresses: int = MAX_ADDRESSES) -> EmailLis
     is_numbered = len(_NUMBERED.findall(visible)) > 1
     lines = visible.splitlines()
     table = _detect_table_shape(lines)
-    for line in lines:
+    for line in _without_header(lines):
         if is_numbered and _NUMBERED.match(line):
             unclear[" ".join(line.split())] = None
             continue
@@ -109,6 +115,15 @@ def _normalise(text: str) -> str:
     for typed, plain in _REPLACEMENTS.items():
         visible = visible.replace(typed, plain)
     return _MULTILINE_CELL.sub(lambda cell: " ".join(cell[0].split()), visible)
+
+
+def _without_header(lines: list[str]) -> list[str]:
+    """Drop the first row if it names an email column. Any other row without an address may be a person who has none."""
+    rows = [line for line in lines if line.strip()]
+    if len(rows) < 2:
+        return rows
+    has_address = "@" in rows[0] or any(_DOMAIN.search(word.strip('"')) for word in _WORD.findall(rows[0]))
+    return rows[1:] if _COLUMN_TITLE.search(rows[0]) and not has_address else rows
 
 
 def _detect_row_shape(line: str) -> tuple[str, int]:

@@ -2,23 +2,35 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.notifications import InvitationNotification
-from cloudgrpc.core.accounts.site import CLOSED
+from cloudgrpc.core.accounts.site import CLOSED, OPEN
 from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.errors import JoiningClosed, Missing, NotInvited
 from cloudgrpc.meta.accounts import notifications, overcommit, site
 from cloudgrpc.meta.accounts.models import Account, Invitation, Notice
 from cloudgrpc.meta.backups import revocations
-from cloudgrpc.meta.db import now
+from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.events import events
+from cloudgrpc.meta.files.ancestry import Ancestry
+from cloudgrpc.meta.sharing.models import Share, is_unexpired
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from cloudgrpc.core.accounts.site import SiteSettings
+
+
+@dataclass(frozen=True)
+class WaitingPerson:
+    """Someone whom a user has shared with, but who can't sign up without an invitation."""
+
+    email: str
+    shared_by_emails: list[str]
 
 
 def check_can_sign_up(email: str, configured: SiteSettings) -> None:
@@ -57,6 +69,33 @@ def invite(emails: Sequence[str], configured: SiteSettings, operator: str, *, no
 
 def list_page(after: str, limit: int) -> list[Invitation]:
     return list(Invitation.select().where(Invitation.email > after).order_by(Invitation.email).limit(limit))
+
+
+def list_waiting(configured: SiteSettings, limit: int) -> list[WaitingPerson]:
+    """Return the first people, by address, who only need an invitation to open something that's shared with them."""
+    settings = site.get_current(configured)
+    if settings.join in {OPEN, CLOSED}:
+        return []
+    recipient = Account.alias()
+    query = Share.select(Share.email, Share.entry, Account.email, Account.root_id).join(Account)
+    shares = rows(
+        query.where(
+            Share.email.not_in(recipient.select(recipient.email)),
+            Share.email.not_in(Invitation.select(Invitation.email)),
+            is_unexpired(Share.until_at, now()),
+            ~Share.is_suspended,
+            Account.closes_at.is_null(),
+            Account.disabled_at.is_null(),
+        )
+    )
+    ancestry = Ancestry()
+    ancestry.load(entry_id for _, entry_id, _, _ in shares)
+    owners = defaultdict[str, set[str]](set)
+    for email, entry_id, owner_email, root_id in shares:
+        is_live = ancestry.get_relative_names(entry_id, root_id) is not None
+        if is_live and not settings.can_sign_up(email, is_invited=False):
+            owners[email].add(owner_email)
+    return [WaitingPerson(email, sorted(owners[email])) for email in sorted(owners)[:limit]]
 
 
 def revoke(email: str, operator: str) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import functools
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
 from peewee import JOIN, ModelSelect, Value, fn
@@ -34,6 +34,7 @@ from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import (
     actors,
     audiences,
+    authors,
     change_tokens,
     changes,
     displaced_entries,
@@ -78,6 +79,7 @@ class TrashRecord:
     change_token: str
     # Set if the entry is in someone else's trash. In that case, `path` has the format of `AccessibleEntry.seen_path`.
     owner_email: str = ""
+    owner_name: str = ""
     # Set if someone else deleted the entry.
     deleted_by_email: str = ""
     deleted_by_name: str = ""
@@ -195,7 +197,10 @@ def list_page(
     fingerprint = change_tokens.get_fingerprint()
     items = [_to_list_item(row, principal, origin, fingerprint) for row in candidates[:limit]]
     count = count_fitting(len(record.path.encode()) if record else 0 for record in items)
-    return list(filter(None, items[:count])), _row_cursor(candidates[count - 1]) if len(candidates) > count else None
+    listed = list(filter(None, items[:count]))
+    owner_names = authors.get_names(item.owner_email for item in listed)
+    named = [replace(item, owner_name=owner_names[item.owner_email]) if item.owner_email else item for item in listed]
+    return named, _row_cursor(candidates[count - 1]) if len(candidates) > count else None
 
 
 def purge(principal: Principal, entry_id: str) -> None:

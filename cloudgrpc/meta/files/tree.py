@@ -254,8 +254,8 @@ class _AncestorRow:
     account_id: str
     email: str
     root_id: str
-    # When the account was closed or disabled.
-    blocked_at: int | None
+    closes_at: int | None
+    disabled_at: int | None
     share_id: str | None
     permission: str | None
     share_name: str
@@ -312,7 +312,8 @@ def _list_ancestors(entry_id: str, email: str, moment: int) -> ModelSelect[Entry
             Account.account_id,
             Account.email,
             Account.root_id,
-            fn.COALESCE(Account.closes_at, Account.disabled_at).alias("blocked_at"),
+            Account.closes_at,
+            Account.disabled_at,
             Share.share_id,
             Share.permission,
             Share.name.alias("share_name"),
@@ -370,9 +371,11 @@ def resolve_entry(principal: Principal, entry_id: str, what: str = "File") -> Ac
     # The chain runs from the entry upwards. `top_index` is the position of the user's root folder or the shared entry.
     # The names above that are `hidden` from the user.
     permission, share_id, top_index = _find_best_permission(principal, entry.account_id, chain)
-    is_other_owner_blocked = entry.account_id != principal.account_id and entry.blocked_at is not None
-    if not is_live or not permission or is_other_owner_blocked:
+    is_shared = entry.account_id != principal.account_id
+    if not is_live or not permission or (is_shared and entry.closes_at is not None):
         raise Missing(what=f"{what} {entry_id}")
+    if is_shared and entry.disabled_at is not None:
+        raise Missing(what=f"{what} {entry_id}", is_unavailable=True)
     # Skip the root folder, which has no name.
     names = [row.name for row in chain[:-1]]
     # A shared entry's name is part of the user's path, but a folder-restricted key sees its folder as "/".

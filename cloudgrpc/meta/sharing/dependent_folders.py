@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Literal, get_args
 
 from peewee import JOIN, ModelSelect
@@ -19,6 +19,7 @@ from cloudgrpc.meta.sharing.models import Share, is_unexpired
 
 MAX_LISTED = 200
 MAX_EDITORS = 50
+MAX_VIEWERS = 200
 
 # In the order they're listed, which puts other people's work first. See DependentItem in the proto.
 ItemKind = Literal["unsynced", "file", "folder", "file_request", "link", "album"]
@@ -45,6 +46,8 @@ class DependentFolder:
     member_count: int
     # The people that the folder can be offered to.
     editor_emails: list[str]
+    # The other people that an admin can offer it to. Empty in the owner's own list.
+    viewer_emails: list[str]
     # "" if the folder has no pending offer.
     offered_to_email: str
 
@@ -59,7 +62,7 @@ class DependentFolderList:
     item_count: int
 
 
-def list_for(owner_id: str) -> DependentFolderList:
+def list_for(owner_id: str, *, is_for_admin: bool = False) -> DependentFolderList:
     """Return an account's folders that have members whose own accounts are open and enabled, and its other items.
 
     A folder inside another is only listed if it has an editor that the folders above it don't. Otherwise, transferring
@@ -75,6 +78,7 @@ def list_for(owner_id: str) -> DependentFolderList:
     sizes: dict[str, int] = {}
     members = defaultdict[str, set[str]](set)
     editors = defaultdict[str, set[str]](set)
+    viewers = defaultdict[str, set[str]](set)
     for entry_id, kind, size_bytes, email, permission in shares:
         ancestor_ids = ancestry.list_ids_to_root(entry_id)
         if ancestor_ids[-1] != root_id:
@@ -83,22 +87,35 @@ def list_for(owner_id: str) -> DependentFolderList:
             sizes[entry_id] = size_bytes
         if permission == "write":
             editors[entry_id].add(email)
+        elif is_for_admin:
+            viewers[entry_id].add(email)
         for ancestor_id in ancestor_ids:
             members[ancestor_id].add(email)
 
     candidates = []
-    for folder_id in sizes:
+    for folder_id, size_bytes in sizes.items():
         shared_above = [above_id for above_id in ancestry.list_ids_to_root(folder_id)[1:] if above_id in sizes]
         inherited = {email for above_id in shared_above for email in editors[above_id]}
         if not shared_above or editors[folder_id] - inherited:
             path = "/" + "/".join(ancestry.get_relative_names(folder_id, root_id) or ())
-            candidates.append((folder_id, path, sorted(editors[folder_id] | inherited)[:MAX_EDITORS]))
-    candidates.sort(key=lambda candidate: (-len(members[candidate[0]]), candidate[1]))
+            all_editors = editors[folder_id] | inherited
+            all_viewers = {email for shared_id in [folder_id, *shared_above] for email in viewers[shared_id]}
+            candidates.append(
+                DependentFolder(
+                    folder_id=folder_id,
+                    path=path,
+                    size_bytes=size_bytes,
+                    member_count=len(members[folder_id]),
+                    editor_emails=sorted(all_editors)[:MAX_EDITORS],
+                    viewer_emails=sorted(all_viewers - all_editors)[:MAX_VIEWERS],
+                    offered_to_email="",
+                )
+            )
+    candidates.sort(key=lambda folder: (-folder.member_count, folder.path))
     folders = [
-        DependentFolder(folder_id, path, sizes[folder_id], len(members[folder_id]), emails, _find_recipient(folder_id))
-        for folder_id, path, emails in candidates[:MAX_LISTED]
+        replace(folder, offered_to_email=_find_recipient(folder.folder_id)) for folder in candidates[:MAX_LISTED]
     ]
-    offerable_ids = {folder_id for folder_id, _, emails in candidates if emails}
+    offerable_ids = {folder.folder_id for folder in candidates if folder.editor_emails or folder.viewer_emails}
     items = _list_items(owner_id, root_id, set(sizes), offerable_ids) + _list_albums(owner_id)
     items.sort(key=lambda item: (get_args(ItemKind).index(item.kind), item.path))
     return DependentFolderList(folders, len(candidates), items[:MAX_LISTED], len(items))

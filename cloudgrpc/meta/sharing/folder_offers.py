@@ -1,5 +1,7 @@
 """Keep the offers to transfer a folder's ownership to one of its editors. `folder_transfers` carries them out.
 
+An admin can also offer it to a viewer, because a disabled owner can't make anyone an editor first.
+
 Someone can stop being an editor in many ways, so an offer is checked against the current state whenever it's read. One
 that fails the check has lapsed. Its row is deleted by maintenance, or before its recipient is given a new share, so
 that it can't come back.
@@ -54,7 +56,7 @@ class ProposedTransfer:
     is_running: bool = False
 
 
-def propose(owner_id: str, folder_id: str, recipient_email: str) -> ProposedTransfer:
+def propose(owner_id: str, folder_id: str, recipient_email: str, *, is_by_admin: bool = False) -> ProposedTransfer:
     """Check that an owner could offer a folder to someone, and include the pending offer if they already have.
 
     Raises: Missing, OwnerOnly, InvalidField, NotAnEditor.
@@ -65,8 +67,8 @@ def propose(owner_id: str, folder_id: str, recipient_email: str) -> ProposedTran
         raise InvalidField(field="folder_id", reason="is the root folder, which can't be transferred")
     recipient = Account.get_or_none(Account.email == recipient_email)
     # The error is the same for an unknown address, a pending share and a block, so that it reveals none of them.
-    if recipient is None or not _is_editor(recipient, folder):
-        raise NotAnEditor(email=recipient_email, name=folder.name)
+    if recipient is None or not _can_take_over(recipient, folder, is_by_admin=is_by_admin):
+        raise NotAnEditor(email=recipient_email, name=folder.name, is_by_admin=is_by_admin or None)
     pending = find_for_folder(folder.entry_id)
     if pending and pending.recipient.account_id == recipient.account_id:
         return pending
@@ -175,11 +177,6 @@ def end_if_over(offer_id: str) -> None:
         _end(offer, kinds.FolderOfferExpired if offer.until_at <= now() else kinds.FolderOfferLapsed, by="")
 
 
-def is_editing_share(moment: int) -> Expression:
-    """Return the condition that a `Share` makes its recipient someone who can be offered the entry."""
-    return (Share.permission == "write") & is_member_share(moment)
-
-
 def is_member_share(moment: int) -> Expression:
     """Return the condition that a `Share` was accepted, and is neither suspended nor expired."""
     return (Share.consent == ACCEPTED) & ~Share.is_suspended & audiences.share_has_audience(moment)
@@ -210,15 +207,19 @@ def _resolve(offer: FolderOffer | None) -> ProposedTransfer | None:
     recipient = Account.get_by_id(offer.recipient_id)
     folder = actors.find_entry(offer.account_id, offer.entry_id)
     is_owner_disabled = owner.disabled_at is not None
-    if folder is None or is_owner_disabled != offer.is_by_operator or not _is_editor(recipient, folder):
+    if folder is None or is_owner_disabled != offer.is_by_operator:
+        return None
+    if not _can_take_over(recipient, folder, is_by_admin=offer.is_by_operator):
         return None
     return ProposedTransfer(folder, Entry.get_by_id(folder.entry_id).total_bytes, owner, recipient, offer, is_running)
 
 
-def _is_editor(account: Account, folder: AccessibleEntry) -> bool:
-    """Return whether an account can edit a folder, or could if the folder's owner weren't closed or disabled."""
-    is_open = account.closes_at is None and account.disabled_at is None
-    return is_open and bool(_select_editing_shares(account.email, now(), folder.path_ids))
+def _can_take_over(account: Account, folder: AccessibleEntry, *, is_by_admin: bool) -> bool:
+    """Return whether an account can be offered a folder, even if the folder's owner is closed or disabled."""
+    if account.closes_at is not None or account.disabled_at is not None:
+        return False
+    permissions = _select_permissions(account.email, now(), folder.path_ids)
+    return bool(permissions) if is_by_admin else "write" in permissions
 
 
 def _is_over(offer: FolderOffer) -> bool:
@@ -237,8 +238,8 @@ def _end(offer: FolderOffer, kind: type[kinds.FolderOfferEvent], **cause: Unpack
 
 
 @prepared.rows(str)
-def _select_editing_shares(email: str, moment: int, ids: Sequence[str]) -> ModelSelect[Share]:
-    return Share.select(Share.share_id).where(Share.entry.in_(ids), Share.email == email, is_editing_share(moment))
+def _select_permissions(email: str, moment: int, ids: Sequence[str]) -> ModelSelect[Share]:
+    return Share.select(Share.permission).where(Share.entry.in_(ids), Share.email == email, is_member_share(moment))
 
 
 @prepared.rows(str)

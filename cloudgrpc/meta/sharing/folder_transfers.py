@@ -77,7 +77,7 @@ def offer(principal: Principal, folder_id: str, recipient_email: str, if_match: 
 def offer_as_admin(owner_id: str, folder_id: str, recipient_email: str, operator: str) -> ProposedTransfer:
     """Offer a disabled account's folder. Raises: see `folder_offers.propose` and `create`."""
     tree.lock([owner_id])
-    proposal = folder_offers.propose(owner_id, folder_id, recipient_email)
+    proposal = folder_offers.propose(owner_id, folder_id, recipient_email, is_by_admin=True)
     _make_checked_plan(proposal, if_match="")
     return folder_offers.create(proposal, operator=operator)
 

@@ -52,8 +52,8 @@ def erase_locations(account_id: str) -> None:
     change.where(FolderTransfer.former_owner_id == account_id).execute()
 
 
-def find_new_folder(principal: Principal, folder_id: str, names: Sequence[str]) -> AccessibleEntry | None:
-    """Return the folder that was at a path until it was transferred, but only if the person can open it."""
+def find_new_entry(principal: Principal, folder_id: str, names: Sequence[str]) -> AccessibleEntry | None:
+    """Return the file or folder that was at a path until it was transferred, but only if the person can open it."""
     entry_id, missing_names = _walk(tree.replace_nul(folder_id) or principal.root_id, names)
     for _ in range(MAX_FOLLOWED):
         new_location = _follow(entry_id, missing_names)
@@ -62,7 +62,7 @@ def find_new_folder(principal: Principal, folder_id: str, names: Sequence[str]) 
         entry_id, missing_names = _walk(*new_location)
         if not missing_names:
             try:
-                return tree.resolve_folder(principal, entry_id)
+                return tree.resolve_entry(principal, entry_id)
             except Missing:
                 continue
     return None

@@ -41,11 +41,11 @@ GARBAGE_S = 4 * DAY_S
 def offer_folder(history: ModelHistory) -> None:
     model = history.model
     folders = [entry for entry in model.entries.values() if entry.is_folder]
-    pairs = [(folder, editor) for folder in folders for editor in ownership.list_editors(model, folder)]
-    folder, editor = history.pick(pairs)
+    pairs = [(folder, name) for folder in folders for name in ownership.list_recipients(model, folder)]
+    folder, recipient = history.pick(pairs)
     owner = model.accounts[folder.owner]
     history.skip_unless(owner.is_active or owner.is_disabled)
-    _offer(history, folder, editor)
+    _offer(history, folder, recipient)
 
 
 @step(3, focused=10)

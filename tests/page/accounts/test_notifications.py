@@ -49,3 +49,15 @@ def test_notification_badge_language_reporting_and_unsubscribing(visit, user, id
     tab.expand("Email settings")
     tab.field("Email me announcements").click()
     idle_cluster.wait(lambda: known().wants_announcement_mails)
+
+
+def test_share_notification_stops_asking_once_accepted(visit, idle_cluster):
+    owner, member = new_user(idle_cluster), new_user(idle_cluster)
+    share = {"file_id": owner.mkdir("Maths"), "share_with_email": member.email, "notify": True}
+    idle_cluster.files.ShareFile(pb.ShareFileRequest(session_token=owner.token, **share))
+    tab = visit(member, "/")
+    tab.page.locator(".bell").click()
+    tab.sees("wants to share")
+    member.answer(owner.email)
+    tab.page.reload()
+    tab.sees("Test Person shared files with you")

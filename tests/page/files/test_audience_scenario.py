@@ -197,7 +197,7 @@ def test_copy_for_client_and_private_caption_stay_out_of_shared_folders(visit, i
     ben.share(family_folders[1], "mother@example.org")
     tab = visit(ben, f"/shared/{office}", *how)
     tab.page.evaluate(CAPTURE_WHATSAPP)
-    tab.menu("Contract.txt", "Share a copy")
+    tab.menu("Contract.txt", "More options", "Share a copy")
     private_name = f"{tab.say('Shared copies')} (2)"
     expect(tab.page.get_by_role("dialog")).to_contain_text(private_name)
     tab.press("Copy and share")

@@ -104,7 +104,7 @@ def test_class_is_invited_by_email_list_and_link_and_shares_folder(visit, user, 
     teacher.lists()
     student.lists()
     student.page.goto("/trash")
-    student.sees("shared by {who}", who=user.email)
+    student.sees("shared by {who}", who="Test Person")
     expect(student.page.get_by_role("button", name=student.say("Empty trash"))).to_have_count(0)
     student.press("Restore")
     student.sees("Who will get access")

@@ -116,7 +116,7 @@ def test_folder_history_shows_that_a_member_shared_a_copy(visit, production, rev
     ben = add_member(awa, "Ben Etoa", clients)
     tab = visit(ben, "/shared", *how)
     tab.touch(tab.page.get_by_role("link", name="Clients"))
-    tab.menu("bail.txt", "Share a copy")
+    tab.menu("bail.txt", "More options", "Share a copy")
     tab.press("Copy and share")
     tab.sees("No one else has access")
     tab.press("Close")
@@ -326,3 +326,15 @@ def test_reopened_offer_says_that_its_transfer_is_already_running(visit, product
     running = tab.say("Transferring the folder. This can take a few minutes if it's large.")
     assert top_dialog(tab).get_by_role("status").all_inner_texts() == [running]
     review(tab, "answer-running")
+
+
+def test_removal_from_everything_does_not_warn_about_the_parent_link_that_it_bars(visit, production, how):
+    awa = new_person(production, "Awa Bello")
+    office = awa.mkdir("Office")
+    awa.link(office, access="join_read")
+    add_member(awa, "Ben Etoa", awa.mkdir("Clients", office))
+    tab = visit(awa, "/shared", *how)
+    tab.press("By person", "link")
+    open_shared_row(tab, "Ben Etoa")
+    tab.press("Remove from everything")
+    tab.sees("Existing invitation links won't let this account back in.")

@@ -105,7 +105,7 @@ def test_colleagues_work_in_one_folder_and_send_client_a_copy(visit, idle_cluste
     member.page.goto(f"/shared/{team}")
     expect_author(member, "Quote.txt", member.say("by you"))
     member.page.evaluate(CAPTURE_WHATSAPP)
-    member.menu("Contract.txt", "Share a copy")
+    member.menu("Contract.txt", "More options", "Share a copy")
     review(member, "share-copy")
     member.press("Copy and share")
     member.press("Send public link on WhatsApp")

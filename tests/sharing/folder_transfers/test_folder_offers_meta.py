@@ -124,7 +124,7 @@ def test_offer_survives_closing_of_owners_account_but_not_disabling(office, data
     assert office.received(office.viewer) == [(office.editor.email, "Clients", "read")]
 
 
-def test_admin_can_offer_only_disabled_accounts_folder_to_existing_editor(office, database):
+def test_admin_can_offer_only_disabled_accounts_folder_to_existing_member(office, database):
     def offer_to(person):
         return asyncio.run(office.actions.offer_as_admin(office.owner.email, "/Office/Clients", person.email, "boss"))
 
@@ -133,7 +133,7 @@ def test_admin_can_offer_only_disabled_accounts_folder_to_existing_editor(office
         offer_to(office.editor)
     disable(office, office.owner)
     with pytest.raises(NotAnEditor):
-        offer_to(office.viewer)
+        offer_to(office.add_member(office.mbarga, "write"))
 
     first = offer_to(office.editor).offer
     ((details,),) = database.rows("SELECT details FROM event WHERE kind = 'folder.offered'")
@@ -234,3 +234,17 @@ def test_dependent_folders_include_inner_folder_only_if_it_has_other_editors(off
         ("/Office/Clients", 3, [office.editor.email], office.editor.email),
         ("/Office/Clients/Other", 1, sorted([office.editor.email, other_editor.email]), ""),
     ]
+
+
+def test_admin_can_offer_folder_to_viewer(office, database):
+    database.run(sharing.unshare, office.owner, office.editor_share)
+    office.link(office.quote)
+    disable(office, office.owner)
+    listed = asyncio.run(office.actions.list_dependent_folders(office.owner.account_id, is_for_admin=True))
+    assert ([folder.viewer_emails for folder in listed.folders], listed.items) == ([[office.viewer.email]], [])
+
+    offered = asyncio.run(
+        office.actions.offer_as_admin(office.owner.email, office.clients, office.viewer.email, "boss")
+    )
+    assert office.accept(offered.offer.offer_id, person=office.viewer).is_own
+    assert office.received(office.viewer) == []

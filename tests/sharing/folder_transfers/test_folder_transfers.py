@@ -104,11 +104,11 @@ def test_admin_sees_dependent_folders_and_offers_one_for_disabled_account(user):
 
     output = admin(cluster, "user", "disable", user.email, "--yes")
     assert output.index(f"/Clients (16 B, 2 members; editors: {editor.email})") < output.index("Disabled")
-    assert "isn't an editor" in admin(cluster, *words, viewer.email, "--yes", exit_code=Exit.NOT_NOW)
+    assert "has accepted it." in admin(cluster, *words, "stranger@example.org", "--yes", exit_code=Exit.NOT_NOW)
     admin(cluster, *words, exit_code=Exit.USAGE)
-    admin(cluster, *words, editor.email, "--yes")
+    admin(cluster, *words, viewer.email, "--yes")
     admin(cluster, *words, "--withdraw")
-    assert not editor.folder_offers().offers
+    assert not viewer.folder_offers().offers
     admin(cluster, *words, editor.email, "--yes")
     assert f"offered to {editor.email}" in admin(cluster, "offer-folder", user.email)
 

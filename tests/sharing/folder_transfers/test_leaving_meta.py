@@ -12,17 +12,17 @@ from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES
 from cloudgrpc.errors import DavRefused, Missing, ShareEnded
 from cloudgrpc.meta import schema_steps
-from cloudgrpc.meta.accounts import access_keys, closed_accounts, notification_lists
+from cloudgrpc.meta.accounts import access_keys, account_admin, closed_accounts, notification_lists
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.backups import backup
-from cloudgrpc.meta.files import changes, favourites, file_search
+from cloudgrpc.meta.files import changes, favourites, file_search, tree
 from cloudgrpc.meta.models import get_fields
 from cloudgrpc.meta.sharing import dependent_folders, folder_transfers, past_transfers, sharing
 from cloudgrpc.meta.sharing.models import FolderTransfer
 from cloudgrpc.meta.webdav import write_operations
 from cloudgrpc.meta.webdav.path_lookup import DavRequest
 from support.metadata.backups import another_database, restore
-from support.metadata.meta_database import LIMITS
+from support.metadata.meta_database import LIMITS, visitor
 
 pytestmark = pytest.mark.quick
 
@@ -56,9 +56,28 @@ def test_dependent_items_are_what_no_transfer_would_save(office, database):
     assert list_items(office) == shared
 
 
+def test_only_current_members_learn_that_disabled_owners_folder_is_unavailable(office, database):
+    def is_unavailable(person, entry_id):
+        with pytest.raises(Missing) as raised:
+            database.read(tree.resolve_entry, person, entry_id)
+        return raised.value.facts.get("is_unavailable", False)
+
+    deleted = database.put(office.owner, "deleted.txt", 1, parent_id=office.clients)
+    database.run(changes.trash, office.owner, deleted)
+    database.run(sharing.unshare, office.owner, office.editor_share)
+    database.run(account_admin.disable, office.owner.email, "", "boss", visitor())
+    assert is_unavailable(office.viewer, office.clients)
+    assert is_unavailable(office.viewer, office.quote)
+    assert not is_unavailable(office.viewer, office.parent)
+    assert not is_unavailable(office.viewer, deleted)
+    assert not is_unavailable(office.editor, office.clients)
+    database.sql("UPDATE share SET until_at = 1")
+    assert not is_unavailable(office.viewer, office.clients)
+
+
 def test_bookmark_leads_to_transferred_folder_only_for_those_who_can_open_it(office, database):
     def find(person, folder_id, *names):
-        found = database.read(past_transfers.find_new_folder, person, folder_id, names)
+        found = database.read(past_transfers.find_new_entry, person, folder_id, names)
         return found and found.entry_id
 
     inner, above = office.add_member(office.mbarga), office.add_member(office.parent)
@@ -68,6 +87,8 @@ def test_bookmark_leads_to_transferred_folder_only_for_those_who_can_open_it(off
     assert find(office.owner, "", "Office", "Clients", "Mbarga") == find(inner, office.mbarga) == mbarga
     database.mkdir(office.owner, "Clients", office.parent)
     assert find(office.owner, "", "Office", "Clients", "Mbarga") == mbarga
+    assert find(inner, office.quote) == office.find(office.editor, "Clients/Mbarga/quote.txt").entry_id
+    assert find(above, office.quote) is None
     assert find(inner, office.clients) is None
     assert find(above, office.parent, "Clients") is None
     assert find(office.viewer, office.clients, "Unknown") is None
@@ -84,7 +105,7 @@ def test_bookmark_leads_to_transferred_folder_only_for_those_who_can_open_it(off
 def find_by_bookmarks(database, office):
     """Return where the former owner's bookmarks of the folder's ID and of its path lead."""
     bookmarks = [(office.clients, []), ("", ["Office", "Clients"])]
-    folders = [database.read(past_transfers.find_new_folder, office.owner, *bookmark) for bookmark in bookmarks]
+    folders = [database.read(past_transfers.find_new_entry, office.owner, *bookmark) for bookmark in bookmarks]
     return [folder and folder.entry_id for folder in folders]
 
 
@@ -119,7 +140,7 @@ def test_erasing_former_owner_forgets_folder_name_but_keeps_members_bookmarks(of
     database.run(lambda: closed_accounts.erase(Account.get_by_id(office.owner.account_id)))
     database.sweep()
     assert database.rows("SELECT original_parent_id, original_name FROM folder_transfer") == [("", "")]
-    assert database.read(past_transfers.find_new_folder, office.viewer, office.clients, []).entry_id == folder_id
+    assert database.read(past_transfers.find_new_entry, office.viewer, office.clients, []).entry_id == folder_id
 
 
 def back_up_without_transfers():

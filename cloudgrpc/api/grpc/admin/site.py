@@ -79,7 +79,9 @@ class AdminSite:
             pb.InvitationInfo(email=item.email, created_at=format_rfc3339(item.created_at), created_by=item.created_by)
             for item in invitations
         ]
-        return pb.ListInvitationsResponse(success=True, invitations=listed, next_page_token=token)
+        people = await self.site.list_waiting() if request.with_waiting else []
+        waiting = [pb.WaitingPerson(email=person.email, shared_by_emails=person.shared_by_emails) for person in people]
+        return pb.ListInvitationsResponse(success=True, invitations=listed, next_page_token=token, waiting=waiting)
 
     async def RevokeInvitation(
         self, request: pb.RevokeInvitationRequest, admin: AdminIdentity

@@ -38,7 +38,7 @@ class AdminUsers:
 
     async def GetUserDetails(self, request: pb.UserDetailsRequest, _admin: AdminIdentity) -> pb.UserDetailsResponse:
         reply = views.serialize_user_details(await self.user_admin.get_details(request.user_id))
-        add_dependents(reply, await self.folder_transfers.list_dependent_folders(reply.user.user_id))
+        add_dependents(reply, await self.folder_transfers.list_dependent_folders(reply.user.user_id, is_for_admin=True))
         return reply
 
     async def SetQuota(self, request: pb.SetQuotaRequest, admin: AdminIdentity) -> pb.SetQuotaResponse:

@@ -63,11 +63,13 @@ class FolderTransferRpcs:
         self, request: pb.FindTransferredFolderRequest, caller: Caller
     ) -> pb.FindTransferredFolderResponse:
         folder_id = serializers.parse_folder_id(request.folder_id)
-        folder = await self._folder_transfers.find_new_folder(caller, folder_id, request.path)
-        if folder is None:
+        entry = await self._folder_transfers.find_new_entry(caller, folder_id, request.path)
+        if entry is None:
             return pb.FindTransferredFolderResponse(success=True)
-        own_path = folder.path if folder.is_own else ""
-        return pb.FindTransferredFolderResponse(success=True, folder_id=folder.entry_id, own_path=own_path)
+        if not entry.is_folder:
+            return pb.FindTransferredFolderResponse(success=True, file_id=entry.entry_id)
+        own_path = entry.path if entry.is_own else ""
+        return pb.FindTransferredFolderResponse(success=True, folder_id=entry.entry_id, own_path=own_path)
 
     async def AnswerFolderOffer(
         self, request: pb.AnswerFolderOfferRequest, caller: Caller
@@ -112,6 +114,7 @@ def _serialize_dependent_folder(folder: DependentFolder) -> pb.DependentFolder:
         size_bytes=folder.size_bytes,
         member_count=folder.member_count,
         editor_emails=folder.editor_emails,
+        viewer_emails=folder.viewer_emails,
         offered_to_email=folder.offered_to_email,
     )
 

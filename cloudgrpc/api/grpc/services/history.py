@@ -191,6 +191,7 @@ def _serialize_trash_entry(entry: TrashedEntry) -> pb.TrashEntry:
         ends_at=format_rfc3339(entry.ends_at),
         file_size=trashed.size_bytes,
         owner_email=trashed.owner_email,
+        owner_name=trashed.owner_name,
         deleted_by_email=trashed.deleted_by_email,
         deleted_by_name=trashed.deleted_by_name,
         change_token=trashed.change_token,

@@ -122,6 +122,11 @@ export function isGone(error: unknown): boolean {
   return isError(error, "not_found") || isError(error, "share_ended");
 }
 
+/** Check whether something that's gone is still shared with the user, and so may come back. */
+export function isUnavailable(error: unknown): boolean {
+  return error instanceof ApiError && !!error.facts.is_unavailable;
+}
+
 /** Send a request and return its JSON response. If `isRepeatable` is set, retry on connection errors. */
 export async function requestJson<T>(request: () => Promise<Response>, isRepeatable: boolean): Promise<T> {
   const startedAt = Date.now();

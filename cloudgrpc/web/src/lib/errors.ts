@@ -1,5 +1,5 @@
 /** Messages for failed requests. The wording of the server's errors is in cloudgrpc/errors. */
-import { ApiError } from "./api.ts";
+import { ApiError, isUnavailable } from "./api.ts";
 import { translateCoded } from "./catalogue.ts";
 import { t } from "./language.ts";
 import { withoutMarks } from "./direction_marks.ts";
@@ -13,6 +13,7 @@ export function isGatewayError(error: unknown): error is ApiError {
 /** Return the message that a customer sees for any error. */
 export function errorText(error: unknown): string {
   if (!isGatewayError(error)) return t("The server didn't respond. Your files are safe.");
+  if (isUnavailable(error)) return t("This shared item is unavailable for now. Try again later.");
   return translateCoded("fault", codedFact(error.facts, "reason"), "customer") || describeError(error, "customer");
 }
 

@@ -36,6 +36,8 @@ export const CODE_STEP = "code-step";
 export const SCAN_FOLDER = "scan-folder";
 /** localStorage key: the version of each file that was downloaded. */
 export const DOWNLOADED_VERSIONS = "downloaded-versions";
+/** localStorage key: the IDs of the shared folders whose pictures may be cached, which can outlive their lists. */
+const VISITED_SHARES = "visited-shares";
 const CACHE_COOKIE = "cloudgrpc-cache";
 const COOKIE_MAX_AGE_S = 400 * 86_400;
 const RESPONSE_CACHE = "answers";
@@ -68,28 +70,39 @@ async function callAndCache<M extends Method>(
   key: string,
   isCached: boolean,
 ): Promise<Responses[M]> {
+  const { folderId, path = "/" } = request as { folderId?: string; path?: string };
   const refusalsBefore = refusalCount.peek();
   try {
     const answer = await call(method, request, { isPatient: !isCached });
     // A response that was overtaken by a refusal may be about the same files.
-    if (refusalCount.peek() === refusalsBefore) cacheResponse(key, answer).catch(() => {}); // the device may be full
+    if (refusalCount.peek() === refusalsBefore) {
+      const shareId = method === "FileService/ResolvePath" ? folderId : undefined;
+      cacheResponse(key, answer, shareId).catch(() => {}); // the device may be full
+    }
     return answer;
   } catch (error) {
-    if (isCached && isGone(error)) {
+    if (isGone(error)) {
       // Only clear the pictures too for a path in a share. In the user's own drive, they'd cost data for no gain.
-      const { folderId, path = "/" } = request as { folderId?: string; path?: string };
       if (folderId && path !== "/") refusalCount.value++;
-      await clearCachedLists();
+      if (isCached) await clearCachedLists();
     }
     throw error;
   }
 }
 
-async function cacheResponse(key: string, answer: unknown): Promise<void> {
+async function cacheResponse(key: string, answer: unknown, shareId?: string): Promise<void> {
   if (!globalThis.caches || isCleared || localStorage.getItem(STAY_SIGNED_IN) === "no") return;
+  if (shareId) {
+    const others = listVisitedShares().filter((id) => id !== shareId);
+    localStorage.setItem(VISITED_SHARES, [...others, shareId].slice(-MAX_CACHED_RESPONSES).join());
+  }
   const cache = await caches.open(RESPONSE_CACHE);
   await cache.put(key, new Response(JSON.stringify(answer)));
   await Promise.all((await cache.keys()).slice(0, -MAX_CACHED_RESPONSES).map((oldest) => cache.delete(oldest)));
+}
+
+function listVisitedShares(): string[] {
+  return localStorage.getItem(VISITED_SHARES)?.split(",") ?? [];
 }
 
 /** Return a URL that can show an image offline, if the browser still has it cached. */
@@ -142,7 +155,7 @@ export function watchRefusals(): void {
 }
 
 /**
- * Find out whether a share with cached lists has ended, because a removed member may never open it again while online.
+ * Find out whether a cached share has ended, because a removed member may never open it again while online.
  * The server is only asked about those that aren't among the `current` shares, and only when that list has changed.
  */
 export async function checkCachedShares(current: { fileId?: string }[]): Promise<void> {
@@ -151,7 +164,7 @@ export async function checkCachedShares(current: { fileId?: string }[]): Promise
   checkedShares = currentIds.join();
   const cachedIds = (await listCachedRequests()).filter(({ url }) => url.includes("/ResolvePath?"))
     .map(({ url }): string => JSON.parse(decodeURIComponent(new URL(url).search.slice(1))).folderId);
-  for (const folderId of new Set(cachedIds)) {
+  for (const folderId of new Set([...cachedIds, ...listVisitedShares()])) {
     if (!folderId || currentIds.includes(folderId)) continue;
     try {
       await call("FileService/ResolvePath", { folderId });
@@ -192,6 +205,7 @@ export async function clearCachedContent({ delayMs = CLEAR_DELAY_MS } = {}): Pro
   // Only a response header can delete them, and that needs a connection and HTTPS. But they all have "Vary: Cookie", so
   // changing any cookie stops the browser from using them.
   setCookie(CACHE_COOKIE, randomId());
+  localStorage.removeItem(VISITED_SHARES);
   await inThumbnailBatches("readwrite", (store) => store.clear());
   if (delayMs) await new Promise((resolve) => setTimeout(resolve, delayMs));
   await fetch("/clear-cache", { method: "POST", signal: AbortSignal.timeout(CLEAR_TIMEOUT_MS) }).catch(() => {});

@@ -1,7 +1,7 @@
 import { deepStrictEqual as equal, rejects } from "node:assert";
-import { call } from "./api.ts";
+import { call, refusalCount } from "./api.ts";
 import { inBackupFolders, inUnwantedPhotos, inUploads } from "./database.ts";
-import { callWithCache, setCacheOwner, STAY_SIGNED_IN } from "./offline.ts";
+import { callWithCache, checkCachedShares, setCacheOwner, STAY_SIGNED_IN } from "./offline.ts";
 import { OFFLINE_CACHE } from "./offline_cache.ts";
 import { browserTest, settle } from "./testing/browser.ts";
 import { errorResponse, type FakeGateway, loseConnection } from "./testing/fake_gateway.ts";
@@ -62,4 +62,29 @@ browserTest("next account inherits no listings, offline copies, uploads or backu
   await setCacheOwner("bob");
   equal(await countRecords(), [0, 0, 0]);
   equal(await caches.keys(), []);
+});
+
+/** Open a folder inside a share, and return a function that opens it again. */
+async function visitSharedSubfolder(gateway: FakeGateway): Promise<() => Promise<unknown>> {
+  const open = () => callWithCache("FileService/ResolvePath", { folderId: "class", path: "/Photos" }).finally(settle);
+  gateway.onRpc("FileService/ResolvePath", () => ({}));
+  await open();
+  gateway.onRpc("FileService/ResolvePath", () => errorResponse("not_found"));
+  return open;
+}
+
+browserTest("removed member's pictures are cleared even if the subfolder's list isn't cached", async ({ gateway }) => {
+  const openAgain = await visitSharedSubfolder(gateway);
+  await caches.delete("answers");
+  const refusalsBefore = refusalCount.value;
+  await rejects(openAgain, { code: "not_found" });
+  equal(refusalCount.value, refusalsBefore + 1);
+});
+
+browserTest("ended share is noticed even if none of its lists is still cached", async ({ gateway }) => {
+  await visitSharedSubfolder(gateway);
+  await caches.delete("answers");
+  const refusalsBefore = refusalCount.value;
+  await checkCachedShares([{ fileId: "another" }]);
+  equal(refusalCount.value > refusalsBefore, true);
 });

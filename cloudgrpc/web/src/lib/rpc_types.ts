@@ -1089,6 +1089,7 @@ export interface TrashEntry {
   deletedByEmail?: string;
   deletedByName?: string;
   isReplaced?: boolean;
+  ownerName?: string;
 }
 
 export interface RestoreFileRequest {
@@ -1502,6 +1503,7 @@ export interface DependentFolder {
   memberCount?: number;
   editorEmails?: string[];
   offeredToEmail?: string;
+  viewerEmails?: string[];
 }
 
 export interface DependentItem {
@@ -1518,6 +1520,7 @@ export interface FindTransferredFolderResponse {
   success?: boolean;
   folderId?: string;
   ownPath?: string;
+  fileId?: string;
 }
 
 export interface AnswerFolderOfferRequest {
@@ -3031,18 +3034,25 @@ export interface InviteUsersResponse {
 
 export interface ListInvitationsRequest {
   pageToken?: string;
+  withWaiting?: boolean;
 }
 
 export interface ListInvitationsResponse {
   success?: boolean;
   invitations?: InvitationInfo[];
   nextPageToken?: string;
+  waiting?: WaitingPerson[];
 }
 
 export interface InvitationInfo {
   email?: string;
   createdAt?: string;
   createdBy?: string;
+}
+
+export interface WaitingPerson {
+  email?: string;
+  sharedByEmails?: string[];
 }
 
 export interface RevokeInvitationRequest {

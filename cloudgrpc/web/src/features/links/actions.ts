@@ -21,6 +21,8 @@ export function sharingActions(entries: Entry[]): FileAction[] {
   };
   const isOwn = entries.every(({ parent }) => parent.permission === "own");
   const hasMembers = !isOwn || marks.includes("members") || !!listing.value.hasMembers;
+  // An editor's file menu wouldn't fit on a phone, and the Share panel has the same two actions.
+  const isCrowded = !entries[0].isFolder && entries[0].parent.permission === "write";
   const actions: (FileAction | false)[] = [
     // Other people's files can't be reshared, but they can be copied and then shared, or added to an album.
     !isOwn && entries.every(({ media, kind }) => media && kind !== "pdf") && toAlbum,
@@ -29,7 +31,7 @@ export function sharingActions(entries: Entry[]): FileAction[] {
     {
       icon: LOCK,
       text: t("Copy link for members"),
-      isCommon: true,
+      isCommon: !isCrowded,
       run: () => withLater<LazyExports>((later) => later.copyMembersLink(later.toShareable(entries), openDialog)),
     },
     n === 1 && isOwn && marks.includes("public") &&
@@ -43,7 +45,7 @@ export function sharingActions(entries: Entry[]): FileAction[] {
     {
       icon: "share",
       text: t("Share a copy"),
-      isCommon: true,
+      isCommon: !isCrowded,
       run: () => withLater<LazyExports>(({ shareCopy }) => shareCopy(entries)),
     },
     isOwn && toAlbum,

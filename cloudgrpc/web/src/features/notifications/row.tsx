@@ -79,8 +79,9 @@ function describeSharing(notice: NoticeEntry, shares: SharedFileEntry[]): Senten
   });
   switch (notice.kind) {
     case "shared":
-      return name
-        ? { icon: "people", text: rich(msg("{who} shared <b>{name}</b>"), values), href }
+      if (name) return { icon: "people", text: rich(msg("{who} shared <b>{name}</b>"), values), href };
+      return theirs.length
+        ? { icon: "people", text: rich(msg("<b>{who}</b> shared files with you"), values) }
         : { icon: PERSON_ADD, text: rich(msg("<b>{who}</b> wants to share"), values) };
     case "share_ended":
       return hasOldCopy

@@ -42,6 +42,8 @@ export interface OfflineItem extends OfflineTarget {
   userId: string;
   /** Where the user found a folder inside a share. The server only gives us the folder's own URL. */
   sharedPath?: string | undefined;
+  /** Set while the item is still shared but can't be opened. Its copy is kept, and can't be opened either. */
+  isUnavailable?: boolean | undefined;
   /** The last copy that was downloaded completely. */
   copy?: Snapshot | undefined;
   /** The download that's in progress, or was interrupted. */

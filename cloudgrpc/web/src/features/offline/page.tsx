@@ -40,10 +40,12 @@ export function OfflinePage(): JSX.Element {
 }
 
 function ItemRow({ item }: { item: OfflineItem }): JSX.Element {
-  const { id, name, kind, copy, pending } = item;
+  const { id, name, kind, copy, pending, isUnavailable } = item;
   const { percent, updateBytes, error } = statuses.value[id] ?? {};
-  const hasFailed = !!error && isOnline.value;
-  const summary = copy && isComplete(item)
+  const hasFailed = !!error && isOnline.value && !isUnavailable;
+  const summary = isUnavailable
+    ? t("Unavailable for now. Your copy is being kept.")
+    : copy && isComplete(item)
     ? `${size(sumBytes(listParts(copy)))} · ${shortDateTime(new Date(copy.checkedAt))}`
     : t("Not fully downloaded");
   return (

@@ -77,7 +77,9 @@ function publish(all: OfflineItem[], keys: Set<string>): void {
     lists: new Map(),
   };
   // An unfinished download's complete files are usable too.
-  const snapshots = all.flatMap((item) => [item.copy, item.pending].flatMap((copy) => copy ? { ...item, copy } : []));
+  const snapshots = all.filter(({ isUnavailable }) => !isUnavailable).flatMap((item) =>
+    [item.copy, item.pending].flatMap((copy) => copy ? { ...item, copy } : [])
+  );
   // Where items overlap, the newest copy wins.
   for (const { id, copy, sharedPath } of snapshots.sort((a, b) => a.copy.checkedAt - b.copy.checkedAt)) {
     const complete = copy.files.filter(({ parts }) => !findMissing(parts, keys).length);

@@ -1,6 +1,6 @@
 /** Bring a kept item up to date. Each file's previous copy stays in use until the new one is complete. */
 import { signal } from "@preact/signals";
-import { call } from "../../lib/api.ts";
+import { call, isUnavailable } from "../../lib/api.ts";
 import { errorText } from "../../lib/errors.ts";
 import { t } from "../../lib/language.ts";
 import { isDeviceFull } from "../../lib/offline_cache.ts";
@@ -36,7 +36,8 @@ export async function syncItem(id: string, { isAgreed = false } = {}): Promise<v
       setStatus(id, await updateCopy(item, isAgreed, removed.signal));
     } catch (error) {
       setStatus(id, removed.signal.aborted ? {} : { error });
-      if (error instanceof ItemGoneError) await replaceGoneItem(item);
+      if (isUnavailable(error)) await updateItem(id, { isUnavailable: true });
+      else if (error instanceof ItemGoneError) await replaceGoneItem(item);
       else await loadItems(); // the files that did arrive can be opened
     } finally {
       unsubscribe();
@@ -44,21 +45,23 @@ export async function syncItem(id: string, { isAgreed = false } = {}): Promise<v
   });
 }
 
-/** Delete a copy, and keep the folder's successor instead if it only has a new owner. */
+/** Delete a copy, and keep the item's successor instead if it only has a new owner. */
 async function replaceGoneItem({ id, name, kind, userId }: OfflineItem): Promise<void> {
-  await removeItem(id);
-  const found = kind === "folder"
+  const found = kind !== "album"
     ? await call("SharingService/FindTransferredFolder", { folderId: id, path: "/" }).catch(() => undefined)
     : undefined;
-  const newId = found?.folderId;
+  const newId = kind === "folder" ? found?.folderId : found?.fileId;
   if (newId) {
     // This lists no files, so a large download still needs the user's consent.
-    const pending = { name, href: `/shared/${newId}`, files: [], lists: [], readers: [], checkedAt: Date.now() };
+    const href = kind === "folder" ? `/shared/${newId}` : `/preview/${newId}`;
+    const pending = { name, href, files: [], lists: [], readers: [], checkedAt: Date.now() };
     await changeItems((all) =>
       all.some((each) => each.id === newId) ? all : [...all, { id: newId, name, kind, userId, pending }]
-    );
-    await syncItem(newId);
+    ).catch(() => {}); // a full device must still delete the old copy
   }
+  // This comes second, so that closing the page in between doesn't lose the successor.
+  await removeItem(id);
+  if (newId) await syncItem(newId);
   if (!items.peek().some((each) => each.id === newId && isComplete(each))) {
     toast(t("“{name}” is no longer available offline.", { name }));
   }
@@ -73,10 +76,10 @@ async function updateCopy(item: OfflineItem, isAgreed: boolean, signal: AbortSig
   const latest = await planItem(item, item.pending ?? item.copy);
   const { name } = latest;
   const missing = findMissing(listParts(latest), storedKeys.peek());
-  if (missing.length) {
+  if (missing.length || item.isUnavailable) {
     // The download may never finish, so deleted files can't wait for it.
     const [copy, pending] = [item.copy, item.pending].map((old) => old && withoutRemovedFiles(old, latest));
-    await updateItem(id, { name, copy, pending });
+    await updateItem(id, { name, copy, pending, isUnavailable: undefined });
   }
   if (!isAgreed && needsConsent(missing, listParts(item.pending))) {
     return { updateBytes: sumBytes(missing) };

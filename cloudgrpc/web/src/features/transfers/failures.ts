@@ -1,5 +1,5 @@
 /** Upload errors and their messages. */
-import { ApiError } from "../../lib/api.ts";
+import { ApiError, isUnavailable } from "../../lib/api.ts";
 import { errorText } from "../../lib/errors.ts";
 import { t } from "../../lib/language.ts";
 
@@ -9,7 +9,9 @@ export class FileChangedError extends Error {}
 export function failureText(error: unknown): string {
   if (error instanceof FileChangedError) return t("The file changed while it was uploading.");
   if (!(error instanceof ApiError)) return t("Couldn't upload this file.");
-  if (error.code === "not_found") return t("The destination folder was deleted on another device.");
+  if (error.code === "not_found" && !isUnavailable(error)) {
+    return t("The destination folder was deleted on another device.");
+  }
   if (error.code === "version_moved") {
     return t(
       "The existing file wasn't replaced because someone changed it during your upload. Try again to choose what to do.",

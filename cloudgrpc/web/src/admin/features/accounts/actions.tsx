@@ -49,6 +49,21 @@ function openInviteDialog(lines: string[], unclear: string, isNotifying: boolean
   });
 }
 
+export function inviteWaiting(emails: string[]): Promise<unknown> {
+  return confirmAction({
+    title: t(plural("Invite {n} person?", "Invite {n} people?"), { n: emails.length }),
+    lines: [t("They'll be able to create an account, and accept what has been shared with them.")],
+    fields: (
+      <>
+        <p class="hint">{emails.join(", ")}</p>
+        <NotifyCheckbox isOn />
+      </>
+    ),
+    button: t("Invite"),
+    submit: ({ notify }) => call("InviteUsers", { emails, notify: !!notify }),
+  });
+}
+
 export function revokeInvitation(email?: string): Promise<unknown> {
   return confirmAction({
     title: t("Revoke this invitation?"),
@@ -165,7 +180,7 @@ function QuotaField({ user }: { user?: UserInfo }): JSX.Element {
 }
 
 export function disableUser(user: UserInfo, dependencies: Dependencies): Promise<unknown> {
-  const advice = t("Members will lose access until you offer each folder to one of its editors, and they accept.");
+  const advice = t("They'll lose access while the account is disabled.");
   return confirmAction({
     title: t("Disable this account?"),
     warning: <DependencyWarning of={dependencies} advice={advice} />,
@@ -190,9 +205,7 @@ export function enableUser(user: UserInfo): Promise<unknown> {
 }
 
 export function removeUser(user: UserInfo, details: UserDetailsResponse): Promise<unknown> {
-  const advice = t(
-    "Their work there will be deleted too. To keep it, disable the account instead, offer each folder to one of its editors, and wait until they accept.",
-  );
+  const advice = t("To keep their work, transfer or export it first.");
   return confirmAction({
     title: t("Delete this account?"),
     warning: (

@@ -15,7 +15,7 @@ export type Dependencies = Pick<
   "dependentFolders" | "dependentFolderCount" | "dependentItems" | "dependentItemCount"
 >;
 
-const MAX_NAMES = 5;
+const MAX_NAMES = 3;
 
 /** The first thing that the admin sees before disabling or deleting an account. */
 export function DependencyWarning({ of, advice }: { of: Dependencies; advice: string }): JSX.Element | null {
@@ -34,7 +34,7 @@ export function DependencyWarning({ of, advice }: { of: Dependencies; advice: st
             { n, items },
           )}
         </b>{" "}
-        {dependentFolders.some((folder) => folder.editorEmails) && advice} {describeHowToSave(of)}
+        {advice}
       </p>
     </div>
   );
@@ -44,18 +44,10 @@ function countAll({ dependentFolderCount = 0, dependentItemCount = 0 }: Dependen
   return dependentFolderCount + dependentItemCount;
 }
 
-function describeHowToSave({ dependentFolders = [], dependentItems }: Dependencies): string {
-  if (!dependentItems && dependentFolders.every((folder) => folder.editorEmails)) return "";
-  return t(
-    "Only folders with editors can be offered. To save other files, export them on the server before you delete the account.",
-  );
-}
-
 export function DependentFolders({ user, of }: { user: UserInfo; of: Dependencies }): JSX.Element | null {
   const { dependentFolders = [], dependentItems = [] } = of;
   if (!countAll(of)) return null;
   const unlisted = countAll(of) - dependentFolders.length - dependentItems.length;
-  const howToSave = describeHowToSave(of);
   return (
     <Section isPart title={t("Items that others depend on")}>
       {dependentFolders.length > 0 && (
@@ -63,7 +55,7 @@ export function DependentFolders({ user, of }: { user: UserInfo; of: Dependencie
           <p class="hint">
             {t(
               user.disabledAt
-                ? "Members can't open these folders while the account is disabled. With the gateway's own key, you can offer each one to one of its editors."
+                ? "Members can't open these folders while the account is disabled. With the gateway's own key, you can offer each one to one of its members."
                 : "The owner can transfer these folders in the Share dialog. If they've left, disable the account, then offer the folders here.",
             )}
           </p>
@@ -91,14 +83,19 @@ export function DependentFolders({ user, of }: { user: UserInfo; of: Dependencie
         />
       )}
       {unlisted > 0 && <p>{t(plural("{n} other item", "{n} other items"), { n: unlisted })}</p>}
-      {howToSave && <p class="hint">{howToSave}</p>}
+      {dependentItems.length > 0 && (
+        <p class="hint">
+          {t(
+            "Only folders with members can be offered. To save other files, export them on the server before you delete the account.",
+          )}
+        </p>
+      )}
     </Section>
   );
 }
 
-function describeOffer({ offeredToEmail: who, editorEmails }: DependentFolder): string {
-  if (who) return t("Offered to {who}", { who });
-  return t(editorEmails ? "Not offered" : "No editor to offer it to");
+function describeOffer({ offeredToEmail: who }: DependentFolder): string {
+  return who ? t("Offered to {who}", { who }) : t("Not offered");
 }
 
 function OfferButton({ user, folder }: { user: UserInfo; folder: DependentFolder }): JSX.Element | null {
@@ -112,7 +109,6 @@ function OfferButton({ user, folder }: { user: UserInfo; folder: DependentFolder
       });
     return <ActionButton class="plain" needs="own" name={t("Withdraw offer")} run={withdraw} />;
   }
-  if (!folder.editorEmails) return null;
   return (
     <ActionButton
       class="plain"
@@ -124,12 +120,18 @@ function OfferButton({ user, folder }: { user: UserInfo; folder: DependentFolder
 }
 
 function offerFolder(user: UserInfo, folder: DependentFolder): Promise<unknown> {
-  const { folderId, editorEmails = [] } = folder;
+  const { folderId, editorEmails = [], viewerEmails = [] } = folder;
+  const renderGroup = (label: string, emails: string[]) =>
+    emails.length > 0 && (
+      <optgroup label={label}>{emails.map((email) => <option key={email}>{email}</option>)}</optgroup>
+    );
+  // Never preselect a viewer, who may be a pupil or a client.
+  const isObvious = editorEmails.length === 1;
   return confirmAction({
     title: t("Transfer “{name}”?", { name: formatPath(folder) }),
     lines: [
       t(
-        "If the editor accepts, the folder ({size}) will move to their drive, and its members and public links will work again. Don't delete this account until then.",
+        "If they accept, the folder ({size}) will move to their drive, and its members and public links will work again. Don't delete this account until then.",
         { size: size(folder.sizeBytes) },
       ),
       t(
@@ -140,8 +142,9 @@ function offerFolder(user: UserInfo, folder: DependentFolder): Promise<unknown> 
       <div class="field">
         <label for="new-owner">{t("New owner")}</label>
         <select class="input" id="new-owner" name="recipientEmail" required>
-          {editorEmails.length > 1 && <option value="">{t("Choose an editor")}</option>}
-          {editorEmails.map((email) => <option key={email}>{email}</option>)}
+          {!isObvious && <option value="">{t("Choose a member")}</option>}
+          {renderGroup(t("Can edit"), editorEmails)}
+          {renderGroup(t("Can view"), viewerEmails)}
         </select>
       </div>
     ),

@@ -30,6 +30,7 @@ import {
 } from "./actions.tsx";
 import { DependentFolders } from "./dependent_folders.tsx";
 import { createSignInLink } from "./sign_in_links.tsx";
+import { WaitingPeople } from "./waiting_people.tsx";
 
 const MAX_RECENT_FILES = 10;
 
@@ -95,6 +96,7 @@ export function PeoplePage(): JSX.Element {
           )}
         </PagedList>
       </Section>
+      {!search && <WaitingPeople hasNoCodes={!!hasNoCodes} />}
       {!search && (
         <Section isPart title={t("Invitations")}>
           <PagedList read={(pageToken) => call("ListInvitations", { pageToken })}>

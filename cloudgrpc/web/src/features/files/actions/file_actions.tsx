@@ -86,6 +86,8 @@ export function getActions(entries: Entry[]): FileAction[][] {
   // Rename and Move are less prominent on the Photos and Albums pages, which on phones need the space for the album
   // button.
   const isInFolders = place !== "photos" && place !== "albums";
+  // An editor of someone else's file has the most actions, which wouldn't fit on a phone.
+  const isCrowded = one && mayChange && !one.isFolder && one.parent.permission !== "own";
   const download = () => withLater<LazyExports>((later) => later.download(entries));
   const move = () => withLater<LazyExports>((later) => later.move(withLiveVideos(entries)));
   const copy = () => withLater<LazyExports>((later) => later.copy(withLiveVideos(entries)));
@@ -113,8 +115,8 @@ export function getActions(entries: Entry[]): FileAction[][] {
       { icon: "rename", text: t("Rename"), key: "F2", isCommon: isInFolders, run: () => startRenaming(one) },
       mayChange &&
       { icon: "move", text: t("Move"), bar: isInFolders ? "all" : "wide", isCommon: isInFolders, run: move },
-      { icon: "copy", text: t("Copy"), bar: "wide", isCommon: isInFolders, run: copy },
-      getFavouriteAction(entries),
+      { icon: "copy", text: t("Copy"), bar: "wide", isCommon: isInFolders && !isCrowded, run: copy },
+      { ...getFavouriteAction(entries), isCommon: !isCrowded },
       mayChange && entries.every(({ media, kind }) => media && kind !== "pdf") &&
       {
         icon: "clock",

@@ -197,7 +197,7 @@ function Shares(): JSX.Element | null {
                 <span class="label-row">
                   <FileName name={share.filename ?? ""} isFolder={!!share.isFolder} />
                 </span>
-                <small>{share.sharedByEmail}</small>
+                <small title={share.sharedByEmail}>{share.sharedByName || share.sharedByEmail}</small>
               </span>
             </Link>
           </li>

@@ -156,8 +156,8 @@ function FolderPicker({ title, button, entries, isMove, close }: Props): JSX.Ele
                 <section>
                   <h3>{t("Shared with you")}</h3>
                   <ul>
-                    {shared.map(({ fileId = "", filename = "", sharedByEmail }) =>
-                      row(fileId, filename, sharedByEmail)
+                    {shared.map(({ fileId = "", filename = "", sharedByEmail, sharedByName }) =>
+                      row(fileId, filename, sharedByName || sharedByEmail)
                     )}
                   </ul>
                 </section>

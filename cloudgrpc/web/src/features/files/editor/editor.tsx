@@ -16,6 +16,7 @@ import { FileName, IconButton } from "../../../ui/parts.tsx";
 import { refresh } from "../browse/listing.ts";
 import { editorUrl, previewPageUrl } from "../entries.ts";
 import { MAX_TEXT_BYTES } from "../preview/text.ts";
+import { useTransferredFile } from "../transferred_files.ts";
 import { type Draft, isUnsaved, type NotEditableReason, openDraft, storeDraft } from "./drafts.ts";
 import { saveDraft } from "./saving.tsx";
 import { PublicNote } from "../audience/public_note.tsx";
@@ -33,6 +34,7 @@ export function EditorPage(): JSX.Element {
   const { parts: [id = ""], query } = address.value;
   const list = query.get("in") ?? "/";
   const loaded = useLoaded(() => openDraft(id), id);
+  useTransferredFile(id, loaded.error, (fileId) => editorUrl(fileId, "/shared"));
   if (typeof loaded.data === "object") return <Editor key={id} opened={loaded.data} list={list} />;
   return (
     <main class="editor" id="main">

@@ -35,6 +35,7 @@ import { useSwiping } from "./swiping.ts";
 import { MotionVideo } from "./video.tsx";
 import { chooseVersion, isEditable, isSmall } from "./views.ts";
 import { offlineCopies } from "../offline_copies.tsx";
+import { useTransferredFile } from "../transferred_files.ts";
 
 const NEARBY_PHOTO_COUNT = 20; // number of photos to list on each side of the current photo
 /** Icons of the actions that have their own button on this page and are therefore left out of its menu. */
@@ -96,6 +97,7 @@ export function PreviewPage(): JSX.Element {
       navigate(entryUrl(loaded.data, parentId ? `/shared/${parentId}` : "/shared"), { replace: true });
     }
   }, [loaded.data]);
+  useTransferredFile(id, loaded.error, (fileId) => `/preview/${fileId}`);
   useEffect(() => void (loaded.data && loaded.reload()), [refreshCount.value]);
   useEffect(() => void (loaded.data && isError(loaded.error, "not_found") && navigate(back, { replace: true })), [
     loaded.error,

@@ -295,7 +295,7 @@ function Row({ entry, change, isPicked, pick }: RowProps): JSX.Element {
             {t(plural("{n} day left", "{n} days left"), { n: days })}
             {!isFolder && ` · ${size(fileSize)}`}
             {entry.isReplaced && ` · ${t("replaced")}`}
-            {ownerEmail && ` · ${t("shared by {who}", { who: ownerEmail })}`}
+            {ownerEmail && ` · ${t("shared by {who}", { who: entry.ownerName || ownerEmail })}`}
           </small>
           {entry.deletedByEmail && (
             <small class="author" title={entry.deletedByEmail}>

@@ -12,6 +12,7 @@ import { End, Option } from "../../../ui/options.tsx";
 import { IconButton } from "../../../ui/parts.tsx";
 import { SharedItem } from "./item.ts";
 import { showView, View } from "./navigation.tsx";
+import { describeSignUpRule } from "./newcomers.ts";
 import { showLink } from "./link_view.tsx";
 import { confirmRevealingUploads } from "./received_files.tsx";
 import { Button, getAddress, getName, Initials, type Person, RowText } from "./rows.tsx";
@@ -205,9 +206,9 @@ function AddPeople({ item, close }: { item: SharedItem; close: () => void }): JS
       <p class="hint">
         {t(
           startupData.hasNoCodes
-            ? "No email will be sent. People you invite will find this item in Shared. New users need a sign-in link from the admin."
+            ? "No email will be sent. People you invite will find this item in Shared."
             : "Each person will get an email.",
-        )}
+        )} {describeSignUpRule("address")}
       </p>
     </View>
   );

@@ -41,6 +41,8 @@ export class SharedItem {
   /** The people who were removed while the panel was open. They keep their rows. */
   readonly removed = signal<{ share: ShareEntry; fullName?: string; canUndo: boolean }[]>([]);
   readonly notMailed = signal<string[]>([]);
+  /** The private folder that was created from this panel to hold a file request. */
+  readonly requestFolder = signal<SharedItem | undefined>(undefined);
   readonly photos = new Loader(() => previewSharing(this.file));
   readonly withheld = new Loader(() => previewSharing(this.file, { withWithheld: true }));
   private pendingSaves: Promise<unknown> = Promise.resolve();

@@ -7,7 +7,7 @@ import type { LinkInfo } from "../../../lib/rpc_types.ts";
 import { startupData } from "../../../lib/session.ts";
 import { type AsyncAction, useAsyncAction } from "../../../ui/forms.ts";
 import { Icon } from "../../../ui/parts.tsx";
-import { download } from "../../files/later.ts";
+import { download, hasReaders } from "../../files/later.ts";
 import { isWorking } from "../links.ts";
 import { LongList } from "../views/long_list.tsx";
 import { Sending } from "../views/share_buttons.tsx";
@@ -107,10 +107,24 @@ function KindRow(
   }
   const { enabled, audience = {} } = item.access.data!;
   if (!enabled) return null;
+  const requestFolder = kind === "request" ? item.requestFolder.value : undefined;
+  const [request] = requestFolder?.listLinks("request") ?? [];
+  if (requestFolder && request) {
+    return (
+      <Row
+        picture={<LinkTile kind={kind} isOn={isWorking(request)} />}
+        title={translate(name)}
+        status={t("Files go to “{name}”", { name: requestFolder.file.name })}
+        open={() => requestFolder.watch(() => showLink(requestFolder, request))}
+      />
+    );
+  }
   // "Off" would be untrue while a link to a parent folder or an album reaches the item.
   const isInherited = kind === "public" ? audience.publicLinks : kind === "invitation" && audience.invitationLinks;
+  // A shared folder's file requests are usually in private folders, which this panel can't see.
+  const unused = kind === "request" && hasReaders(audience) ? t("For receiving files privately") : translate(off);
   return (
-    <Row picture={picture} title={translate(name)} status={isInherited ? t("For this item only") : translate(off)}>
+    <Row picture={picture} title={translate(name)} status={isInherited ? t("For this item only") : unused}>
       <Button
         look="plain action"
         isDisabled={work.isBusy}

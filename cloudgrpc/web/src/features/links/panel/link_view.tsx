@@ -14,6 +14,7 @@ import { getLinkKind, type LinkKind, SharedItem } from "./item.ts";
 import { LinkFields } from "./link_fields.tsx";
 import { describeLinkAccess, LINK_KINDS, LinkProblem, LinkTile } from "./link_kinds.tsx";
 import { showView, View } from "./navigation.tsx";
+import { describeSignUpRule } from "./newcomers.ts";
 import { addRequest, confirmLinkChange, confirmRevealingUploads, describeUploadReaders } from "./received_files.tsx";
 import { Button, CurrentAccess, Row } from "./rows.tsx";
 
@@ -55,6 +56,7 @@ function LinkView({ item, link: opened, close }: Props): JSX.Element {
   useLayoutEffect(() => void (isDisabled && close()), [isDisabled]);
   const kind = getLinkKind(link);
   const words = LINK_KINDS[kind];
+  const signUpRule = kind === "invitation" && describeSignUpRule("link");
 
   const trySaving = async (options: LinkOptions) => {
     try {
@@ -126,6 +128,7 @@ function LinkView({ item, link: opened, close }: Props): JSX.Element {
         placeholder={t("This link can no longer be displayed.")}
         aria-label={translate(words.name)}
       />
+      {signUpRule && <p class="hint">{signUpRule}</p>}
       {startupData.isAtHome && <p class="hint">{t("Links only work on this local network.")}</p>}
       {item.access.data && (
         <>
@@ -155,7 +158,11 @@ function LinkView({ item, link: opened, close }: Props): JSX.Element {
 
 function describeReach(link: LinkInfo, audience?: Audience): string {
   if (!isWorking(link)) return t("This link doesn't work at the moment");
-  if (isInvitation(link)) return t("Anyone with it can sign in and join");
+  if (isInvitation(link)) {
+    return t(
+      describeSignUpRule("link") ? "Anyone with it and an account can join" : "Anyone with it can sign in and join",
+    );
+  }
   return isRequest(link) ? describeUploadReaders(audience) : describeLinkAccess(link);
 }
 

@@ -17,6 +17,7 @@ import { SharedItem } from "./item.ts";
 import { type Member, MemberRow } from "./member_row.tsx";
 import { MembersLink } from "./members_link.tsx";
 import { closePanel, showView, View } from "./navigation.tsx";
+import { describeSignUpRule } from "./newcomers.ts";
 import { groupByEntry, ParentRows, summariseNames, UnlistedRow } from "./other_access.tsx";
 import { CurrentAccess, describeRole, getAddress, getName, Initials, Row, Tile } from "./rows.tsx";
 
@@ -37,6 +38,8 @@ export function Members({ item, work }: { item: SharedItem; work: AsyncAction })
   }
   const grouped = new Set(groups.flat());
   const isPrivate = !item.access.isStale && !hasReaders(audience) && !hasReaders(inside) && !keys.data?.length;
+  const signUpRule = members.some(({ isPending, isRemoved }) => isPending && !isRemoved) &&
+    describeSignUpRule("address");
   const openKeys = () => {
     closePanel();
     navigate("/account");
@@ -63,6 +66,7 @@ export function Members({ item, work }: { item: SharedItem; work: AsyncAction })
         <UnlistedRow audience={audience} />
         {!!audience.people && <MembersLink file={item.file} />}
       </ul>
+      {signUpRule && <p class="hint">{signUpRule}</p>}
     </section>
   );
 }

@@ -97,6 +97,7 @@ function FolderQuestion(
     const request = { fileId: folder.current.fileId, options: { access: "drop" } };
     const { link = {} } = await call("SharingService/CreateLink", request);
     const privateItem = new SharedItem(folder.current);
+    item.requestFolder.value = privateItem;
     if (item.isOpen) privateItem.watch(() => showLink(privateItem, link));
   };
   const create = async () => {

@@ -40,11 +40,12 @@ function unshare(request: RemovalRequest): Promise<Removal> {
   return call("SharingService/UnshareFile", { ...request, barRejoining: true });
 }
 
-/** Also find the invitation links to the folders above, which a removal doesn't affect. */
+/** Also find the invitation links to the folders above, which only a removal from everything bars. */
 async function previewRemoval(request: RemovalRequest): Promise<Removal & { invitationsAbove: AccessGrant[] }> {
   const preview = await unshare({ ...request, preview: true });
   const fileIds = preview.removed?.flatMap(({ fileId = "", path }) => path ? fileId : []) ?? [];
-  const report = preview.links?.invitationLinks && fileIds.length ? await fetchAudience({ fileIds }) : {};
+  const mayRejoin = request.scope !== "everything" && preview.links?.invitationLinks && fileIds.length;
+  const report = mayRejoin ? await fetchAudience({ fileIds }) : {};
   const isAbove = ({ kind, fileId = "" }: AccessGrant) => kind === "invitation_link" && !fileIds.includes(fileId);
   return { ...preview, invitationsAbove: report.audience?.grants?.filter(isAbove) ?? [] };
 }

@@ -1,0 +1,38 @@
+/** The people whom users have shared with, but who can't sign up until an admin lets them. */
+import type { JSX } from "preact";
+import { t } from "../../../lib/language.ts";
+import { call } from "../../lib/api.ts";
+import { useLive } from "../../lib/live_updates.ts";
+import { ActionButton } from "../../ui/confirmations.tsx";
+import { Section, Table } from "../../ui/parts.tsx";
+import { inviteWaiting } from "./actions.tsx";
+import { createSignInLink } from "./sign_in_links.tsx";
+
+export function WaitingPeople({ hasNoCodes }: { hasNoCodes: boolean }): JSX.Element | null {
+  const waiting = useLive(() => call("ListInvitations", { withWaiting: true })).data?.waiting;
+  if (!waiting) return null;
+  const inviteAll = () => inviteWaiting(waiting.map(({ email = "" }) => email));
+  // An invitation is no use to someone who can't receive a sign-in code.
+  const renderButton = (email = "") =>
+    hasNoCodes
+      ? <ActionButton class="plain" needs="own" name={t("Sign-in link")} run={() => createSignInLink({ email })} />
+      : <ActionButton class="plain" name={t("Invite")} run={() => inviteWaiting([email])} />;
+  return (
+    <Section
+      isPart
+      title={t("Waiting for an invitation")}
+      actions={!hasNoCodes && waiting.length > 1 && <ActionButton name={t("Invite all")} run={inviteAll} />}
+    >
+      <p class="hint">{t("Users have shared files with these people, who can't sign up yet.")}</p>
+      <Table
+        rows={waiting}
+        id="email"
+        columns={[
+          [t("Email address"), ({ email }) => email],
+          [t("Shared by"), ({ sharedByEmails = [] }) => sharedByEmails.join(", "), "quiet full"],
+          ["", ({ email }) => renderButton(email), "num"],
+        ]}
+      />
+    </Section>
+  );
+}
