@@ -22,6 +22,8 @@ CONTAINER_EXPORT = Path("/export")
 
 # The file that identifies a data folder as belonging to `serve`.
 STATE_FILE = "serve.json"
+# Locked for as long as `serve` is running. It stays behind, so it still identifies a folder that has lost `STATE_FILE`.
+RUNNING_LOCK = "serve.lock"
 
 # Set for admin commands that keep running as root instead of switching to the service user.
 STAYS_ROOT_VARIABLE = "_CLOUDGRPC_STAYS_ROOT"
@@ -136,7 +138,7 @@ def select_served_folder(data_dir: str | None, *, may_be_new: bool) -> None:
     """Select the given or default data folder if `serve` uses it, or is about to (`may_be_new`)."""
     default = get_serve_folder() or (CONTAINER_DATA if is_container() else DEFAULT_FOLDER)
     folder = os.path.expanduser(data_dir or os.environ.get("CLOUDGRPC_DATA_FOLDER") or default)  # noqa: PTH111 - never raises
-    if may_be_new or os.path.exists(Path(folder, STATE_FILE)):  # noqa: PTH110 - never raises
+    if may_be_new or any(os.access(Path(folder, name), os.F_OK) for name in (STATE_FILE, RUNNING_LOCK)):
         os.environ[_FOLDER_VARIABLE] = os.path.realpath(folder)
         # The gateway writes commands too, but isn't started the way the admin starts the program.
         os.environ.setdefault(_PROGRAM_VARIABLE, detect_launch_command(is_for_any_folder=True))

@@ -14,6 +14,7 @@ import errno
 import logging
 import os
 import secrets
+import shlex
 import struct
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -37,7 +38,16 @@ from cloudgrpc.chunks.folder import PREFIXES, NodeFolder, StoreIdentity
 from cloudgrpc.chunks.listings import ChunkListingCache
 from cloudgrpc.chunks.read_only import ReadOnlyTracker
 from cloudgrpc.chunks.tombstones import Tombstones
-from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, ChunkRefused, CloudError, DiskFailed, DiskFull, InvalidField
+from cloudgrpc.errors import (
+    ChunkCorrupt,
+    ChunkMissing,
+    ChunkRefused,
+    CloudError,
+    DiskFailed,
+    DiskFull,
+    InvalidField,
+    NodeUnavailable,
+)
 from cloudgrpc.system.clock import monotonic
 from cloudgrpc.text.reasons import describe_os_error
 
@@ -169,7 +179,7 @@ class DiskStore:
         The file contains `HEADER` followed by `length` bytes. Only its size is checked, because the client verifies the
         chunk by decrypting it.
 
-        Raises: ChunkMissing, ChunkCorrupt, DiskFailed.
+        Raises: ChunkMissing, ChunkCorrupt, DiskFailed, NodeUnavailable.
         """
         path = self._folder.chunk_path_str(check_id(chunk_id))
         try:
@@ -178,6 +188,8 @@ class DiskStore:
             return os.open(path, os.O_RDONLY | os.O_CLOEXEC)
         except FileNotFoundError:
             raise ChunkMissing(chunk_id=chunk_id) from None
+        except PermissionError as error:
+            raise self._describe_forbidden(error) from error
         except OSError as error:
             raise self._handle_os_error(error, writing=False) from error
 
@@ -324,6 +336,8 @@ class DiskStore:
         with self._translate_errors():
             try:
                 return convert(self._read(path))
+            except PermissionError as error:
+                raise self._describe_forbidden(error) from error
             except ChunkCorrupt:
                 with self._lock_subfolder(path.parent.name):
                     # Read again under the lock: a writer may have replaced the damaged file in the meantime.
@@ -491,6 +505,12 @@ class DiskStore:
         if error.errno in FULL_ERRNOS:
             return DiskFull(node_id=self.name)
         return DiskFailed(node_id=self.name, reason=describe_os_error(error))
+
+    def _describe_forbidden(self, error: PermissionError) -> NodeUnavailable:
+        """Return the error for a chunk that this user can't read. `DiskFailed` would count an intact copy as lost."""
+        command = shlex.join(["sudo", "chown", "-R", str(os.geteuid()), str(self._folder.path.resolve())])
+        log.error("%s; if it belongs to another user, run: %s", error, command)
+        return NodeUnavailable(node_id=self.name, reason=describe_os_error(error))
 
 
 def verify_chunk(chunk_id: str, head: bytes, data: bytes | memoryview) -> ChunkData:

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 8048e59fd3790d9ab12b534ca1eb854f38bc2ba8d18c60b1717e8a68a85fad95
+# sha256 of the proto: 4f9e22b03aead6aa08a12530f12bdea7074eac4e04dfd50fe1e92ff4cfe0bf41

@@ -16622,6 +16622,7 @@ class ReconcileClusterResponse(_message.Message):
     NEWER_STATE_AT_FIELD_NUMBER: _builtins.int
     GRACE_S_FIELD_NUMBER: _builtins.int
     IS_CHECKING_FIELD_NUMBER: _builtins.int
+    HAS_UNREADABLE_CHANGES_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     message: _builtins.str
     is_open: _builtins.bool
@@ -16644,6 +16645,8 @@ class ReconcileClusterResponse(_message.Message):
     """how long the nodes keep newer changes after the server is opened without them"""
     is_checking: _builtins.bool
     """the remaining checks can still finish by themselves, so it's worth waiting"""
+    has_unreadable_changes: _builtins.bool
+    """some later payments or revocations can't be read, so opening needs force"""
     @_builtins.property
     def nodes_waiting(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """nodes that haven't been checked since the restore"""
@@ -16676,10 +16679,11 @@ class ReconcileClusterResponse(_message.Message):
         newer_state_at: _builtins.str = ...,
         grace_s: _builtins.int = ...,
         is_checking: _builtins.bool = ...,
+        has_unreadable_changes: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["are_payments_unchecked", b"are_payments_unchecked", "backup_made_at", b"backup_made_at", "chunks_lost", b"chunks_lost", "files", b"files", "files_lost", b"files_lost", "grace_s", b"grace_s", "is_checking", b"is_checking", "is_open", b"is_open", "later_chunks", b"later_chunks", "message", b"message", "newer_state_at", b"newer_state_at", "nodes_waiting", b"nodes_waiting", "payments_attention", b"payments_attention", "payments_unknown", b"payments_unknown", "payments_waiting", b"payments_waiting", "restored_at", b"restored_at", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["are_payments_unchecked", b"are_payments_unchecked", "backup_made_at", b"backup_made_at", "chunks_lost", b"chunks_lost", "files", b"files", "files_lost", b"files_lost", "grace_s", b"grace_s", "has_unreadable_changes", b"has_unreadable_changes", "is_checking", b"is_checking", "is_open", b"is_open", "later_chunks", b"later_chunks", "message", b"message", "newer_state_at", b"newer_state_at", "nodes_waiting", b"nodes_waiting", "payments_attention", b"payments_attention", "payments_unknown", b"payments_unknown", "payments_waiting", b"payments_waiting", "restored_at", b"restored_at", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

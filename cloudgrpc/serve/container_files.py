@@ -48,6 +48,8 @@ OWN_NAMES = (
     "node_store_*.json",
     "recovery.kit",
     "recovery.lock",
+    "recovery.log",
+    "replaced-settings-*",
     "restore-trial-*",
     "restore-tried",
     "restored-settings",

@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.serve.state import ServerState
     from cloudgrpc.setup.disks import CandidateDisk
+    from cloudgrpc.trust.secrets_backup import ListedDisk
 
 
 def find_stores(folders: Iterable[Path | str]) -> list[Path]:
@@ -111,8 +112,42 @@ def replace(disk: KnownDisk, state: ServerState, data_folder: Path) -> None:
     if FolderReader(disk.store).cluster_id() not in {None, state.cluster_id}:
         raise ServeFailed(reason=tr("{folder} belongs to another server; move it somewhere else", folder=disk.store))
     disk.capacity_gb = _validate(Path(disk.folder), _find_taken(state, data_folder), data_folder).capacity_gb
+    if disk.instance_id:
+        disk.former_instance_ids.append(disk.instance_id)
     disk.instance_id = ""
     disk.is_new = True
+
+
+def find_successor_id(disk: KnownDisk, state: ServerState) -> str:
+    """Return the ID of a disk that has replaced this one since the data folder was copied, or ""."""
+    identity = FolderReader(disk.store).identity()
+    if identity is None or disk.is_new or not (disk.instance_id and _is_ours(disk.store, state)):
+        return ""
+    return "" if identity.instance_id in {disk.instance_id, *disk.former_instance_ids} else identity.instance_id
+
+
+def adopt_successors(state: ServerState) -> None:
+    """Use each disk that has replaced a known one since the data folder was copied."""
+    for disk in state.disks:
+        if successor_id := find_successor_id(disk, state):
+            disk.former_instance_ids.append(disk.instance_id)
+            disk.instance_id = successor_id
+
+
+def restore_list(state: ServerState, listed: Sequence[ListedDisk]) -> None:
+    """Use the disks in a recovery kit. One that isn't mounted counts as missing, so that it doesn't get a new node.
+
+    A disk that isn't in the kit is only forgotten once its node has left the cluster.
+    """
+    known_ids = {disk.node_id for disk in state.disks}
+    state.disks += [
+        KnownDisk(disk.node_id, disk.folder, capacity_gb="1.0") for disk in listed if disk.node_id not in known_ids
+    ]
+    dropped_ids = known_ids - {disk.node_id for disk in listed}
+    dropped_folders = {disk.folder for disk in state.disks if disk.node_id in dropped_ids}
+    added_folders = [disk.folder for disk in state.disks if disk.node_id not in known_ids]
+    kept_folders = [folder for folder in state.folders if folder not in dropped_folders]
+    state.folders = list(dict.fromkeys([*kept_folders, *added_folders]))
 
 
 def link(disk: KnownDisk, data_folder: Path) -> None:
@@ -141,6 +176,16 @@ def describe_missing(disk: KnownDisk) -> str:
         folder=disk.folder,
         node=disk.node_id,
         command=format_command("serve", "--replace-disk", disk.folder),
+    )
+
+
+def describe_successor(disk: KnownDisk) -> str:
+    return tr(
+        "Warning: the disk at {folder} ({node}) belongs to this server, but the data folder expects a different one. "
+        "If you've put back an older data folder, run:  {command}",
+        folder=disk.folder,
+        node=disk.node_id,
+        command=format_command("serve", "--recover"),
     )
 
 

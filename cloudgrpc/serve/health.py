@@ -16,8 +16,9 @@ from cloudgrpc.admin.key import load_admin_key
 from cloudgrpc.client.trusted_gateways import connect
 from cloudgrpc.core.accounts import smoke_test_account
 from cloudgrpc.core.monitoring.admin_warnings import ServerDiskFull
+from cloudgrpc.deployment import RUNNING_LOCK
 from cloudgrpc.errors import CloudError, SetupFailed
-from cloudgrpc.serve.state import RUNNING_LOCK, read_state
+from cloudgrpc.serve.state import read_state
 from cloudgrpc.system import locks
 from cloudgrpc.terminal.language import tr, translate
 

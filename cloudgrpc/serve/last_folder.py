@@ -10,6 +10,7 @@ from pathlib import Path
 
 from cloudgrpc import deployment
 from cloudgrpc.errors import CloudError
+from cloudgrpc.serve import clone_folder
 from cloudgrpc.system import files
 from cloudgrpc.terminal.language import tr
 from cloudgrpc.trust import private_files
@@ -39,9 +40,10 @@ def report_if_elsewhere() -> None:
     """Name the last data folder if the working directory has no server. `doctor` would find no problems there."""
     folder = deployment.get_serve_folder() or Path(deployment.DEFAULT_FOLDER)
     has_own_settings = any(os.access(path, os.F_OK) for path in (folder, Path("config.toml"), deployment.SETUP_RECORDS))
-    if has_own_settings or os.environ.get("CLOUDGRPC_DATA_FOLDER") or deployment.is_container():
+    if os.environ.get("CLOUDGRPC_DATA_FOLDER") or deployment.is_container():
         return
-    last = find_other(folder)
+    # Our source tree has a sample config.toml, and `git clean` deletes the link to a server that was started there.
+    last = clone_folder.find_outside(Path(os.path.realpath(folder))) if has_own_settings else find_other(folder)
     if last and os.access(last / deployment.STATE_FILE, os.F_OK):
         option = shlex.join(["--data-dir", str(last)])
         message = tr("There's no server in this folder. To use the one you last started, add: {option}", option=option)

@@ -28,7 +28,11 @@ def has_database(config: Config) -> bool:
 
 def find_damaged_files(state: ServerState, data_folder: Path) -> dict[str, Path]:
     """Return the damaged keys and settings. Before the first start, an empty config.toml is the admin's own."""
-    return recovery_damage.find_files(data_folder, data_folder) if state.has_run else {}
+    if not state.has_run:
+        return {}
+    # A kit from a manual installation may have no settings, in which case the server hasn't written any yet.
+    had_settings = bool(state.address) or state.is_damaged
+    return recovery_damage.find_files(data_folder, data_folder, had_settings=had_settings)
 
 
 def describe_damage(state: ServerState, data_folder: Path) -> str:

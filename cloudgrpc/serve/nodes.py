@@ -13,7 +13,7 @@ from cloudgrpc.chunks.folder_reader import FolderReader
 from cloudgrpc.core.accounts.shared_quotas import MEASURED_VARIABLE
 from cloudgrpc.errors import CloudError, Exit
 from cloudgrpc.network import rpc
-from cloudgrpc.serve import disks
+from cloudgrpc.serve import disks, ownership
 from cloudgrpc.serve.options import report
 from cloudgrpc.serve.state import edit_state
 from cloudgrpc.servers.child_process import ChildProcess
@@ -27,6 +27,7 @@ from cloudgrpc.trust.join_record import IS_LOCAL_ENV_VAR
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
+    from pathlib import Path
 
     from cloudgrpc.config import Config
     from cloudgrpc.serve.state import KnownDisk, ServerState
@@ -40,9 +41,15 @@ MAX_PORT_ATTEMPTS = 20
 
 
 class LocalNodes:
-    """The nodes on the server's own disks. `environment` contains extra environment variables for them."""
+    """The nodes on the server's own disks. `environment` contains extra environment variables for them.
 
-    def __init__(self, config: Config, supervisor: Supervisor, environment: Mapping[str, str]) -> None:
+    If `log` is set, the nodes write to that file instead of the terminal.
+    """
+
+    def __init__(
+        self, config: Config, supervisor: Supervisor, environment: Mapping[str, str], log: Path | None = None
+    ) -> None:
+        self._log = log
         self._config = config
         self._supervisor = supervisor
         self._environment = environment
@@ -78,9 +85,7 @@ class LocalNodes:
             self.change_count += 1
         if not is_usable and disk.node_id not in self._missing_ids:
             self._missing_ids.add(disk.node_id)
-            report(disks.describe_missing(disk))
-            if disks.is_forbidden(disk.store.parent, os.X_OK):
-                disks.report_forbidden(disk.store.parent)
+            _report_unusable(disk, state)
         # If `serve` was killed, its previous node may still be shutting down.
         if is_usable and disk.node_id not in self._started and not locks.is_locked(disk.store / "lock"):
             self._start(disk)
@@ -108,7 +113,7 @@ class LocalNodes:
             "CLOUDGRPC_NODE_HTTP_PORT": "0",
         }
         child = ChildProcess(
-            disk.node_id, words, None, environment, partial(self._handle_line, disk), folder=data_folder
+            disk.node_id, words, self._log, environment, partial(self._handle_line, disk), folder=data_folder
         )
         self._join_deadlines[disk.node_id] = time.monotonic() + JOIN_TIMEOUT_S
         self._supervisor.start(child)
@@ -131,9 +136,21 @@ class LocalNodes:
 
     def _handle_line(self, disk: KnownDisk, line: str) -> None:
         if line.startswith(f"{disk.node_id} joined"):
-            report(tr("{node} is storing files in {folder}.", node=disk.node_id, folder=disk.folder))
+            if not self._log:
+                report(tr("{node} is storing files in {folder}.", node=disk.node_id, folder=disk.folder))
             self.change_count += 1
             self._join_deadlines.pop(disk.node_id, None)
+
+
+def _report_unusable(disk: KnownDisk, state: ServerState) -> None:
+    if disks.is_forbidden(disk.store.parent, os.X_OK):
+        disks.report_forbidden(disk.store.parent)
+    elif reason := ownership.describe_forbidden_store(disk.store):
+        report(tr("Warning: not using {folder}: {reason}.", folder=disk.folder, reason=reason))
+    elif disks.find_successor_id(disk, state):
+        report(disks.describe_successor(disk))
+    else:
+        report(disks.describe_missing(disk))
 
 
 def _is_free(port: int) -> bool:
@@ -149,5 +166,7 @@ def needs_admin(child: ChildProcess) -> bool:
     if child.name == "gateway" or not child.is_wanted or child.exit_code != Exit.NOT_NOW:
         return False
     child.terminate()
+    if child.log:
+        report(child.describe_failure())
     report(tr("{node} has stopped and won't be restarted. See the message above.", node=child.name))
     return True

@@ -16,19 +16,20 @@ from urllib.parse import urlsplit
 
 from cloudgrpc.chunks.folder_reader import FolderReader
 from cloudgrpc.config.settings import is_home_url
-from cloudgrpc.deployment import STATE_FILE
-from cloudgrpc.errors import CloudError, Exit, ServeFailed
+from cloudgrpc.deployment import RUNNING_LOCK, STATE_FILE
+from cloudgrpc.errors import CloudError, Exit, SealedKitMissing, ServeFailed
 from cloudgrpc.network import home_address
 from cloudgrpc.serve import disks, lost_data, settings
 from cloudgrpc.serve.health import open_admin_client
 from cloudgrpc.serve.options import report
 from cloudgrpc.serve.server import Server
-from cloudgrpc.serve.state import RECOVERY_LOCK, RUNNING_LOCK, STORE_PREFIX, KnownDisk, edit_state, read_state
+from cloudgrpc.serve.state import RECOVERY_LOCK, STORE_PREFIX, KnownDisk, edit_state, read_state
 from cloudgrpc.servers import unmoved_sqlite
 from cloudgrpc.setup import address, machine, recovery, recovery_address, recovery_damage, recovery_flow
 from cloudgrpc.setup.disk_choice import choose_own_folders
 from cloudgrpc.setup.flags import OWN_DISKS
 from cloudgrpc.setup.recovery_kit_secrets import read_secrets
+from cloudgrpc.setup.recovery_settings import DataFolderUpdate
 from cloudgrpc.setup.settings_file import SettingsFile
 from cloudgrpc.system import locks
 from cloudgrpc.terminal import recovery_kit, terminal
@@ -42,6 +43,7 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
     from cloudgrpc.serve.options import ServeOptions
     from cloudgrpc.serve.state import ServerState
+    from cloudgrpc.trust.secrets_backup import ListedDisk
 
 NODES_TIMEOUT_S = 120.0
 
@@ -49,30 +51,66 @@ NODES_TIMEOUT_S = 120.0
 def recover(options: ServeOptions, args: argparse.Namespace) -> int:
     """Recover the server or continue a recovery, and return the exit code. Raises: ServeFailed, SetupFailed."""
     folder = options.data_folder
-    was_repaired = _repair(options, args.recover, is_asking=terminal.can_ask() and not args.yes)
+    had_keys = (folder / "secrets").exists()
+    is_asking = terminal.can_ask() and not args.yes
+    was_repaired = _repair(options, args.recover, is_asking=is_asking)
+    config = settings.load(folder, tolerated=[])
+    update = DataFolderUpdate(
+        config, folder, args.recover, lambda listed: _restart(server, folder, listed), is_needed=had_keys
+    )
+    was_repaired |= _adopt_successors(folder, update, is_asking=is_asking)
     is_restoring = read_state(folder).is_recovering
     is_running = locks.is_locked(folder / RUNNING_LOCK)
     server_options = options if is_restoring else _without_changes(options)
-    server = Server(server_options, {"CLOUDGRPC_LOGGING_LEVEL": "error"}, is_temporary=True)
+    server = Server(server_options, {}, is_temporary=True)
     with locks.lock_file(folder / RECOVERY_LOCK), nullcontext() if is_running else server.running():
         missing = recovery.MissingNodes.from_flags(args, _wait_for_local_nodes(server, folder))
-        result = recovery_flow.run(missing, is_confirmed=is_restoring)
+        result = recovery_flow.run(missing, update, is_confirmed=is_restoring)
         if result.is_open and is_restoring:
             _finish(folder)
         if result.is_complete and not (was_repaired or result.has_changed):
-            print(_describe_working_server(folder), file=sys.stderr)
+            print(_describe_working_server(folder), *result.notes, sep="\n", file=sys.stderr)
             return Exit.NOT_NOW
-        if result.is_complete:
-            report(tr("The recovery is complete."))
         if result.has_changed:
             _show_sign_in(folder, is_asking=missing.is_asking)
-        # This comes last, because the links would push it off the screen, and they don't work until it's done.
+        recovery_flow.show_summary(result)
         if result.is_open and not is_running:
             report(tr("To start the server, run:  {cloudgrpc:serve}"))
     # Scripts start the server after a restore that exits with 0, even if some files are left.
     if not (result.is_open and is_restoring):
         result.check()
     return Exit.OK
+
+
+def _adopt_successors(folder: Path, update: DataFolderUpdate, *, is_asking: bool) -> bool:
+    """Use the disks that were replaced after the data folder was copied, and return whether there were any."""
+    state = read_state(folder)
+    successors = [disk for disk in state.disks if disks.find_successor_id(disk, state)]
+    if not successors:
+        return False
+    for disk in successors:
+        report(tr("Using the replacement disk at {folder} ({node}).", folder=disk.folder, node=disk.node_id))
+    # A new disk may not have the change log yet, in which case the gateway would open and overwrite its kit.
+    listed = update.restore_files() if is_asking else None
+    with edit_state(folder) as state:
+        disks.adopt_successors(state)
+        if listed is not None:
+            _request_restart(state, listed)
+    return True
+
+
+def _restart(server: Server, folder: Path, listed: list[ListedDisk]) -> set[str]:
+    """Restart the server with the saved settings and a kit's disks, and return the local nodes' IDs."""
+    with edit_state(folder) as state:
+        _request_restart(state, listed)
+    return _wait_for_local_nodes(server, folder)
+
+
+def _request_restart(state: ServerState, listed: list[ListedDisk]) -> None:
+    # Kits from earlier releases have no list of disks.
+    if listed:
+        disks.restore_list(state, listed)
+    state.must_restart = True
 
 
 def _describe_working_server(folder: Path) -> str:
@@ -92,12 +130,7 @@ def _repair(options: ServeOptions, kit_path: Path, *, is_asking: bool) -> bool:
     state.folders = [str(disk) for disk in options.folders] or state.folders
     stores = disks.find_stores(disks.list_folders(state, folder))
     confirm = partial(recovery_flow.confirm, is_asking=is_asking)
-
-    @cache
-    def open_kit() -> dict[str, bytes]:
-        if kit_path is OWN_DISKS:
-            return recovery_kit.open_newest(stores or [*options.folders, folder])
-        return recovery_kit.open_kit(kit_path)
+    open_kit = cache(partial(_open_kit, kit_path, stores, [*options.folders, folder]))
 
     if damaged_files := lost_data.find_damaged_files(state, folder):
         confirm(recovery_damage.describe_file_repair(damaged_files.values()))
@@ -126,6 +159,22 @@ def _repair(options: ServeOptions, kit_path: Path, *, is_asking: bool) -> bool:
         secrets_backup.restore(config, kit, folder / "restored.kit")
     _save_state(state, own_stores, folder)
     return True
+
+
+def _open_kit(kit_path: Path, stores: list[Path], other_places: list[Path]) -> dict[str, bytes]:
+    if kit_path is not OWN_DISKS:
+        return recovery_kit.open_kit(kit_path)
+    try:
+        return recovery_kit.open_newest(stores or other_places)
+    except SealedKitMissing as error:
+        if not stores:
+            raise
+        raise ServeFailed(
+            reason=tr(
+                "the disks have no intact recovery kit, perhaps because no recovery code was ever created; if you "
+                "saved a kit file, add its path after --recover"
+            )
+        ) from error
 
 
 def _plan_restore(config: Config, state: ServerState, *, has_keys: bool) -> list[str]:
@@ -163,7 +212,7 @@ def _restore_settings(kit: dict[str, bytes], options: ServeOptions, *, is_asking
 
 def _save_state(planned: ServerState, own_stores: list[Path], folder: Path) -> None:
     """Save the disks and the planned restore, which a waiting server then acts on. Raises: ServeFailed."""
-    if planned.is_recovering:
+    if planned.is_recovering and settings.load(folder, tolerated=[]).database.host:
         unmoved_sqlite.mark_replaced(folder)
     with edit_state(folder) as state:
         state.folders = planned.folders
@@ -212,7 +261,8 @@ def _wait_for_local_nodes(server: Server, folder: Path) -> set[str]:
         server.check()
         if not locks.is_locked(folder / RUNNING_LOCK):
             raise ServeFailed(reason=tr("the server has stopped; check its log"))
-        return not read_state(folder).move_database_to and list_local_ids() <= _list_node_ids(folder)
+        state = read_state(folder)
+        return not (state.move_database_to or state.must_restart) and list_local_ids() <= _list_node_ids(folder)
 
     # A join code from the empty database would be invalid after the restore.
     machine.wait_for(tr("Waiting for the nodes…"), have_nodes_joined, NODES_TIMEOUT_S)

@@ -61,18 +61,28 @@ def _check(load: Callable[[], Config], data_folder: Path) -> int:
 
 
 def _run_task(args: argparse.Namespace, data_folder: Path) -> int:
-    from cloudgrpc.serve import disks, recovery, replacement
-    from cloudgrpc.serve.options import read_options
+    from cloudgrpc.serve import clone_folder, disks, ownership, recovery, replacement
+    from cloudgrpc.serve.options import read_options, report
 
     if args.replace_disk:
         return replacement.replace_disk(data_folder, args)
+    default_folder = Path(deployment.DEFAULT_FOLDER).absolute()
+    is_default = data_folder == default_folder and not (args.data_dir or os.environ.get("CLOUDGRPC_DATA_FOLDER"))
+    if outside_folder := is_default and clone_folder.choose_outside(default_folder):
+        data_folder = outside_folder
+        deployment.select_served_folder(str(data_folder), may_be_new=True)
     options = read_options(args, data_folder)
     if disks.is_forbidden(data_folder, os.W_OK):
         raise ServeFailed(reason=disks.describe_forbidden(data_folder))
     _check_intended_folder(options)
-    if not args.recover:
+    if args.recover:
+        ownership.check_disks(options)
+    else:
         _check_options(options)
     _prepare_data_folder(data_folder)
+    if outside_folder:
+        default_folder.symlink_to(data_folder)
+        report(tr("The data folder is {folder}, where `git clean` can't delete it.", folder=data_folder))
     if args.recover:
         return recovery.recover(options, args)
     _serve(options)
@@ -113,7 +123,8 @@ def _prepare_data_folder(folder: Path) -> None:
     from cloudgrpc.serve.options import check_persistent
 
     check_persistent(folder)
-    if not (folder / deployment.STATE_FILE).exists() and (folder / db.SQLITE_FILE).exists():
+    is_ours = any((folder / name).exists() for name in (deployment.STATE_FILE, deployment.RUNNING_LOCK))
+    if not is_ours and (folder / db.SQLITE_FILE).exists():
         raise ServeFailed(
             reason=tr(
                 "{folder} belongs to a server that wasn't created by this command; use another folder", folder=folder

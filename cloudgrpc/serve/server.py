@@ -11,13 +11,13 @@ import time
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING
 
-from cloudgrpc.deployment import format_command
+from cloudgrpc.deployment import RUNNING_LOCK, format_command
 from cloudgrpc.errors import CloudError, FolderInUse, ServeFailed, SetupFailed
 from cloudgrpc.network import home_address, rpc
 from cloudgrpc.serve import damaged_database, disks, health, last_folder, lost_data, nightly_export, settings, welcome
 from cloudgrpc.serve.nodes import LocalNodes, needs_admin
 from cloudgrpc.serve.options import report
-from cloudgrpc.serve.state import RECOVERY_LOCK, RUNNING_LOCK, edit_state, read_state
+from cloudgrpc.serve.state import RECOVERY_LOCK, create_state, edit_state, read_state
 from cloudgrpc.servers.child_process import ChildProcess
 from cloudgrpc.servers.data_folder import LOCK_FILE
 from cloudgrpc.servers.supervisor import (
@@ -46,12 +46,14 @@ RETRY_S = 10.0
 LOCK_TIMEOUT_S = 2.0
 # A problem is only reported if it lasts this long, because the nodes need a moment to connect.
 QUIET_S = 30.0
+RECOVERY_LOG = "recovery.log"
 
 
 class Server:
     """Runs the gateway and its nodes. `environment` contains extra environment variables for them.
 
-    A server that `is_temporary` only runs during `--recover`, so it doesn't test, export or announce anything.
+    A server that `is_temporary` only runs during `--recover`, so it doesn't test, export or announce anything. Its
+    children write to `RECOVERY_LOG` in the data folder, so that they don't interrupt the questions.
     """
 
     def __init__(self, options: ServeOptions, environment: Mapping[str, str], *, is_temporary: bool = False) -> None:
@@ -59,8 +61,9 @@ class Server:
         self._options = options
         self._folder = options.data_folder
         self._environment = {**environment, **language.child_environment()}
+        self._log = self._folder / RECOVERY_LOG if is_temporary else None
         self._gateway = ChildProcess(
-            "gateway", ["gateway"], None, self._environment, self._handle_line, folder=self._folder
+            "gateway", ["gateway"], self._log, self._environment, self._handle_line, folder=self._folder
         )
         self._supervisor = Supervisor(self._gateway, report, needs_admin)
         self._export: nightly_export.NightlyExport | None = None
@@ -74,6 +77,9 @@ class Server:
     @contextmanager
     def running(self) -> Iterator[None]:
         """Run the server during the block, which should call `check` regularly. Raises: FolderInUse, OSError."""
+        # The server must be able to start on a full disk.
+        with suppress(CloudError, OSError):
+            create_state(self._folder)
         with _lock(self._folder):
             self._save_problem(tr("The server is starting."))
             threading.Thread(target=self._run, name="server", daemon=True).start()
@@ -97,7 +103,9 @@ class Server:
             config = self._start()
             last_folder.remember(self._folder)
             threading.Thread(target=self._supervisor.watch, name="watch", daemon=True).start()
-            self._maintain(config)
+            while self._maintain(config):
+                self._stop_children()
+                config = self._start()
         except Exception as error:  # noqa: BLE001 - `check` raises it in the main thread
             self._error = error
 
@@ -134,6 +142,8 @@ class Server:
                 self._start_gateway(config)
             except (ServeFailed, SetupFailed):
                 if not recovery_damage.is_database_damaged(settings.load(self._folder, tolerated=[])):
+                    if self._log and self._gateway.exit_reason:
+                        report(self._gateway.describe_failure())
                     raise
             else:
                 return config
@@ -143,6 +153,14 @@ class Server:
             report(message)
             while not read_state(self._folder).move_database_to:
                 time.sleep(UPDATE_INTERVAL_S)
+
+    def _stop_children(self) -> None:
+        """Stop the gateway first, because it sends its last changes to the nodes as it stops."""
+        self._supervisor.stop(self._gateway, GATEWAY_STOP_TIMEOUT_S)
+        for child in self._supervisor.children:
+            self._supervisor.stop(child)
+        if self._export:
+            self._export.stop()
 
     def _replace_damaged_database(self) -> None:
         """Restart the gateway with an empty database. The nodes keep running, so that they get its last changes."""
@@ -161,6 +179,7 @@ class Server:
             if not state.is_recovering and disks.add_new(state, self._folder):
                 local_nodes.raise_accepted_copies(settings_file, len(state.disks), is_new_drive=is_new)
             settings.save(settings_file)
+            state.must_restart = False
         nightly_export.configure(self._folder, self._options.export_to, [disk.folder for disk in state.disks])
         config = settings.load(self._folder)
         recovery_damage.discard_unusable_credentials(self._folder)
@@ -177,14 +196,16 @@ class Server:
         """Start the gateway and wait until it's ready. Raises: ServeFailed, PortInUse."""
         # The gateway would run without the web app if its default port were taken.
         rpc.check_port(config.web_host, config.web.port, "--url, or --set web.port=PORT")
+        start_count = self._gateway_start_count
         self._supervisor.start(self._gateway)
-        while not self._gateway_start_count:
+        while self._gateway_start_count == start_count:
             if self._gateway.exit_reason:
                 raise ServeFailed(reason=tr("the gateway didn't start; see the message above"))
             time.sleep(POLL_INTERVAL_S)
 
-    def _maintain(self, config: Config) -> None:
-        nodes = LocalNodes(config, self._supervisor, self._environment)
+    def _maintain(self, config: Config) -> bool:
+        """Run until the server is stopping or has to restart, and return whether to restart it."""
+        nodes = LocalNodes(config, self._supervisor, self._environment, self._log)
         file_test = health.FileTest(config)
         self._export = nightly_export.NightlyExport(self._folder, self._environment)
         has_printed_welcome = False
@@ -196,6 +217,8 @@ class Server:
                 if read_state(self._folder).move_database_to:
                     self._replace_damaged_database()
                 state = self._update_state()
+                if state.must_restart:
+                    return True
                 try:
                     nodes.update(state)
                 except (CloudError, OSError) as error:
@@ -219,6 +242,7 @@ class Server:
                 self._report_once(translate(error))
                 wait_s = RETRY_S
             self._stopping.wait(wait_s)
+        return False
 
     def _update_state(self) -> ServerState:
         with edit_state(self._folder) as state:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from cloudgrpc.deployment import STATE_FILE, format_command
+from cloudgrpc.deployment import RUNNING_LOCK, STATE_FILE, format_command
 from cloudgrpc.system import locks
 from cloudgrpc.terminal.language import tr
 from cloudgrpc.trust import private_files
@@ -19,10 +19,9 @@ from cloudgrpc.trust import private_files
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-# Locked for as long as the server is running.
-RUNNING_LOCK = "serve.lock"
 # Locked for as long as `--recover` is running.
 RECOVERY_LOCK = "recovery.lock"
+EDITING_LOCK = f"{STATE_FILE}.lock"
 STORE_PREFIX = "node_storage_"
 
 
@@ -38,6 +37,8 @@ class KnownDisk(msgspec.Struct):
     instance_id: str = ""
     # The port that the node last used, or 0.
     port: int = 0
+    # The IDs of the disks that this one has replaced.
+    former_instance_ids: list[str] = []
 
     @property
     def store(self) -> Path:
@@ -62,9 +63,11 @@ class ServerState(msgspec.Struct):
     is_recovering: bool = False
     # The subfolder that a damaged database is waiting to be moved to, or "". See `damaged_database`.
     move_database_to: str = ""
+    # True until the server has restarted with the settings that `--recover` restored.
+    must_restart: bool = False
     # Why the server can't store and read files, or "" if its last test passed.
     problem: str = ""
-    # True if the file can't be decoded. Nothing is saved until `--recover` has rebuilt the state.
+    # True if the file is lost or can't be decoded. Nothing is saved until `--recover` has rebuilt the state.
     is_damaged: bool = False
 
     @property
@@ -74,18 +77,30 @@ class ServerState(msgspec.Struct):
 
 
 def describe_damaged_file(path: Path) -> str:
-    return tr(
-        "{path} is damaged. To restore it from the disks, run:  {command}",
-        path=path,
-        command=format_command("serve", "--recover"),
-    )
+    command = format_command("serve", "--recover")
+    if not path.exists():
+        return tr("{path} is missing. To restore it from the disks, run:  {command}", path=path, command=command)
+    return tr("{path} is damaged. To restore it from the disks, run:  {command}", path=path, command=command)
+
+
+def create_state(data_folder: Path) -> None:
+    """Save a new server's empty state. Call this before creating `RUNNING_LOCK`. Raises: LocalFile, OSError."""
+    with locks.lock_file(data_folder / EDITING_LOCK):
+        if not ((data_folder / STATE_FILE).exists() or _has_been_served(data_folder)):
+            private_files.write(data_folder / STATE_FILE, msgspec.json.encode(ServerState()) + b"\n")
+
+
+def _has_been_served(data_folder: Path) -> bool:
+    return (data_folder / RUNNING_LOCK).exists() and (data_folder / "secrets").exists()
 
 
 def read_state(data_folder: Path) -> ServerState:
-    """Return the saved state, or an empty state if there is none. Raises: LocalFile."""
+    """Return the saved state, or an empty state if no server has run here. Raises: LocalFile."""
     content = private_files.read(data_folder / STATE_FILE, is_secret=False)
+    if content is None and not _has_been_served(data_folder):
+        return ServerState()
     try:
-        return ServerState() if content is None else msgspec.json.decode(content, type=ServerState)
+        return msgspec.json.decode(content or b"", type=ServerState)
     except ValueError:
         return ServerState(is_damaged=True, problem=describe_damaged_file(data_folder / STATE_FILE))
 
@@ -93,7 +108,7 @@ def read_state(data_folder: Path) -> ServerState:
 @contextmanager
 def edit_state(data_folder: Path) -> Iterator[ServerState]:
     """Yield the state under a lock, and save it if the block changes it. Raises: LocalFile, OSError."""
-    with locks.lock_file(data_folder / f"{STATE_FILE}.lock"):
+    with locks.lock_file(data_folder / EDITING_LOCK):
         state = read_state(data_folder)
         before = msgspec.json.encode(state)
         yield state

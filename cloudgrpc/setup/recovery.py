@@ -7,6 +7,7 @@ import re
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from cloudgrpc import deployment
 from cloudgrpc.admin.commands import node_backups, restored_access
 from cloudgrpc.core.monitoring.admin_warnings import BackupForged, DatabaseEmpty
 from cloudgrpc.errors import SetupFailed
@@ -41,7 +42,7 @@ class MissingNodes:
     def __init__(self, lost_ids: Iterable[str], local_ids: Iterable[str], *, is_asking: bool) -> None:
         self.lost_ids = set(lost_ids)
         self.is_asking = is_asking
-        self._local_ids = set(local_ids)
+        self.local_ids = set(local_ids)
 
     @classmethod
     def from_flags(cls, args: argparse.Namespace, local_ids: Iterable[str]) -> MissingNodes:
@@ -59,7 +60,7 @@ class MissingNodes:
         machine.
         """
         awaited_ids = set(node_ids) - self.lost_ids
-        return any(node_id in self._local_ids or not LOCAL_NODE_ID.fullmatch(node_id) for node_id in awaited_ids)
+        return any(node_id in self.local_ids or not LOCAL_NODE_ID.fullmatch(node_id) for node_id in awaited_ids)
 
     def confirm_lost(self, node_ids: Iterable[str], made_at: str) -> bool:
         """Return whether all these nodes are permanently lost, asking if necessary. `made_at` is the backup time."""
@@ -162,11 +163,33 @@ def restore_latest(missing: MissingNodes) -> None:
         print(translate(BackupForged(node_id=node_id)))
     if backups:
         missing.check_lost(listing["nodes_missing"], backups[0]["made_at"])
-    with machine.show_status(tr("Restoring the latest backup…")):
-        output = machine.run_cli("admin", "backups", "--restore", "newest", "--yes", *missing.lost_flags)
-    headline, *details = output.split("\n")
-    revocations = [line for line in details if line.startswith(restored_access.REVOCATIONS_LABEL)]
-    print(headline, *revocations, sep="\n", flush=True)
+    output = _restore_first_readable(backups[0]["name"] if backups else "", missing)
+    for line in output.split("\n"):
+        if line.startswith(restored_access.REVOCATIONS_LABEL) and line != restored_access.format_revocations({}):
+            print(line, flush=True)
+
+
+def _restore_first_readable(newest_name: str, missing: MissingNodes) -> str:
+    """Restore the newest backup, or offer earlier ones if that fails. Return the output. Raises: SetupFailed."""
+    name = "newest"
+    failed_names = {newest_name}
+    while True:
+        try:
+            with machine.show_status(tr("Restoring the latest backup…")):
+                return machine.run_cli("admin", "backups", "--restore", name, "--yes", *missing.lost_flags)
+        except SetupFailed as error:
+            # A backup that turned out to be damaged is no longer listed, and neither is its log.
+            others = [
+                backup for backup in run_admin("backups").get("backups", ()) if backup["name"] not in failed_names
+            ]
+            if not (others and missing.is_asking):
+                raise
+            print(render.printable(str(error.reason).replace("\n", " ")), flush=True)
+            question = tr("Restore the backup from {time} instead?", time=render.local_time(others[0]["made_at"]))
+            if not terminal.confirm(question):
+                raise SetupFailed(reason=tr("the recovery was cancelled")) from error
+            name = others[0]["name"]
+            failed_names.add(name)
 
 
 def allow_writes(move_backup: str | None, missing: MissingNodes, *, are_later_files_kept: bool = False) -> None:
@@ -180,7 +203,7 @@ def allow_writes(move_backup: str | None, missing: MissingNodes, *, are_later_fi
     # A restore marks every node as offline, and the comparison only waits for online nodes.
     machine.wait_for(
         tr("Waiting for the nodes to reconnect…"),
-        lambda: get_status()["can_write"] if move_backup else not missing.can_connect(_list_offline_node_ids()),
+        lambda: get_status()["can_write"] if move_backup else not missing.can_connect(list_offline_node_ids()),
         NODES_TIMEOUT_S,
     )
     machine.wait_for(tr("Comparing the nodes with the backup…"), _is_compared, COMPARE_TIMEOUT_S)
@@ -201,16 +224,16 @@ def allow_writes(move_backup: str | None, missing: MissingNodes, *, are_later_fi
                 time=made_at,
             )
         )
-        advice = tr(
-            "If the old server is still running, point the domain back to it and run {cloudgrpc:move} on it. Then "
-            "start the recovery again on an empty server."
-        )
-        print(advice, flush=True)
+        print(_describe_move(), flush=True)
     may_open = not would_lose_files or (
         missing.is_asking and terminal.confirm_change(tr("Is the old server permanently lost?"))
     )
+    skips_damage = bool(may_open and not move_backup and report.get("has_unreadable_changes"))
+    if skips_damage:
+        may_open = _confirm_unreadable_changes(made_at, is_asking=missing.is_asking)
     # Nothing is missing after a move, so there's no need to wait for any node or payment.
-    force = ["--force"] if move_backup or (may_open and _is_blocked_by_lost_nodes(report, missing)) else []
+    must_force = move_backup or (may_open and _is_ready_to_force(report, missing, skips_damage=skips_damage))
+    force = ["--force"] if must_force else []
     if may_open and machine.wait_for(
         tr("Waiting for the server to accept changes…"), lambda: run_admin("reconcile", "--open", "--yes", *force), 30
     ):
@@ -220,22 +243,22 @@ def allow_writes(move_backup: str | None, missing: MissingNodes, *, are_later_fi
             print(tr("The server accepts changes again. Everyone will need to sign in."))
         else:
             print(
-                tr(
-                    "The server was restored to its state on {time}. Later changes aren't included, and everyone "
-                    "will need to sign in again. See also: {cloudgrpc:admin restored-access}",
-                    time=made_at,
-                )
+                tr("The server was restored to its state on {time}. Everyone will need to sign in again.", time=made_at)
             )
+            if would_lose_files or must_force:
+                print(tr("Any later changes aren't included. See also: {cloudgrpc:admin restored-access}"))
         if run_admin("--payments", "--attention").get("payments"):
             print(tr("Some payments need your decision. To review them, run: {cloudgrpc:admin --payments --attention}"))
-    elif waiting_ids := run_admin("reconcile").get("nodes_waiting"):
-        print(
-            tr(
-                "The server is read-only until it has checked {nodes}. Connect any missing disks. "
-                "{remedy:allow_changes}",
-                nodes=render.printable(format_name_list(waiting_ids)),
-            )
-        )
+    else:
+        _explain_read_only(may_open=bool(may_open))
+
+
+def _explain_read_only(*, may_open: bool) -> None:
+    if waiting_ids := run_admin("reconcile").get("nodes_waiting"):
+        nodes = render.printable(format_name_list(waiting_ids))
+        print(tr("The server is read-only until it has checked {nodes}. {remedy:allow_changes}", nodes=nodes))
+        if set(waiting_ids) & list_offline_node_ids():
+            print(tr("Connect any missing disks first."))
     elif not may_open:
         print(tr("The server was restored, but it's read-only. {remedy:allow_changes}"))
     else:
@@ -248,11 +271,35 @@ def allow_writes(move_backup: str | None, missing: MissingNodes, *, are_later_fi
         )
 
 
-def _is_blocked_by_lost_nodes(report: dict[str, Any], missing: MissingNodes) -> bool:
-    """Return whether only lost nodes are keeping the server read-only. `report` is `admin reconcile` output."""
-    unchecked_ids = report.get("nodes_waiting")
-    if not unchecked_ids or not missing.confirm_lost(
-        set(unchecked_ids) & _list_offline_node_ids(), report["backup_made_at"]
+def _describe_move() -> str:
+    if deployment.has_no_systemd():
+        return tr("If the old server still works, answer no, and copy its data folder here instead.")
+    return tr(
+        "If the old server is still running, point the domain back to it and run {cloudgrpc:move} on it. Then "
+        "start the recovery again on an empty server."
+    )
+
+
+def _confirm_unreadable_changes(made_at: str, *, is_asking: bool) -> bool:
+    print(
+        tr(
+            "Some changes made after {time} are damaged, or need a newer recovery kit. Without them, files and "
+            "payments may be missing, and revoked links or shares may work again.",
+            time=made_at,
+        ),
+        flush=True,
+    )
+    return is_asking and terminal.confirm(tr("Continue without those changes?"))
+
+
+def _is_ready_to_force(report: dict[str, Any], missing: MissingNodes, *, skips_damage: bool) -> bool:
+    """Return whether only lost nodes, or damage that the admin has accepted, are keeping the server read-only.
+
+    `report` is `admin reconcile` output.
+    """
+    unchecked_ids = report.get("nodes_waiting", ())
+    if not (unchecked_ids or skips_damage) or not missing.confirm_lost(
+        set(unchecked_ids) & list_offline_node_ids(), report["backup_made_at"]
     ):
         return False
 
@@ -277,10 +324,10 @@ def is_latest_known(missing: MissingNodes) -> bool:
 
 
 def _is_compared() -> bool:
-    return set(run_admin("reconcile").get("nodes_waiting", ())) <= _list_offline_node_ids()
+    return set(run_admin("reconcile").get("nodes_waiting", ())) <= list_offline_node_ids()
 
 
-def _list_offline_node_ids() -> set[str]:
+def list_offline_node_ids() -> set[str]:
     return {node["node_id"] for node in run_admin("--nodes") if node["status"] == "offline"}
 
 

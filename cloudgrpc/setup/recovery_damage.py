@@ -41,10 +41,16 @@ def is_blank(path: Path) -> bool:
     return content is not None and not content.strip(b"\0 \t\r\n")
 
 
-def find_files(settings_folder: Path, data_folder: Path) -> dict[str, Path]:
-    """Return the damaged keys and settings, by their names in a recovery kit. Raises: SettingsWrong, LocalFile."""
+def find_files(settings_folder: Path, data_folder: Path, *, had_settings: bool = False) -> dict[str, Path]:
+    """Return the damaged keys and settings, by their names in a recovery kit.
+
+    With `had_settings`, a missing settings file counts too. A missing key doesn't, because deleting it is how an admin
+    gets a new one.
+
+    Raises: SettingsWrong, LocalFile.
+    """
     damaged = {name: data_folder / name for name in CA_FILES if is_blank(data_folder / name)}
-    if is_blank(settings_folder / SETTINGS_FILE):
+    if is_blank(settings_folder / SETTINGS_FILE) or (had_settings and not (settings_folder / SETTINGS_FILE).exists()):
         damaged[SETTINGS_FILE] = settings_folder / SETTINGS_FILE
         settings = config.Config()
     else:
@@ -88,7 +94,12 @@ def discard_unusable_credentials(data_folder: Path) -> None:
 
 
 def describe_file_repair(paths: Iterable[Path]) -> str:
-    return "\n".join(tr("{path} is damaged, and will be restored from the disks.", path=path) for path in paths)
+    return "\n".join(
+        tr("{path} is damaged, and will be restored from the disks.", path=path)
+        if path.exists()
+        else tr("{path} is missing, and will be restored from the disks.", path=path)
+        for path in paths
+    )
 
 
 def check_kit(damaged: Mapping[str, Path], kit: Mapping[str, bytes], data_folder: Path) -> None:
@@ -110,14 +121,18 @@ def replace_files(damaged: Mapping[str, Path], kit: Mapping[str, bytes], data_fo
 
 def keep_copy(path: Path, data_folder: Path) -> None:
     """Save what's left of a damaged file. It isn't moved, because a server would generate a key that's missing."""
-    if not is_blank(path):
+    if path.exists() and not is_blank(path):
         folder = data_folder / choose_folder_name("files")
         private_files.make_folder(folder)
         private_files.write(folder / path.name, path.read_bytes())
 
 
 def choose_folder_name(contents: str) -> str:
-    return time.strftime(f"damaged-{contents}-%Y%m%d-%H%M%S", time.gmtime())
+    return add_timestamp(f"damaged-{contents}")
+
+
+def add_timestamp(name: str) -> str:
+    return time.strftime(f"{name}-%Y%m%d-%H%M%S", time.gmtime())
 
 
 def is_database_damaged(settings: config.Config) -> bool:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 import sys
-from dataclasses import dataclass
+import time
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -17,13 +17,17 @@ from cloudgrpc.core.monitoring import admin_warnings
 from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import SetupFailed
 from cloudgrpc.setup import machine, recovery
+from cloudgrpc.setup.recovery_damage import SETTINGS_FILE
+from cloudgrpc.setup.recovery_summary import RecoveryResult
 from cloudgrpc.terminal import qr_code, render, terminal
 from cloudgrpc.terminal.language import tr, trn
+from cloudgrpc.trust.secret_files import SETTLED_S
 
 if TYPE_CHECKING:
     from collections.abc import Collection
 
     from cloudgrpc.config import Config
+    from cloudgrpc.setup.recovery_settings import DataFolderUpdate
 
 # An entry in the output of `admin recover-files --json`.
 Timeline = dict[str, Any]
@@ -31,23 +35,6 @@ Timeline = dict[str, Any]
 # How long a server that still has its database waits for nodes that may have newer changes.
 NODES_TIMEOUT_S = 60
 MAX_SIGN_IN_LINKS = 20
-MISSING_FILE_WARNINGS = (admin_warnings.DataLostWarning.code, admin_warnings.FilesUnreadable.code)
-
-
-@dataclass
-class RecoveryResult:
-    is_open: bool = False
-    # Whether every file is back.
-    is_complete: bool = False
-    # Whether the database was changed, so that users may have to sign in again.
-    has_changed: bool = False
-
-    def check(self) -> None:
-        """Check that the server is open and has every file. Raises: SetupFailed."""
-        if not self.is_open:
-            raise SetupFailed(reason=tr("the server is still read-only; see the message above"))
-        if not self.is_complete:
-            raise SetupFailed(reason=tr("some files may still be missing; see the message above"))
 
 
 def confirm(plan: str, *, is_asking: bool) -> None:
@@ -57,7 +44,7 @@ def confirm(plan: str, *, is_asking: bool) -> None:
         raise SetupFailed(reason=tr("the recovery was cancelled"))
 
 
-def run(missing: recovery.MissingNodes, *, is_confirmed: bool) -> RecoveryResult:
+def run(missing: recovery.MissingNodes, update: DataFolderUpdate, *, is_confirmed: bool) -> RecoveryResult:
     """Run the steps that the server needs. `is_confirmed` means the admin has already agreed to a restore.
 
     Raises: SetupFailed.
@@ -75,12 +62,11 @@ def run(missing: recovery.MissingNodes, *, is_confirmed: bool) -> RecoveryResult
             confirm(describe_lost_database(), is_asking=missing.is_asking)
         is_confirmed = True
         recovery.restore_latest(missing)
-    machine.wait_for(tr("Waiting for the nodes…"), partial(recovery.is_latest_known, missing), NODES_TIMEOUT_S)
     # The comparison also makes the gateway notice that it's behind the nodes, so it comes before the status.
-    comparison = _compare()
+    comparison = _compare_with_all_nodes(missing)
     result = RecoveryResult(is_open=_read_status()["mode"] == "open")
     if not result.is_open:
-        _open(comparison["timelines"], missing, is_confirmed=is_confirmed)
+        _open(comparison["timelines"], missing, update, is_confirmed=is_confirmed)
         if _read_status()["mode"] != "open":
             return result
         result.is_open = result.has_changed = True
@@ -89,35 +75,104 @@ def run(missing: recovery.MissingNodes, *, is_confirmed: bool) -> RecoveryResult
         with machine.show_status(tr("Copying the files…")):
             comparison = recovery.run_admin("recover-files", "--yes") or comparison
         result.has_changed = True
-    if not comparison["is_complete"]:
-        _show_files_left(comparison["timelines"])
-    _show_warnings([admin_warnings.RecoveryCodeOutdatedWarning.code])
-    has_missing_files = _show_warnings(MISSING_FILE_WARNINGS)
-    result.is_complete = comparison["is_complete"] and not has_missing_files
+    if missing.is_asking:
+        update.confirm_newer_code()
+    _record_timelines(result, comparison)
+    _record_status(result)
+    if update.may_have_old_settings:
+        path = update.settings_folder / SETTINGS_FILE
+        result.notes.append(tr("The settings may be old, because they weren't restored. Check {path}.", path=path))
     return result
+
+
+def show_summary(result: RecoveryResult) -> None:
+    """Print the summary. Call this after `show_sign_in_links`, which would push it off the screen."""
+    if lines := result.describe():
+        _tell("\n".join(["", *lines]))
+
+
+def _record_timelines(result: RecoveryResult, comparison: dict[str, Any]) -> None:
+    """Count the files that were copied from other timelines, and those that are left."""
+    unfinished = []
+    for timeline in comparison["timelines"]:
+        copied_count = sum(drive["files_recovered"] for drive in timeline["drives"])
+        left_count = max(0, timeline["files_only_there"] - copied_count)
+        result.copied_count += copied_count
+        result.left_count += left_count
+        result.notes += [f"{drive['email']}: {drive['error']}" for drive in timeline["drives"] if drive["error"]]
+        if left_count or _has_doubts(timeline):
+            unfinished.append(timeline)
+    result.is_complete = comparison["is_complete"]
+    if result.is_complete:
+        return
+    result.expires_at = min(filter(None, (timeline["expires_at"] for timeline in unfinished)), default="")
+    if not unfinished:
+        # The timeline is only on offline nodes, or can't be decrypted. Its warning has the deadline.
+        result.notes += _list_warnings([admin_warnings.TimelineAbandonedWarning, admin_warnings.TimelineUnreadable])
+    if not unfinished or any(map(_has_doubts, unfinished)):
+        result.notes.append(_describe_doubt())
+
+
+def _record_status(result: RecoveryResult) -> None:
+    """Count the server's files, and those that can't be read."""
+    if has_lost_chunks := _has_warning(admin_warnings.DataLostWarning):
+        with machine.show_status(tr("Checking the files…")):
+            findings = recovery.run_admin("check").get("findings", ())
+        result.lost_count = len({finding["subject"] for finding in findings if finding["level"] == "lost"})
+        if not result.lost_count:
+            result.notes += _list_warnings([admin_warnings.DataLostWarning])
+    if has_offline_files := _has_warning(admin_warnings.FilesUnreadable):
+        result.notes.append(tr("Some files can't be read until the disks that store them are back online."))
+    result.is_complete &= not (has_lost_chunks or has_offline_files)
+    result.file_count = sum(user["files"] for user in _list_users())
+    if _has_warning(admin_warnings.RecoveryCodeOutdatedWarning):
+        result.notes.append(
+            tr(
+                "A recovery sheet that you replaced could work again. To enter the current one, run: "
+                "{cloudgrpc:secrets confirm}"
+            )
+        )
 
 
 def describe_lost_database() -> str:
     return tr("The database is missing, and will be restored from the disks.")
 
 
-def _open(timelines: list[Timeline], missing: recovery.MissingNodes, *, is_confirmed: bool) -> None:
+def _open(
+    timelines: list[Timeline], missing: recovery.MissingNodes, update: DataFolderUpdate, *, is_confirmed: bool
+) -> None:
     """Make a read-only server accept changes, unless that needs a decision that the admin doesn't make."""
-    newer = next((timeline for timeline in timelines if timeline["is_alternative"]), None)
+    newer = _find_alternative(timelines)
     is_behind = _has_warning(admin_warnings.DatabaseBehind)
+    may_need_key = (is_behind and not newer) or recovery.run_admin("backups").get("unreadable")
+    if may_need_key and missing.is_asking and update.add_keys():
+        # The newer changes were encrypted with a later master key, which the gateway takes a moment to load.
+        time.sleep(SETTLED_S)
+        newer = _find_alternative(_compare()["timelines"])
     if _has_warning(admin_warnings.ServerReplaced):
-        _take_disks_back(newer, missing)
-    elif _show_warnings([admin_warnings.ServerMoveInProgress.code]):
-        return
+        _take_disks_back(newer, missing, update)
+    elif move_warnings := _list_warnings([admin_warnings.ServerMoveInProgress]):
+        _tell("\n".join(move_warnings))
     elif newer:
-        if _choose_state(newer, missing):
+        if _choose_state(newer, missing, update):
             # After a restore, the newer changes may come from an old server that's still running.
             recovery.allow_writes(None, missing, are_later_files_kept=is_behind)
+    elif is_behind and (offline_ids := recovery.list_offline_node_ids() - missing.lost_ids):
+        _tell(
+            tr(
+                "The disks have newer changes that can't be read without {nodes}. Connect the missing disks or, if "
+                "they're permanently lost, add --lost {nodes}.",
+                nodes=",".join(sorted(offline_ids)),
+            )
+        )
+    elif is_behind and missing.is_asking and update.has_all_keys():
+        # No key is missing, so the newer changes are damaged. The admin is asked before continuing without them.
+        recovery.allow_writes(None, missing)
     elif is_behind:
         _tell(
             tr(
-                "The disks have newer changes that this data folder can't read. Connect any missing disks. If none "
-                "is missing, stop the server, rename the data folder and run this command again."
+                "The disks have newer changes that this data folder can't read. Run this command in a terminal, and "
+                "enter the code from your recovery sheet. If you don't have it, run: {cloudgrpc:admin reconcile}"
             )
         )
     else:
@@ -130,7 +185,11 @@ def _open(timelines: list[Timeline], missing: recovery.MissingNodes, *, is_confi
         recovery.allow_writes(None, missing, are_later_files_kept=are_kept)
 
 
-def _take_disks_back(newer: Timeline | None, missing: recovery.MissingNodes) -> None:
+def _find_alternative(timelines: list[Timeline]) -> Timeline | None:
+    return next((timeline for timeline in timelines if timeline["is_alternative"]), None)
+
+
+def _take_disks_back(newer: Timeline | None, missing: recovery.MissingNodes, update: DataFolderUpdate) -> None:
     """Ask why another server has the disks. A test, a real takeover and an older snapshot all look the same."""
     _tell(tr("Another server has taken over the disks. If it's in use, shut this one down."))
     if not _can_decide(is_asking=missing.is_asking):
@@ -138,14 +197,14 @@ def _take_disks_back(newer: Timeline | None, missing: recovery.MissingNodes) -> 
     was_test = tr("The other server was only a test, and it's off: take the disks back")
     is_snapshot = tr("There's no other server: this data folder is an older copy, from before a recovery")
     choice = _choose(tr("What happened?"), [was_test, is_snapshot] if newer else [was_test])
-    if choice == was_test or (choice == is_snapshot and newer and _choose_state(newer, missing)):
+    if choice == was_test or (choice == is_snapshot and newer and _choose_state(newer, missing, update)):
         if _read_status()["mode"] == "restored":
             recovery.allow_writes(None, missing, are_later_files_kept=True)
         else:
             machine.run_cli("admin", "move", "--cancel", "--force", "--yes")
 
 
-def _choose_state(newer: Timeline, missing: recovery.MissingNodes) -> bool:
+def _choose_state(newer: Timeline, missing: recovery.MissingNodes, update: DataFolderUpdate) -> bool:
     """Ask whether to keep the database or restore the nodes' state, and do that. Return False if left undecided."""
     _tell(
         tr(
@@ -157,7 +216,8 @@ def _choose_state(newer: Timeline, missing: recovery.MissingNodes) -> bool:
             here=newer["files_only_here"],
         )
     )
-    _show_doubts(newer)
+    if _has_doubts(newer):
+        _tell(_describe_doubt())
     if newer["revokes_keys"]:
         _tell(tr("If you continue from the disks, everyone will need to connect their apps again."))
     if not _can_decide(is_asking=missing.is_asking):
@@ -169,6 +229,10 @@ def _choose_state(newer: Timeline, missing: recovery.MissingNodes) -> bool:
         choice = _choose(title, [use_disks, tr("Continue from the data folder")])
         if choice != use_disks:
             return bool(choice)
+    # Do this while the server is read-only, because it overwrites the disks' kit as soon as it's open.
+    if (local_ids := update.restore()) is not None:
+        missing.local_ids = set(local_ids)
+        newer = _find_alternative(_compare_with_all_nodes(missing)["timelines"]) or newer
     missing.check_lost(newer["nodes_missing"], newer["made_at"])
     with machine.show_status(tr("Restoring the latest backup…")):
         machine.run_cli("admin", "reconcile", "--use-nodes", "--yes", *missing.lost_flags)
@@ -187,30 +251,11 @@ def _offer_files(timelines: list[Timeline], *, is_asking: bool) -> bool:
             count,
         )
     )
-    return _can_decide(is_asking=is_asking) and terminal.confirm(tr("Bring back the files?"))
+    return _can_decide(is_asking=is_asking) and terminal.confirm_by_default(tr("Bring back the files?"))
 
 
-def _show_files_left(timelines: list[Timeline]) -> None:
-    for timeline in timelines:
-        for drive in timeline["drives"]:
-            if drive["error"]:
-                _tell(f"{drive['email']}: {drive['error']}")
-        _show_doubts(timeline)
-    if expiries := [timeline["expires_at"] for timeline in timelines if timeline["expires_at"]]:
-        _tell(
-            tr(
-                "The remaining files will be deleted on {time}. Before then, run this command again.",
-                time=render.local_time(min(expiries)),
-            )
-        )
-    else:
-        # The timeline is only on offline nodes, or can't be decrypted.
-        _tell(_describe_doubt())
-
-
-def _show_doubts(timeline: Timeline) -> None:
-    if timeline["is_partial"] or timeline["nodes_missing"]:
-        _tell(_describe_doubt())
+def _has_doubts(timeline: Timeline) -> bool:
+    return bool(timeline["is_partial"] or timeline["nodes_missing"])
 
 
 def _describe_doubt() -> str:
@@ -225,16 +270,18 @@ def show_sign_in_links(config: Config, *, is_asking: bool) -> None:
     _tell(tr("To get a new sign-in link, run:  {command}", command=format_command("admin", "sign-in-link", owner)))
     if config.site.sells or not (is_asking and sys.stdout.isatty()):
         return
-    users = [user for user in recovery.run_admin("--users") if not is_smoke_test_address(user["email"])]
-    emails = sorted((user["email"] for user in users if not user["disabled_at"]), key=lambda email: email != owner)
+    emails = [user["email"] for user in _list_users() if not user["disabled_at"]]
+    emails.sort(key=lambda email: email != owner)
     _tell(tr("Give each person their own sign-in link. It works once and expires in an hour."))
     for email in emails[:MAX_SIGN_IN_LINKS]:
         if url := recovery.run_admin("sign-in-link", email).get("url"):
             _tell(f"\n{email}\n{url}")
             if email == owner:
                 print(qr_code.render_for_terminal(url, has_colors=True))
-    # The links have pushed this off the screen.
-    _show_warnings([admin_warnings.RecoveryCodeOutdatedWarning.code])
+
+
+def _list_users() -> list[dict[str, Any]]:
+    return [user for user in recovery.run_admin("--users") if not is_smoke_test_address(user["email"])]
 
 
 def _can_decide(*, is_asking: bool) -> bool:
@@ -247,6 +294,11 @@ def _choose(title: str, choices: list[str]) -> str:
     """Return the admin's choice, or "" if they made none. Pressing Enter changes nothing."""
     index = terminal.choose(title, [tr("Don't change anything"), *choices])
     return choices[index - 1] if index else ""
+
+
+def _compare_with_all_nodes(missing: recovery.MissingNodes) -> dict[str, Any]:
+    machine.wait_for(tr("Waiting for the nodes…"), partial(recovery.is_latest_known, missing), NODES_TIMEOUT_S)
+    return _compare()
 
 
 def _compare() -> dict[str, Any]:
@@ -265,13 +317,10 @@ def _has_warning(warning: type[admin_warnings.AdminWarning]) -> bool:
     return warning.code in _read_status()["warning_codes"]
 
 
-def _show_warnings(codes: Collection[str]) -> bool:
-    """Print the server's warnings that have these codes, and return whether there were any."""
+def _list_warnings(kinds: Collection[type[admin_warnings.AdminWarning]]) -> list[str]:
     status = _read_status()
-    texts = [text for code, text in zip(status["warning_codes"], status["warnings"], strict=True) if code in codes]
-    for text in texts:
-        _tell(text)
-    return bool(texts)
+    codes = {kind.code for kind in kinds}
+    return [text for code, text in zip(status["warning_codes"], status["warnings"], strict=True) if code in codes]
 
 
 def _tell(message: str) -> None:

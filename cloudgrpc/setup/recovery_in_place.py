@@ -92,12 +92,13 @@ def recover(args: argparse.Namespace, *, was_repaired: bool) -> None:
         machine.try_run("systemctl", "start", service)
     gateways.wait_until_responding()
     missing = recovery.MissingNodes.from_flags(args, local_nodes.list_present_ids())
-    result = recovery_flow.run(missing, is_confirmed=was_repaired)
-    if result.is_complete:
-        has_recovered = was_repaired or result.has_changed
-        print(tr("The recovery is complete.") if has_recovered else tr("There's nothing to recover."))
+    result = recovery_flow.run(missing, server_setup.build_folder_update(args), is_confirmed=was_repaired)
     if result.has_changed:
         recovery_flow.show_sign_in_links(_load_settings(), is_asking=missing.is_asking)
+    if result.is_complete and not (was_repaired or result.has_changed):
+        print(tr("There's nothing to recover."), *result.notes, sep="\n")
+    else:
+        recovery_flow.show_summary(result)
     result.check()
 
 

@@ -71,6 +71,6 @@ def _recover_installed_server(args: argparse.Namespace) -> None:
         return
     recovery_in_place.recover(args, was_repaired=was_repaired)
     if UNFINISHED_MARKERS["setup"].exists():
-        # An earlier run failed or was interrupted, so the proxy may not be running yet.
+        # The settings were restored, or an earlier run failed or was interrupted, so the proxy may not be set up yet.
         vars(args).update(recover=None, lost=None, yes=True)
         server_setup.set_up(args)

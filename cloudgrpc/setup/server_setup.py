@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import argparse
 import re
 from functools import partial
 from pathlib import Path
@@ -40,14 +41,15 @@ from cloudgrpc.setup import (
 from cloudgrpc.setup.address import ServerAccessMode
 from cloudgrpc.setup.final_summary import KIT, PENDING_ACCOUNT_FILE
 from cloudgrpc.setup.proxy import RESTART_DROP_IN, RESTART_FILE, with_options, without_welcome_page
+from cloudgrpc.setup.recovery_settings import DataFolderUpdate
 from cloudgrpc.setup.service_user import HOME, RECORDS, USER, as_user
 from cloudgrpc.setup.settings_file import SettingsFile
-from cloudgrpc.terminal import terminal
+from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.language import tr
 from cloudgrpc.text import text_files
 
 if TYPE_CHECKING:
-    import argparse
+    from collections.abc import Iterable
 
     from cloudgrpc.config import Config
 
@@ -113,9 +115,7 @@ def set_up(args: argparse.Namespace) -> None:
     # Reload, because the plan may have added the machine's home network hostname.
     config = settings.load()
     if args.recover:
-        recovery.restore_secrets(kit)
-        with as_user():
-            unmoved_sqlite.mark_replaced(HOME / Path(config.data.folder).expanduser())
+        _restore_secrets(kit, config)
     with as_user():
         recovery_damage.discard_unusable_credentials(HOME / Path(config.data.folder).expanduser())
     machine.run_cli("certs", "init", "--name", config.cluster.gateway_host or address.get_host(config), "--yes")
@@ -123,7 +123,10 @@ def set_up(args: argparse.Namespace) -> None:
     if args.recover:
         local_nodes.start(config, new_nodes, only_earlier=True)
         # A restore needs an empty gateway, so run it before the web app goes live and the first customer arrives.
-        _restore(args, outcome)
+        if _restore(args, outcome):
+            # The rest of this run was planned with the settings that have just been replaced.
+            _finish_with_restored_settings(args, outcome)
+            return
     local_nodes.start(config, new_nodes)
     nightly_export.start(config)
     if args.sells or any(line.startswith("[site] sells") for line in settings.changes()):
@@ -144,12 +147,45 @@ def set_up(args: argparse.Namespace) -> None:
         recovery_flow.show_sign_in_links(config, is_asking=not args.yes)
 
 
-def _restore(args: argparse.Namespace, outcome: final_summary.SetupOutcome) -> None:
+def _restore_secrets(kit: dict[str, bytes], config: Config) -> None:
+    recovery.restore_secrets(kit)
+    if config.database.host:
+        with as_user():
+            unmoved_sqlite.mark_replaced(HOME / Path(config.data.folder).expanduser())
+
+
+def _finish_with_restored_settings(args: argparse.Namespace, outcome: final_summary.SetupOutcome) -> None:
+    set_up(argparse.Namespace(**vars(args) | {"recover": None, "lost": None, "yes": True}))
+    recovery_flow.show_sign_in_links(settings_file.load_installed(), is_asking=not args.yes)
+    print("", *outcome.results, sep="\n")
+
+
+def build_folder_update(args: argparse.Namespace) -> DataFolderUpdate:
+    def restart(_listed: object) -> Iterable[str]:
+        """`setup` finds the mounted disks by itself. It has to run again to update the proxy."""
+        if update.has_new_settings:
+            machine.mark_started("setup")
+            for service in [*gateways.list_services(), *machine.read_node_ports()]:
+                machine.try_run("systemctl", "try-restart", service)
+            gateways.wait_until_responding()
+        return local_nodes.list_present_ids()
+
+    config = recovery_sheet.with_service_data_folder(settings_file.load_installed())
+    update = DataFolderUpdate(config, HOME, args.recover, restart, as_user)
+    return update
+
+
+def _restore(args: argparse.Namespace, outcome: final_summary.SetupOutcome) -> bool:
+    """Restore the database, and return whether the settings were replaced too."""
     missing = recovery.MissingNodes.from_flags(args, local_nodes.working_ids())
     if args.moved:
         recovery.finish_move(args.moved, missing)
-    elif recovery_flow.run(missing, is_confirmed=True).is_complete:
-        outcome.results.append(tr("The recovery is complete."))
+        return False
+    update = build_folder_update(args)
+    # On a new machine, the settings have just come from the kit.
+    update.is_needed = not outcome.is_first_run
+    outcome.results += map(render.printable, recovery_flow.run(missing, update, is_confirmed=True).describe())
+    return update.has_new_settings
 
 
 def _build_plan(

@@ -121,8 +121,9 @@ def switch_to_owner(args: argparse.Namespace, argv: Sequence[str], find_data_fol
     """Rerun the command as the server's user if root ran it, so that it leaves no root-owned files behind.
 
     On a machine managed by `setup`, that's the service user, unless the command specifies its own settings, data folder
-    or gateway. Otherwise, it's the data folder's owner. After a rerun, this never returns. Commands that use the
-    admin's own files continue as root instead, with an `args.invocation` that switches the user.
+    or gateway. Otherwise, it's the data folder's owner, or for a recovery without a data folder, the user who ran sudo.
+    After a rerun, this never returns. Commands that use the admin's own files continue as root instead, with an
+    `args.invocation` that switches the user.
 
     Raises: UsageWrong.
     """
@@ -146,7 +147,20 @@ def switch_to_owner(args: argparse.Namespace, argv: Sequence[str], find_data_fol
         if stays_root:
             args.invocation = _build_invocation(folder)
         else:
-            _rerun_as_folder_owner(folder)
+            status = folder.stat()
+            _rerun_as(status.st_uid, status.st_gid, folder)
+    elif folder and args.role == "serve" and args.recover and _is_sudo_recovery(folder, args.disks):
+        _rerun_as(int(os.environ["SUDO_UID"]), int(os.environ["SUDO_GID"]), folder)
+
+
+def _is_sudo_recovery(data_folder: Path, disks: Sequence[Path]) -> bool:
+    """Return whether a user ran sudo to recover into a new data folder. Root keeps a server that it ran before."""
+    is_sudo = all(os.environ.get(name, "").isdecimal() for name in ("SUDO_UID", "SUDO_GID"))
+    if not is_sudo or not int(os.environ["SUDO_UID"]) or any(data_folder.glob("*")):
+        return False
+    with suppress(OSError):
+        return {store.stat().st_uid for disk in disks for store in disk.glob("node_storage_*")} != {0}
+    return True
 
 
 def _belongs_to_other_user(data_folder: Path) -> bool:
@@ -171,23 +185,23 @@ def _rerun_installed(argv: Sequence[str]) -> None:
     _rerun([str(PROGRAM), *argv], _build_environment(), USER, HOME)
 
 
-def _rerun_as_folder_owner(folder: Path) -> None:
+def _rerun_as(user_id: int, group_id: int, folder: Path) -> None:
     """Start this program again, because only root can read what the single-file executable has unpacked."""
     if sys.platform == "win32":
         return
     import pwd
 
-    status = folder.stat()
     # A container's user has no account on the host.
-    name, home, group_id, groups = str(status.st_uid), str(folder), status.st_gid, list[int]()
+    name, home, groups = str(user_id), str(folder), list[int]()
     with suppress(KeyError):
-        account = pwd.getpwuid(status.st_uid)
+        account = pwd.getpwuid(user_id)
         name, home, group_id = account.pw_name, account.pw_dir, account.pw_gid
         groups = os.getgrouplist(name, group_id)
-    users.set_real_user(status.st_uid, group_id, groups)
+    users.set_real_user(user_id, group_id, groups)
 
     is_frozen = getattr(sys, "frozen", False)
-    for path in (folder, sys.executable) if is_frozen else (folder, sys.executable, Path(__file__).parent):
+    program_paths = [sys.executable] if is_frozen else [sys.executable, str(Path(__file__).parent)]
+    for path in [str(folder), *program_paths] if folder.exists() else program_paths:
         if not os.access(path, os.R_OK | os.X_OK):
             raise UsageWrong(
                 reason=tr(
@@ -196,7 +210,7 @@ def _rerun_as_folder_owner(folder: Path) -> None:
                     path=os.path.realpath(path),
                 )
             )
-    root_only_prefixes = (*HOME_VARIABLES, "TMPDIR", "SUDO_", "_PYI_")
+    root_only_prefixes = (*HOME_VARIABLES, "XDG_DATA_HOME", "TMPDIR", "SUDO_", "_PYI_")
     environment = {key: value for key, value in os.environ.items() if not key.startswith(root_only_prefixes)}
     arguments = sys.argv[1:] if is_frozen else sys.orig_argv[1:]
     _rerun([sys.executable, *arguments], {**environment, "HOME": home, "USER": name, "LOGNAME": name}, name, folder)

@@ -7,7 +7,9 @@ The kit is a tar archive that contains:
     secrets/*.key                 from the data folder, or from the files that the settings name
     secrets/recovery.json         if there is a recovery code (see sealing_keys.py)
     certs/ca.crt, certs/ca.key    if there is a CA
-    config.toml, .env             the settings files, if they exist; only `setup --recover` applies them
+    config.toml, .env             the settings files, if they exist; only `--recover` applies them
+
+A sealed kit from `serve` also has `disks.json`, the list of its disks.
 
 Related files:
 
@@ -23,6 +25,7 @@ import io
 import os
 import tarfile
 import time
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -51,6 +54,7 @@ SECRET_FILES = [f"secrets/{name}.key" for name in SECRET_NAMES.values()]
 CA_FILES = ["certs/ca.crt", "certs/ca.key"]
 SEALING_KEY_FILE = f"secrets/{CONFIRMED_FILE}"
 SETTINGS_FILES = ["config.toml", ".env"]
+DISKS_FILE = "disks.json"
 RESTORED_SETTINGS_FOLDER = "restored-settings"
 
 # The kit that `setup` leaves next to the data folder, for scripts and server moves. It never counts as a saved backup.
@@ -82,6 +86,17 @@ class DeliveredRecoveryKit(msgspec.Struct, frozen=True):
     fingerprints: list[str]
 
 
+class ListedDisk(msgspec.Struct, frozen=True):
+    """An entry in `DISKS_FILE`."""
+
+    node_id: str
+    folder: str
+
+
+class _ServeState(msgspec.Struct):
+    disks: list[ListedDisk] = []
+
+
 class RecoveryKit(msgspec.Struct, frozen=True):
     """A recovery kit's files, keyed by name, and the fingerprints of its secrets."""
 
@@ -100,14 +115,20 @@ def back_up(config: Config, path: Path, config_file: Path | None = None) -> list
     kit = build_kit(config, config_file)
     write_new(path, build_archive(kit.files))
     record_backup(config, path, kit.fingerprints)
-    return list(kit.files)
+    return [name for name in kit.files if name != DISKS_FILE]
 
 
-def build_kit(config: Config, config_file: Path | None = None, key: SealingKey | None = None) -> RecoveryKit:
+def build_kit(
+    config: Config,
+    config_file: Path | None = None,
+    key: SealingKey | None = None,
+    *,
+    settings_folder: Path | None = None,
+) -> RecoveryKit:
     """Build a recovery kit from the current secrets and settings.
 
     The kit includes `key`, which defaults to the confirmed recovery code's key, so that the code still works after a
-    recovery.
+    recovery. `settings_folder` defaults to the one that this process reads its settings from.
 
     Raises: SettingsWrong if a secret is corrupt or accessible to other users; LocalFile.
     """
@@ -122,7 +143,12 @@ def build_kit(config: Config, config_file: Path | None = None, key: SealingKey |
         content = _read_ca_file(config, name)
         if content is not None:
             files[name] = content
-    files |= _read_settings_files(config_file)
+    served_folder = deployment.get_serve_folder()
+    files |= read_settings_files(settings_folder or served_folder or Path(), config_file)
+    if served_folder:
+        state = private_files.read(served_folder / deployment.STATE_FILE, is_secret=False)
+        with suppress(ValueError):
+            files[DISKS_FILE] = msgspec.json.encode(msgspec.json.decode(state or b"", type=_ServeState).disks)
     if sealing_key := key or SealingKeys(secrets_folder(config)).load_confirmed_key():
         files[SEALING_KEY_FILE] = msgspec.json.encode(sealing_key)
     return RecoveryKit(files, fingerprints)
@@ -145,10 +171,14 @@ def _read_secret_files(config: Config) -> dict[str, bytes]:
     return files
 
 
-def _read_settings_files(config_file: Path | None) -> dict[str, bytes]:
+def has_settings(kit: dict[str, bytes]) -> bool:
+    """Return whether a kit has a config.toml that isn't empty or full of zeros."""
+    return bool(kit.get(SETTINGS_FILES[0], b"").strip(b"\0 \t\r\n"))
+
+
+def read_settings_files(folder: Path, config_file: Path | None = None) -> dict[str, bytes]:
     """Return the contents of the existing, non-empty settings files, keyed by their names in a backup."""
     config_name, env_name = SETTINGS_FILES
-    folder = deployment.get_serve_folder() or Path()
     paths = {
         config_name: config_file or Path(os.environ.get("CLOUDGRPC_CONFIG") or folder / config_name),
         env_name: folder / env_name,
@@ -255,13 +285,17 @@ def read_saved_fingerprints(config: Config) -> set[str]:
     return read_sealed_fingerprints(config) | set(read_last_backup(config).fingerprints)
 
 
+def watch_saved_fingerprints(config: Config) -> WatchedFile[set[str]]:
+    # Watching the folder is enough: each record is replaced with a rename, which modifies the folder.
+    return WatchedFile(secrets_folder(config), lambda: read_saved_fingerprints(config))
+
+
 def watch_unsaved(config: Config, ids: Callable[[], Collection[str]]) -> Callable[[], bool]:
     """Return a function that checks whether losing this machine would mean losing a master key.
 
     That is the case if the key was generated here and hasn't been backed up. `ids` returns the IDs of the keys in use.
     """
-    # Watching the folder is enough: each record is replaced with a rename, which modifies the folder.
-    saved = WatchedFile(secrets_folder(config), lambda: read_saved_fingerprints(config))
+    saved = watch_saved_fingerprints(config)
     return lambda: is_generated(config, MASTER) and not set(ids()) <= saved.value
 
 
@@ -297,6 +331,8 @@ def _write_record(config: Config, name: str, record: SecretsBackupRecord | Deliv
 
 def build_archive(files: dict[str, bytes]) -> bytes:
     """Return the contents of a kit archive that contains `files`."""
+    # Earlier releases reject an archive whose manifest lists a file that they don't know.
+    files = {name: content for name, content in files.items() if name != DISKS_FILE}
     digests = {name: hashlib.sha256(content).hexdigest() for name, content in files.items()}
     return _pack_tar({README: README_TEXT, MANIFEST: msgspec.json.encode(digests), **files})
 

@@ -9,7 +9,7 @@ has_own_settings() {
 
 if [ $# != 0 ]; then
     exec cloudgrpc "$@"
-elif [ -e serve.json ]; then
+elif [ -e serve.json ] || [ -e serve.lock ]; then
     exec cloudgrpc serve
 elif [ ! -e cloudgrpc-data ] && [ -n "${CLOUDGRPC_URL:-}" ]; then
     exec cloudgrpc serve

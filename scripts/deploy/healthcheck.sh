@@ -3,9 +3,9 @@
 # container, and a server with full disks can still be read. On a separate node, this requires --http-port 9090.
 set -eu
 port=9090
-if [ -e /data/serve.json ]; then
+if [ -e /data/serve.json ] || [ -e /data/serve.lock ]; then
     # A new server must first pass its file test, so that `docker compose up --wait` waits for the sign-in link.
-    if grep -q '"is_first_start": true' /data/serve.json; then
+    if grep -qs '"is_first_start": true' /data/serve.json; then
         grep '"problem":' /data/serve.json
         exit 1
     fi

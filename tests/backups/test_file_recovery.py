@@ -328,6 +328,15 @@ def test_recovery_is_incomplete_and_warning_stays_while_any_of_the_timeline_is_u
     names = [path.rpartition("/")[2] for path in read_drive(cluster.login(alice.email))]
     assert sorted(names) == ["first", "last", "middle", "old"]
 
+    # Once the files are back, losing their timeline doesn't bring back the deadline.
+    for lost_pieces in (middle, first + middle + last):
+        with hiding(lost_pieces):
+            cluster.stop_gateway()
+            cluster.start_gateway()
+            cluster.run_round("timelines", "expiring files")
+            assert admin_json(cluster, "recover-files", "--dry-run")["is_complete"]
+            assert ABANDONED_WARNING not in warning_codes(cluster)
+
 
 @pytest.mark.parametrize("fault", ["damaged segment", "unknown revocation"])
 def test_warning_says_if_timelines_payments_and_revocations_cannot_be_read(launch_cluster, fault):
@@ -346,3 +355,4 @@ def test_warning_says_if_timelines_payments_and_revocations_cannot_be_read(launc
     status = " ".join(admin(cluster, "--status", exit_code=Exit.MISSING).split())
     assert "payments and revocations in these changes can't be read" in status
     assert "aren't affected" not in status
+    assert "was encrypted with a master key" not in status

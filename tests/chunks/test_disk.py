@@ -23,6 +23,7 @@ from cloudgrpc.errors import (
     FolderInUse,
     LocalFile,
     NodeForeign,
+    NodeUnavailable,
 )
 from cloudgrpc.trust import private_files, sealed_recovery_kit
 from support.runs.waiting import wait_until
@@ -233,6 +234,17 @@ def test_unplugged_disk_is_reported_as_disk_failure_not_data_loss(store: Any) ->
     with pytest.raises(DiskFailed):
         store.put(random_chunk())
     assert store.delete([chunk.chunk_id]) == [chunk.chunk_id]
+
+
+def test_permission_error_does_not_count_as_a_bad_copy(store: Any, disk: FaultyDisk, caplog: Any) -> None:
+    chunk = random_chunk()
+    store.put(chunk)
+    disk.failing = {"read": errno.EACCES}
+    with pytest.raises(NodeUnavailable):
+        store.get(chunk.chunk_id)
+    assert "chown -R" in caplog.text
+    disk.failing = {}
+    assert store.get(chunk.chunk_id) == chunk
 
 
 def test_unreadable_file_reports_disk_failure_and_is_kept_until_replaced(store: Any, disk: FaultyDisk) -> None:

@@ -21,6 +21,7 @@ URL = {"CLOUDGRPC_URL": "http://192.168.1.20:8080"}
         pytest.param([], {}, [], ["serve"], id="new"),
         pytest.param(["config.toml"], URL, [], ["serve"], id="new with settings"),
         pytest.param(["config.toml", "serve.json"], {}, [], ["serve"], id="restarted"),
+        pytest.param(["config.toml", "serve.lock"], {}, [], ["serve"], id="lost serve.json"),
         pytest.param([], {"CLOUDGRPC_CONFIG": "gateway.toml"}, [], [GATEWAY], id="0.6.0 Compose or Kubernetes"),
         pytest.param([], {"CLOUDGRPC_CLUSTER_ALLOW_PLAINTEXT": "true"}, [], [GATEWAY], id="0.6.0 plaintext"),
         pytest.param(["config.toml"], {}, [], [GATEWAY], id="0.6.0 with settings"),

@@ -8,7 +8,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from cloudgrpc.actions.encryption.master_keys import MasterKeys as GatewayMasterKeys
 from cloudgrpc.actions.encryption.rewrapping import KeyRewrapper
+from cloudgrpc.config import Config, Data
 from cloudgrpc.core.encryption.gateway_keys import KeyReport
 from cloudgrpc.core.encryption.rotation import MasterKeys
 from cloudgrpc.errors import MasterKeyElsewhere, MasterKeyMissing
@@ -16,9 +18,12 @@ from cloudgrpc.meta import schema
 from cloudgrpc.meta.encryption import key_agreement, key_reports, master_keys, sealing
 from cloudgrpc.meta.encryption.master_keys import MasterKeyUsage
 from cloudgrpc.meta.nodes import live_gateways, nodes
+from cloudgrpc.trust import secrets_backup
 from support.metadata.meta_database import HOUR, sealing_with
 
 if TYPE_CHECKING:
+    from pathlib import Path
+
     from support.metadata.meta_database import Meta
 
 pytestmark = [pytest.mark.quick, pytest.mark.usefixtures("keyring")]
@@ -156,6 +161,31 @@ def test_unused_master_key_can_be_replaced_and_removed(database: Meta) -> None:
 def report_keys(database: Meta, process_id: str, keys: MasterKeys) -> None:
     database.run(live_gateways.renew, process_id, "host", HOUR)
     database.run(key_reports.store, process_id, KeyReport(process_id, keys.current, frozenset(keys.keys)))
+
+
+def test_gateway_without_nodes_learns_that_the_master_key_is_backed_up(database: Meta, tmp_path: Path) -> None:
+    if not database.is_postgres:
+        pytest.skip("SQLite has only one gateway")
+    database.run(schema.cluster_id)
+    configs = {name: Config(data=Data(folder=str(tmp_path / name))) for name in ("first", "second")}
+    first, second = (
+        GatewayMasterKeys(database.database, name, name, is_shared=True, config=config)
+        for name, config in configs.items()
+    )
+    for name in configs:
+        database.run(live_gateways.renew, name, "host", HOUR)
+    with sealing_with(OLD_ONLY):
+        for gateway in (first, second):
+            asyncio.run(gateway.report())
+        assert second.has_unsaved()
+
+        secrets_backup.record_backup(configs["first"], tmp_path / "kit", list(OLD))
+        first = GatewayMasterKeys(database.database, "first", "first", is_shared=True, config=configs["first"])
+        for gateway in (first, second):
+            asyncio.run(gateway.report())
+        assert not second.has_unsaved()
+    with sealing_with(BOTH_NEW_CURRENT):
+        assert second.has_unsaved()
 
 
 def test_new_key_wraps_once_all_gateways_accept_it_and_rewraps_once_all_use_it(database: Meta) -> None:

@@ -478,6 +478,7 @@ def test_certificate_limit_is_per_node_and_does_not_block_replacement(office: No
 
 
 def test_certificate_issued_after_backup_is_recorded_when_presented_and_revocable(office: NodeJoinHarness) -> None:
+    office.meta.enroll()
     timestamp = office.meta.run(now) // 1_000_000
     presented = PresentedCertificate(node_identity("node4"), "a1", "0a1b2c3d", timestamp, timestamp + 86400)
     for _ in range(2):

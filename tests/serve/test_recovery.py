@@ -6,11 +6,16 @@ import json
 import random
 import re
 import shutil
-from contextlib import suppress
+import sqlite3
+import tempfile
+from contextlib import closing, suppress
+from pathlib import Path
 
 import pytest
 
+from cloudgrpc.core.backups.node_backups import BACKUP_PREFIX
 from cloudgrpc.errors import Exit
+from support.clusters.node_backups import flip_last_bit
 from support.processes.dialogue import CTRL_C
 from support.runs.waiting import wait_until
 from support.servers.served import PATIENCE_S, RUNNING, served_server
@@ -21,6 +26,9 @@ LINK = r"http://\S+/signin#\S+(?=\s)"
 COMPLETE = "The recovery is complete"
 CONTINUE = ("Continue?", "y")
 MENU = "Your choice"
+SHEET = "Enter the code"
+NO_SHEET = (SHEET, "")
+LOG_LINE = r"\d\d:\d\d:\d\d (INFO|WARNING|ERROR)|is storing files"
 # One chunk, and larger than anything else on the disk.
 PHOTO_BYTES = 900_000
 
@@ -37,13 +45,10 @@ class Household:
         self.upload("first")
 
     def create_code(self):
-        def read_kits():
-            return [path.read_bytes() for path in self.server.disks[0].glob("*/recovery.sealed")]
-
-        old_kits = read_kits()
+        old_kits = read_kits(self.server)
         self.code = json.loads(self.server.run("secrets", "code", "--json").stdout)["code"]
         self.server.run("secrets", "confirm", typed=self.code)
-        wait_until(lambda: read_kits() != old_kits, "the sealed kit", PATIENCE_S)
+        wait_until(lambda: read_kits(self.server) != old_kits, "the sealed kit", PATIENCE_S)
 
     def upload(self, name, expected_folder=""):
         assert self.server.request_file("PUT", name, self.key, name.encode()).ok
@@ -137,9 +142,11 @@ def lose_machine_for_practice_and_take_disks_back(home):
     home.check_script_cannot_decide()
     assert "shut this one down" in server.recover([(MENU, "")], exit_code=Exit.NOT_NOW)
     assert server.admin("--status")["mode"] != "open"
-    assert COMPLETE not in server.recover([(MENU, "2"), ("Bring back", "n")], exit_code=Exit.NOT_NOW)
+    output = server.recover([(MENU, "2"), ("Bring back", "n")], exit_code=Exit.NOT_NOW)
+    assert COMPLETE not in output
+    assert "1 more file is only on the disks, and will be deleted on" in output.rpartition("The server is open")[2]
     # The server is now open with files left on the disks, as it is after a rollback.
-    assert COMPLETE in server.recover([("Bring back", "y")])
+    assert COMPLETE in server.recover([("Bring back", "")])
 
 
 def put_back_snapshot_from_before_those_recoveries(home):
@@ -181,10 +188,12 @@ def test_both_sides_keep_their_files_and_a_replaced_sheet_is_reported(tmp_path):
 
         home.put_back(newer)
         server.start(until="is storing files")
-        output = server.recover([(MENU, "3"), (MENU, "3"), ("Bring back", "y")])
+        output = server.recover([(MENU, "3"), (MENU, "3"), ("Bring back", "y"), NO_SHEET])
         assert COMPLETE in output
-        assert "newer recovery code" in output.rpartition("/signin#")[2]
+        assert output.count("could work again") == 1
         server.wait_for("(?s)is running at.*newer recovery code.*confirm")
+        assert "could work again" not in server.recover([(SHEET, home.code)], exit_code=Exit.NOT_NOW)
+        assert "recovery_code_outdated" not in server.admin("--status")["warning_codes"]
         home.check_files()
 
 
@@ -205,6 +214,143 @@ def test_older_snapshot_names_recover_and_a_lost_file_keeps_it_from_completing(t
         chunk.unlink()
         server.run("admin", "check", exit_code=Exit.LOST)
         output = server.recover([], exit_code=Exit.NOT_NOW)
-        assert "Data has been lost" in output
+        assert "1 file is damaged. Uploading it again repairs it." in output
+        assert "chunk" not in output
         assert COMPLETE not in output
         assert "working server" not in output
+
+
+def read_kits(server):
+    return [path.read_bytes() for disk in server.disks for path in disk.glob("*/recovery.sealed")]
+
+
+def start_and_wait_for_kits(server, *words):
+    """Start the server with changed settings or disks, and wait until every disk has the new kit."""
+    old_kits = set(read_kits(server))
+    server.start(*words)
+
+    def have_same_new_kit():
+        kits = read_kits(server)
+        return len(kits) == len(server.disks) and len(set(kits)) == 1 and kits[0] not in old_kits
+
+    wait_until(have_same_new_kit, "the new kits", PATIENCE_S)
+
+
+def lose_settings_and_state(home):
+    server = home.server
+    settings = (server.data / "config.toml").read_bytes()
+    server.stop()
+    admin_key = (server.data / "secrets/admin.key").read_bytes()
+    for name in ("config.toml", "serve.json", "secrets/admin.key"):
+        (server.data / name).unlink()
+    server.start(until="is missing.*--recover")
+    assert not (server.data / "config.toml").exists()
+    assert COMPLETE in server.recover([CONTINUE, (SHEET, home.code), CONTINUE])
+    server.wait_for(RUNNING)
+    assert (server.data / "config.toml").read_bytes() == settings
+    assert (server.data / "secrets/admin.key").read_bytes() != admin_key
+
+
+def put_back_image_from_before_new_settings_key_and_disks(home):
+    server = home.server
+    image = home.copy_data_folder("image")
+    old_settings = (image / "config.toml").read_text()
+    server.disks.append(home.spare_disk)
+    start_and_wait_for_kits(server, "--set=drive.trash_days=45")
+    home.upload("two disks")
+    wait_until(lambda: server.admin("--status")["chunks"]["missing"] == 0, "the second copies", PATIENCE_S)
+    server.stop()
+    shutil.rmtree(server.disks[0])
+    server.disks[0].mkdir()
+    server.run("serve", "--replace-disk", str(server.disks[0]), "--yes")
+    server.run("secrets", "add", "master")
+    (master,) = (
+        secret for secret in json.loads(server.run("secrets", "list", "--json").stdout) if secret["name"] == "master"
+    )
+    start_and_wait_for_kits(server)
+    server.run("secrets", "use", "master", master["fingerprints"][1])
+    home.upload("new key")
+    settings = (server.data / "config.toml").read_text()
+
+    home.put_back(image)
+    output = server.recover([(SHEET, home.code), ("Continue from the disks?", "y")])
+    assert f"The recovery is complete.\r\nThe server is open, and has {len(home.files)} files." in output
+    assert not re.search(f"{LOG_LINE}|missing,|may be old", output)
+    assert (server.data / "config.toml").read_text() == settings
+    assert [path.read_text() for path in server.data.glob("replaced-settings-*/config.toml")] == [old_settings]
+    assert json.loads((server.data / "serve.json").read_text())["folders"] == list(map(str, server.disks))
+    server.start()
+    assert server.admin("--status")["nodes"] == {"total": 2, "online": 2}
+
+
+def put_back_image_without_the_sheet(home):
+    server = home.server
+    image = home.copy_data_folder("second image")
+    start_and_wait_for_kits(server, "--set=drive.trash_days=50")
+    home.upload("no sheet")
+    home.upload("no sheet either")
+    home.put_back(image)
+    kits = read_kits(server)
+    server.start(until="can't store files")
+    assert read_kits(server) == kits
+    assert "The settings may be old" in server.recover([("Continue from the disks?", "y"), NO_SHEET])
+    server.wait_for(RUNNING)
+
+
+def continue_without_unreadable_changes(home):
+    server = home.server
+    server.run("admin", "sign-in-link", "lea")
+    image = home.copy_data_folder("third image")
+    server.start()
+    server.run("admin", "user", "disable", "lea", "--yes")
+    with closing(sqlite3.connect(server.data / "metadata.sqlite3", timeout=60)) as database, database:
+        database.execute("UPDATE revocation SET kind = 'unknown'")
+    server.run("admin", "backups", "--now")
+    home.upload("unreadable", "Recovered/")
+    home.put_back(image)
+    steps = [
+        ("Continue from the disks?", "n"),
+        (MENU, "3"),
+        ("Continue without those changes?", "y"),
+        ("Bring back", ""),
+    ]
+    output = server.recover(steps, exit_code=None)
+    assert "1 file is in a new Recovered folder" in output
+    server.start()
+
+
+def damage_database_and_newest_backup(home):
+    server = home.server
+    home.upload("last backup")
+    server.stop()
+    database = server.data / "metadata.sqlite3"
+    database.write_bytes(database.read_bytes()[:4096].ljust(database.stat().st_size, b"\0"))
+    pieces = [path for disk in server.disks for path in disk.glob(f"*/{BACKUP_PREFIX[:2]}/{BACKUP_PREFIX}*")]
+    for piece in pieces:
+        if piece.name == max(path.name for path in pieces):
+            flip_last_bit(piece)
+    output = server.recover([CONTINUE])
+    assert COMPLETE in output
+    assert not re.search(f"{LOG_LINE}|aren't included|master key", output)
+    server.start()
+    log = (server.data / "recovery.log").read_text() + server.output
+    assert not re.search("PostgreSQL|wasn't on record|couldn't save", log)
+
+
+def test_recover_brings_back_the_settings_keys_and_disks(tmp_path):
+    # A second folder on the same disk wouldn't get a node.
+    with tempfile.TemporaryDirectory(dir="/dev/shm") as spare, served_server(tmp_path, [tmp_path / "disk"]) as server:
+        home = Household(server)
+        home.spare_disk = Path(spare)
+        for disaster in (
+            lose_settings_and_state,
+            put_back_image_from_before_new_settings_key_and_disks,
+            put_back_image_without_the_sheet,
+            damage_database_and_newest_backup,
+            continue_without_unreadable_changes,
+        ):
+            disaster(home)
+            home.check_files()
+        assert "Zone-safe" not in server.run("admin", "--status", exit_code=None).stdout
+        server.stop()
+        assert "Traceback" not in server.whole_log

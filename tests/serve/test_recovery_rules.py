@@ -1,13 +1,18 @@
 """Test which files a recovery treats as damaged, and which addresses it replaces."""
 
 import io
+import json
 
 import pytest
 
-from cloudgrpc.errors import SetupFailed
+from cloudgrpc.errors import ServeFailed, SettingsWrong, SetupFailed
+from cloudgrpc.serve import clone_folder, disks, lost_data
+from cloudgrpc.serve.state import KnownDisk, ServerState, create_state, read_state
 from cloudgrpc.setup import recovery_address, recovery_damage
+from cloudgrpc.setup.recovery_settings import merge_settings
 from cloudgrpc.setup.settings_file import SettingsFile
 from cloudgrpc.trust.secrets import generate_master_key, generate_secret
+from cloudgrpc.trust.secrets_backup import ListedDisk
 
 pytestmark = pytest.mark.quick
 
@@ -103,3 +108,73 @@ def test_blank_certificate_is_reissued_but_the_ca_comes_from_the_kit(tmp_path, b
     recovery_damage.discard_unusable_credentials(tmp_path)
     assert {path.name for path in folder.iterdir()} == names - discarded
     assert list(recovery_damage.find_files(tmp_path, tmp_path)) == ([] if discarded else ["certs/ca.key"])
+
+
+def test_missing_settings_and_state_only_count_as_damaged_once_a_server_has_run(tmp_path, kit):
+    (tmp_path / "config.toml").unlink()
+    create_state(tmp_path)
+    (tmp_path / "serve.lock").touch()
+    assert not lost_data.describe_damage(read_state(tmp_path), tmp_path)
+    has_run = ServerState(cluster_id="ours", address="http://localhost")
+    assert list(lost_data.find_damaged_files(has_run, tmp_path)) == ["config.toml"]
+    (tmp_path / "serve.json").unlink()
+    create_state(tmp_path)
+    assert "serve.json is missing" in lost_data.describe_damage(read_state(tmp_path), tmp_path)
+
+
+def test_restored_settings_keep_the_folders_keys_and_database(tmp_path):
+    old_key, new_key = generate_master_key(), generate_master_key()
+    old = f'[encryption]\nmaster_key = "{old_key}"\n'
+    newer = f"""
+[web]
+public_url = "https://drive.example.org"
+[data]
+folder = "elsewhere"
+[database]
+host = "db.example.org"
+[encryption]
+master_key = "{new_key}"
+"""
+    path = tmp_path / "config.toml"
+    config = merge_settings({path.name: newer.encode()}, {path.name: old.encode()}, path).load()
+    assert config.web.public_url == "https://drive.example.org"
+    assert (config.data.folder, config.database.host) == ("cloudgrpc-data", "")
+    assert (config.encryption.master_key, *config.encryption.old_master_keys) == (old_key, new_key)
+    with pytest.raises(SettingsWrong):
+        merge_settings(
+            {path.name: newer.encode(), ".env": b"DB_HOST=db.example.org\n"}, {path.name: old.encode()}, path
+        )
+
+
+@pytest.mark.parametrize(
+    ("instance_id", "cluster_id", "is_adopted"),
+    [("later", "ours", True), ("earlier", "ours", False), ("later", "theirs", False)],
+)
+def test_replaced_disks_successor_is_adopted_but_not_its_predecessor(tmp_path, instance_id, cluster_id, is_adopted):
+    disk = KnownDisk("local1", str(tmp_path), "1.0", instance_id="known", former_instance_ids=["earlier"])
+    state = ServerState(disks=[disk], cluster_id="ours")
+    disk.store.mkdir()
+    identity = {"node_id": "local1", "instance_id": instance_id, "cluster_id": cluster_id}
+    (disk.store / "identity.json").write_text(json.dumps(identity))
+    disks.adopt_successors(state)
+    assert disks.is_present(disk, state) == is_adopted
+
+
+def test_kits_unmounted_disk_counts_as_missing_instead_of_getting_a_new_node(tmp_path):
+    state = ServerState(disks=[KnownDisk("local1", "/removed", "1.0")], folders=["/removed"], cluster_id="ours")
+    disks.restore_list(state, [ListedDisk("local2", str(tmp_path))])
+    assert state.folders == [str(tmp_path)]
+    assert not disks.add_new(state, tmp_path / "data")
+    assert [disk.node_id for disk in state.disks] == ["local1", "local2"]
+
+
+def test_only_a_new_default_folder_in_the_clone_is_created_outside(tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_DATA_HOME", str(tmp_path))
+    default = clone_folder.SOURCE_TREE / "docs" / "cloudgrpc-data"
+    assert clone_folder.choose_outside(tmp_path / "cloudgrpc-data") is None
+    assert clone_folder.choose_outside(default.parent) is None
+    outside = clone_folder.choose_outside(default)
+    assert outside.is_relative_to(tmp_path)
+    (outside / "secrets").mkdir(parents=True)
+    with pytest.raises(ServeFailed, match=str(outside)):
+        clone_folder.choose_outside(default)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import shutil
 import site
@@ -13,7 +14,9 @@ import psutil
 import pytest
 
 import cloudgrpc
-from support.servers.served import served_server
+from cloudgrpc.errors import Exit
+from support.runs.waiting import wait_until
+from support.servers.served import PATIENCE_S, served_server
 
 NOBODY = 65534
 # The tests' own interpreter may be in root's home folder.
@@ -63,3 +66,28 @@ def test_sudo_acts_as_folders_owner_unless_server_is_roots(server, user_id):
     os.chown(server.data / "secrets", user_id, user_id)
     server.run("certs", "init", "--name", "localhost", "--yes")
     assert (server.data / "certs").stat().st_uid == user_id
+
+
+def test_sudo_recovery_on_a_new_machine_gives_the_server_to_the_user_who_ran_it(server):
+    server.start()
+    code = json.loads(server.run("secrets", "code", "--json").stdout)["code"]
+    server.run("secrets", "confirm", typed=code)
+    (disk,) = server.disks
+    wait_until(lambda: any(disk.glob("*/recovery.sealed")), "the sealed kit", PATIENCE_S)
+    server.run("admin", "backups", "--now")
+    server.stop()
+    shutil.rmtree(server.data)
+    server.environment |= {"SUDO_UID": str(NOBODY), "SUDO_GID": str(NOBODY)}
+    words = ("serve", "--recover", f"--disk={disk}", "--yes")
+
+    (store,) = disk.iterdir()
+    # First one file that root left behind, and then a folder from a machine where the user had another ID.
+    for path, user_id in ((store / "recovery.sealed", 0), (store, NOBODY - 1)):
+        os.chown(path, user_id, user_id)
+        output = server.run(*words, typed=code, exit_code=Exit.NOT_NOW).stderr
+        assert f"sudo chown -R {NOBODY}:{NOBODY} {store}" in output
+        assert not server.data.exists()
+        os.chown(path, NOBODY, NOBODY)
+
+    assert "The recovery is complete" in server.run(*words, typed=code).stdout
+    assert [path for top in (server.data, disk) for path in top.rglob("*") if path.lstat().st_uid != NOBODY] == []

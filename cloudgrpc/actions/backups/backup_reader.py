@@ -34,6 +34,9 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
+DAMAGED_REASON = "it's damaged on every disk that has it"
+MISSING_KEY_REASON = "it was encrypted with a master key that this gateway doesn't have"
+
 
 @dataclass(frozen=True)
 class RestorePoint:
@@ -183,7 +186,11 @@ class RestorePointListing:
             return self.by_name[name]
         if self.backups or not self.unreadable:
             raise NoBackupFound
-        raise BackupUnreadable(reason="it was encrypted with a master key that this gateway doesn't have")
+        raise BackupUnreadable(reason=DAMAGED_REASON if self.is_damaged(max(self.unreadable)) else MISSING_KEY_REASON)
+
+    def is_damaged(self, name: str) -> bool:
+        """Return whether an unreadable file is damaged, as opposed to encrypted with another key."""
+        return name in self.bases.damaged or name in self.segments.damaged
 
 
 class BackupReader:

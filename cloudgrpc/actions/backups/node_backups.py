@@ -50,6 +50,10 @@ RETRY_DURATION_FACTOR = 5
 # The delay between gateway startup and the first test restore, so that nodes can reconnect and users are served first.
 FIRST_TEST_DELAY_S = 600.0
 
+# How long after startup a backup waits for all the nodes, and for at least one.
+ALL_NODES_TIMEOUT_S = 10.0
+ANY_NODE_TIMEOUT_S = 60.0
+
 # Every new full backup is tested. After that, it's retested after this many backup intervals (`backup_s`) if anything
 # has changed, or after `retention.RETENTION_INTERVALS` if not.
 RETEST_INTERVALS = 24
@@ -209,8 +213,19 @@ class NodeBackups:
         view = await self._nodes.view()
         return any(view[node_id].is_online for node_id in series.node_ids & view.keys())
 
+    async def _are_nodes_starting(self) -> bool:
+        """Return whether to wait for nodes that start with the gateway. The database may still list them as online."""
+        uptime_s = clock.monotonic() - self._started_s
+        if uptime_s >= ANY_NODE_TIMEOUT_S:
+            return False
+        nodes = (await self._nodes.view()).values()
+        responses = await asyncio.gather(*(self._timelines.probe(node) for node in nodes if node.is_online))
+        return sum(responses) < (len(nodes) if uptime_s < ALL_NODES_TIMEOUT_S else 1)
+
     async def _create_due_backup(self, series: BackupSeries) -> None:
         """Create the backup that's due, as soon as a node accepts data. Back off after a failure."""
+        if await self._are_nodes_starting():
+            return
         try:
             await self._store.rank_nodes(series.node_ids)
         except NodesTooFew as error:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import ExitStack, asynccontextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from cloudgrpc import __version__
@@ -51,8 +51,7 @@ class OtherTimelines:
         # A comparison needs temporary space for three databases, so only one report is made at a time.
         self._reporting = asyncio.Lock()
         self.review_requested = asyncio.Event()
-        # The timelines that were fully read since startup. This isn't stored, because an earlier release may run in
-        # between, which doesn't warn about every timeline that has files.
+        # The timelines that were fully read since startup.
         self._read_keys: set[ReviewKey] = set()
         # The nodes that were online at the last attempt to read each timeline.
         self._asked_ids: dict[ReviewKey, set[str]] = {}
@@ -104,11 +103,13 @@ class OtherTimelines:
             difference = fully_read.get(row.position)
             if difference:
                 self._read_keys.add(_get_review_key(row))
-            elif _get_review_key(row) in self._read_keys:
+            elif row.has_no_files_left or _get_review_key(row) in self._read_keys:
+                # Losing the disk that has a timeline doesn't undo the recovery of its files.
                 continue
             may_have_files = difference is None or bool(difference.files_by_owner)
             # `row` is from before the comparison, so this doesn't undo a file recovery that has finished meanwhile.
-            if may_have_files != row.is_reported:
+            is_up_to_date = row.is_reported if may_have_files else row.has_no_files_left
+            if not is_up_to_date:
                 change = abandoned_timelines.raise_warning if may_have_files else abandoned_timelines.clear_warning
                 await self._db.run(change, row.position)
 
@@ -125,6 +126,8 @@ class OtherTimelines:
                     difference = await comparison.compare(ours, timeline)
                     is_alternative = alternative is not None and row.position == alternative.position
                     missing = timeline.list_missing_nodes(listing.answered)
+                    if row.has_no_files_left and not difference.files_by_owner:
+                        difference, missing = replace(difference, is_partial=False), []
                     end = listing.by_name.get(row.restore_name)
                     revokes_keys = end is not None and listing.may_lack_revocations(end)
                     reports.append(

@@ -248,15 +248,16 @@ class ClusterRecovery:
         # This sorts before the name of any file created in or after that second.
         restored_name = make_next_name("", backup_made_at // SECOND_US, "")
         newest_known = max([restored_name, *(file.name for file in journals.files)])
-        if any(name > newest_known for name in (*listing.unreadable, *journals.unreadable)):
+        unreadable = [name for name in (*listing.unreadable, *journals.unreadable) if name > newest_known]
+        if any(not (listing.is_damaged(name) or name in journals.damaged) for name in unreadable):
             reason = (
                 "a newer recovery kit is needed to read later payments and revocations; use --force to continue "
                 "without them"
             )
             raise BackupUnreadable(reason=reason)
-        if failures:
+        if failures or unreadable:
             reason = "some later payments and revocations can't be read; use --force to continue without them"
-            raise BackupUnreadable(reason=reason) from next(iter(failures.values()))
+            raise BackupUnreadable(reason=reason) from next(iter(failures.values()), None)
         return listing.answered & journals.answered
 
 

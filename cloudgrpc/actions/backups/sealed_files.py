@@ -97,26 +97,33 @@ class SealedFile:
 class SealedFileListing:
     """The complete files of one kind, newest first.
 
-    `unreadable`: the names of files encrypted with a different key. `suspects`: nodes with pieces that no gateway
-    wrote.
+    `unreadable`: the names of files that are damaged or encrypted with a different key. `damaged`: those of them that
+    failed their checksum on every node. `suspects`: nodes with pieces that no gateway wrote.
     """
 
     files: list[SealedFile]
     unreadable: list[str]
     suspects: set[str]
     answered: set[str]
+    damaged: set[str] = field(default_factory=set)
+
+
+class _NoKeyFitsError(Exception):
+    """The cause of a ChunkCorrupt error for a piece that passed its checksum, but that no key decrypts."""
 
 
 @dataclass
 class _PieceGroup:
     """The pieces stored on the nodes under one file name.
 
-    `holders` only includes nodes whose first piece could be decrypted. `closed_on` lists the others.
+    `holders` only includes nodes whose first piece could be decrypted. `closed_on` lists the others, and
+    `damaged_on` those of them where it failed its checksum.
     """
 
     manifest: BackupManifest | None = None
     holders: dict[BackupPiece, list[ChunkStore]] = field(default_factory=lambda: defaultdict(list))
     closed_on: set[str] = field(default_factory=set)
+    damaged_on: set[str] = field(default_factory=set)
 
 
 class SealedFiles:
@@ -141,11 +148,14 @@ class SealedFiles:
 
         files = list[SealedFile]()
         unreadable = list[str]()
+        damaged = set[str]()
         for (name, count), group in sorted(groups.items(), reverse=True):
             # A genuine file encrypted with a key that this gateway lacks would be on several nodes. If only one of
             # several responding nodes has an undecryptable file, treat that node as a suspect instead.
             if not group.holders and len(group.closed_on) >= min(2, len(responded) or 1):
                 unreadable.append(name)
+                if group.damaged_on == group.closed_on:
+                    damaged.add(name)
                 continue
             suspects |= group.closed_on
             if group.manifest and len(group.holders) == count:
@@ -153,7 +163,7 @@ class SealedFiles:
                 is_trusted = is_quick or bool(files) or len(responded) == 1
                 if is_trusted or await self._verify_single_copies(pieces, suspects):
                     files.append(SealedFile(name, group.manifest, pieces))
-        return SealedFileListing(files, unreadable, suspects, responded)
+        return SealedFileListing(files, unreadable, suspects, responded, damaged)
 
     def remember(self, node_id: str, first_piece: BackupPiece, manifest: BackupManifest) -> None:
         """Cache a manifest, so that a quick search doesn't have to read it."""
@@ -229,8 +239,10 @@ class SealedFiles:
         except ChunkMissing:
             # The file has just been deleted, because it was merged or its restore point is no longer retained.
             return True
-        except ChunkCorrupt:
+        except ChunkCorrupt as error:
             group.closed_on.add(store.name)
+            if not isinstance(error.__cause__, _NoKeyFitsError):
+                group.damaged_on.add(store.name)
             return True
         except CloudError as error:
             log.warning("couldn't check the backups on %s: %s", store.name, error)
@@ -282,7 +294,7 @@ async def unseal(piece: BackupPiece, chunk: ChunkData, keys: Sequence[bytes]) ->
             return b"".join(
                 await sealed_store.decrypt_chunk_async(piece.seal(key), piece.position, chunk, length, CHUNK_BYTES)
             )
-    raise ChunkCorrupt(chunk_id=piece.chunk_id)
+    raise ChunkCorrupt(chunk_id=piece.chunk_id) from _NoKeyFitsError()
 
 
 async def list_pieces(store: ChunkStore, prefix: str) -> list[BackupPiece] | None:

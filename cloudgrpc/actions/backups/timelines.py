@@ -16,6 +16,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.actions.backups.backup_reader import DAMAGED_REASON, MISSING_KEY_REASON
 from cloudgrpc.core.backups.node_backups import (
     SEGMENT_PREFIX,
     find_latest_generation,
@@ -60,8 +61,10 @@ PROBE_PAGE_SIZE = 100
 # The delay before retrying a timeline that couldn't be read. It's also retried when a node comes back online.
 RETRY_S = 600.0
 
-# The placeholder writer for files encrypted with a master key that this gateway doesn't have.
+# The placeholder writers for files whose manifest can't be read, and the reason that each stands for.
 UNKNOWN_WRITER = "unknown"
+DAMAGED_WRITER = "damaged"
+UNREADABLE_REASONS = {UNKNOWN_WRITER: MISSING_KEY_REASON, DAMAGED_WRITER: DAMAGED_REASON}
 
 
 @dataclass(frozen=True)
@@ -129,13 +132,19 @@ class Timelines:
 
         Reads wait too, because an older database may allow revoked access. Sync apps also wait for `ListingGuard`.
         """
-        if not self._is_on:
-            return
+        if self._is_on and not (check := self._start_first_check()).done():
+            await asyncio.wait([check])
+
+    async def may_be_outdated(self) -> bool:
+        """Return whether the server is read-only or its first check hasn't finished. This doesn't wait for it."""
+        is_checking = self._is_on and not self._start_first_check().done()
+        return is_checking or await self._mode.is_paused()
+
+    def _start_first_check(self) -> asyncio.Task[None]:
         if self._first_check is None:
             # The check must not inherit the account or the preconditions of the request that happens to come first.
             self._first_check = asyncio.create_task(self._check_at_start(), context=contextvars.Context())
-        if not self._first_check.done():
-            await asyncio.wait([self._first_check])
+        return self._first_check
 
     async def check(self) -> set[str]:
         """Probe the nodes, and run a full comparison if any is ahead. Return the IDs of those that responded."""
@@ -188,7 +197,9 @@ class Timelines:
         # A file that can't be decrypted can't be proved genuine, so if there are several nodes, one node's word isn't
         # enough.
         if listing.unreadable and len(listing.answered) >= min(2, len(await self._nodes.view())):
-            divergences += await self._db.read(_describe_unreadable_file, max(listing.unreadable))
+            name = max(listing.unreadable)
+            writer = DAMAGED_WRITER if listing.is_damaged(name) else UNKNOWN_WRITER
+            divergences += await self._db.read(_describe_unreadable_file, name, writer)
         for divergence in divergences:
             if await self._db.run(rollback.record, divergence, self._grace_us, self._retention_us):
                 log.warning(
@@ -247,10 +258,8 @@ class Timelines:
         if undecided := [row for row in reported if row.expires_at is None]:
             return [DatabaseBehind(newer_at=max(row.made_at for row in undecided))]
         for row in reported:
-            if abandoned_timelines.decode_point(row).writer == UNKNOWN_WRITER:
-                locked = BackupUnreadable(reason="it was encrypted with a master key that this gateway doesn't have")
-                return [TimelineUnreadable(made_at=row.made_at, expires_at=row.expires_at or 0, error=str(locked))]
-            if error := self._replay_failures.get(row.position):
+            reason = UNREADABLE_REASONS.get(abandoned_timelines.decode_point(row).writer)
+            if error := BackupUnreadable(reason=reason) if reason else self._replay_failures.get(row.position):
                 return [TimelineUnreadable(made_at=row.made_at, expires_at=row.expires_at or 0, error=str(error))]
         return [
             TimelineAbandonedWarning(
@@ -350,10 +359,10 @@ def _find_new_divergences(listing: RestorePointListing, running_since_at: int) -
     return divergences
 
 
-def _describe_unreadable_file(name: str) -> list[TimelineDivergence]:
-    """Describe an undecryptable file that's newer than the database, as after rolling back past a key rotation."""
+def _describe_unreadable_file(name: str, writer: str) -> list[TimelineDivergence]:
+    """Describe an unreadable file that's newer than the database, as after rolling back past a key rotation."""
     state = change_log.get_state()
-    point = LogPoint(name, UNKNOWN_WRITER, {UNKNOWN_WRITER: name})
+    point = LogPoint(name, writer, {writer: name})
     is_later = name > max(state.last_name, make_next_name("", state.created_at // SECOND_US, ""))
     if (
         not is_later

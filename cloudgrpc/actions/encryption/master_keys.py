@@ -17,8 +17,10 @@ from cloudgrpc.core.monitoring.admin_warnings import (
 from cloudgrpc.errors import CloudError
 from cloudgrpc.meta.encryption import key_agreement, key_reports, master_keys, sealing
 from cloudgrpc.system import clock
+from cloudgrpc.trust.secrets_backup import watch_saved_fingerprints, watch_unsaved
 
 if TYPE_CHECKING:
+    from cloudgrpc.config import Config
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.encryption.master_keys import MasterKeyUsage
 
@@ -27,8 +29,13 @@ SCAN_INTERVAL_S = 60.0
 
 
 class MasterKeys:
-    def __init__(self, database: Database, process_id: str, gateway_name: str, *, is_shared: bool) -> None:
+    def __init__(
+        self, database: Database, process_id: str, gateway_name: str, *, is_shared: bool, config: Config
+    ) -> None:
         """`is_shared` is whether other gateways may use the database."""
+        # A function that returns whether a master key generated here still has no backup.
+        self.has_unsaved = watch_unsaved(config, self._list_not_saved_elsewhere)
+        self._saved = watch_saved_fingerprints(config)
         self._needs_first_report = is_shared
         self._db = database
         self._process_id = process_id
@@ -58,6 +65,11 @@ class MasterKeys:
         own = self._scanned_with and self._scanned_with.reports[self._process_id]
         # A key that was removed since the scan may no longer be needed.
         return sorted(self._required - own.accepted - sealing.keyring().ids) if own else []
+
+    def _list_not_saved_elsewhere(self) -> frozenset[str]:
+        """Only a gateway that nodes connect to sees them store the recovery kit, so the others' word counts too."""
+        others = [report for key, report in self._gateways.reports.items() if report and key != self._process_id]
+        return sealing.keyring().ids.difference(*(report.saved for report in others))
 
     async def list_usage(self) -> tuple[list[MasterKeyUsage], GatewayKeys]:
         """Return how many accounts need each key (current key first), and the gateways' keys.
@@ -100,4 +112,4 @@ class MasterKeys:
 
     def _build_report(self) -> KeyReport:
         keyring = sealing.keyring()
-        return KeyReport(self._gateway_name, keyring.current, keyring.ids)
+        return KeyReport(self._gateway_name, keyring.current, keyring.ids, keyring.ids & self._saved.value)

@@ -151,6 +151,8 @@ class NodeCertificates:
         )
         # When each certificate was last confirmed to be in the database, by serial number.
         self._recorded_at: dict[str, float] = {}
+        # The serial number of the last certificate that this process issued to each node.
+        self._issued_serials: dict[str, str] = {}
 
     async def invite(self, operator: str, node_id: str, address: str = "", limit_bytes: int = 0) -> NodeInvitation:
         """Create a join code for a node.
@@ -298,10 +300,14 @@ class NodeCertificates:
                 presented.issued_at * MICROS,
                 presented.expires_at * MICROS,
             )
-            await self._db.run(certificates.record_if_unknown, certificate)
-            log.warning(
-                "%s presented a certificate that wasn't on record: %s", presented.identity.name, presented.serial
-            )
+            # During a recovery, nodes connect to an empty database, or join just before it's replaced.
+            was_just_issued = self._issued_serials.get(certificate.node_id) == certificate.serial
+            is_expected = was_just_issued or await self._db.read(_is_database_empty)
+            await self._db.run(certificates.record_if_unknown, certificate, is_expected=is_expected)
+            if not is_expected:
+                log.warning(
+                    "%s presented a certificate that wasn't on record: %s", certificate.node_id, presented.serial
+                )
         if len(self._recorded_at) >= RECORDED_CACHE_SIZE:
             self._recorded_at.clear()
         self._recorded_at[presented.serial] = clock.monotonic()
@@ -346,7 +352,13 @@ class NodeCertificates:
 
     async def _issue(self, node_id: str, request: bytes) -> SignedCertificate:
         assert self._authority is not None  # noqa: S101 - the callers checked it
-        return await asyncio.to_thread(self._authority.issue, request, node_identity(node_id))
+        issued = await asyncio.to_thread(self._authority.issue, request, node_identity(node_id))
+        self._issued_serials[node_id] = issued.serial
+        return issued
+
+
+def _is_database_empty() -> bool:
+    return restore_mode.is_awaiting_backup() or not restore_mode.describe_contents()
 
 
 def _to_record(issued: SignedCertificate, node_id: str) -> NewCertificate:

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING
 
+from cloudgrpc import deployment
 from cloudgrpc.actions.read_cache import ReadCache
 from cloudgrpc.actions.single_flight import SingleFlight
 from cloudgrpc.core.monitoring.admin_warnings import (
@@ -122,7 +123,7 @@ class RecoveryKitDelivery:
         if any(report.is_local for report in newer):
             return b""
         # Don't replace kits during a recovery. It may have been started from an outdated kit, in which case the node's
-        # kit may contain the only copy of the current master key.
+        # kit may contain the only copy of the current master key and settings.
         if await self._is_read_only():
             return b""
         # Hold the kit back from blank nodes too, because a recovery uses the newest kit that it finds.
@@ -158,6 +159,10 @@ class RecoveryKitDelivery:
         if key is None:
             return None
         kit = secrets_backup.build_kit(self._config, self._config_file, key)
+        has_lost_files = not (secrets_backup.has_settings(kit.files) and secrets_backup.DISKS_FILE in kit.files)
+        if has_lost_files and deployment.get_serve_folder():
+            # The nodes' kits have the only copy of what `serve --recover` will restore.
+            return None
         kit_id = recovery_kit_sealing.compute_kit_id(kit.files, key)
         record = secrets_backup.DeliveredRecoveryKit(key.made_at, kit.fingerprints)
         if self._kit and self._kit.kit_id == kit_id:

@@ -484,6 +484,8 @@ def _reconcile_to_json(reply: pb.ReconcileClusterResponse) -> dict[str, object]:
 
     later_chunks: chunks on the nodes that belong to files stored after the backup.
 
+    has_unreadable_changes: whether --open needs --force because later payments or revocations can't be read.
+
     payments_unknown: payments reported by Campay whose account or tier is unknown.
 
     newer_state_at: the timestamp of newer data on the nodes, which --use-nodes restores.
@@ -498,6 +500,7 @@ def _reconcile_to_json(reply: pb.ReconcileClusterResponse) -> dict[str, object]:
         "files_lost": reply.files_lost,
         "files": list(reply.files),
         "later_chunks": reply.later_chunks,
+        "has_unreadable_changes": reply.has_unreadable_changes,
         "payments_waiting": reply.payments_waiting,
         "payments_attention": reply.payments_attention,
         "payments_unknown": list(reply.payments_unknown),

@@ -144,7 +144,10 @@ def _format_newer_backup_warnings(listing: pb.ListNodeBackupsResponse, lost_ids:
     awaited_ids = [node_id for node_id in listing.nodes_missing if node_id not in lost_ids]
     missing = f"These nodes aren't responding and may have a newer backup: {', '.join(awaited_ids)}."
     newer_backups = render.count(listing.unreadable, "newer backup")
-    unreadable = f"None of this gateway's master keys can decrypt {newer_backups}. Look for a more recent recovery kit."
+    unreadable = (
+        f"This gateway can't read {newer_backups}, because of damage or a missing master key. If you've replaced that "
+        "key, look for a more recent recovery kit."
+    )
     return [*([missing] if awaited_ids else []), *([unreadable] if listing.unreadable else [])]
 
 

@@ -52,7 +52,7 @@ def create(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
 def confirm(config: Config, _args: argparse.Namespace, role_args: argparse.Namespace) -> None:
     def check(code: str) -> None:
         with role_args.invocation.as_service():
-            _adopt_newer_code(config, role_args.config, code)
+            adopt_newer_code(config, role_args.config, code)
         _confirm(config, role_args.invocation, code)
 
     recovery_kit.ask_code(check)
@@ -96,20 +96,14 @@ def _create_code(config: Config) -> str:
     return SealingKeys(secrets_folder(config)).create_code(newer_than=newer_than)
 
 
-def _adopt_newer_code(config: Config, config_file: Path | None, code: str) -> None:
+def adopt_newer_code(config: Config, config_file: Path | None, code: str) -> None:
     """If a node has a newer code than the data folder, accept only that or a new one. Raises: RecoveryCodeWrong."""
     newer_codes = NewerCodes(config)
     reports = newer_codes.find()
     for report in reports:
         added_keys = newer_codes.adopt(report, code, config_file)
-        if added_keys:
-            print(
-                tr(
-                    "A newer master key was restored too. To use it, run: {cloudgrpc:secrets use master $key}",
-                    key=added_keys[0],
-                )
-            )
         if added_keys is not None:
+            report_added_keys(added_keys)
             return
     if reports and not SealingKeys(secrets_folder(config)).is_awaiting_confirmation(code):
         raise RecoveryCodeWrong.with_message(
@@ -117,6 +111,17 @@ def _adopt_newer_code(config: Config, config_file: Path | None, code: str) -> No
                 "This code doesn't match the newer recovery kit on {node}. If it's from your latest sheet, create a "
                 "new code: {cloudgrpc:secrets code}",
                 node=reports[0].node_id,
+            )
+        )
+
+
+def report_added_keys(fingerprints: list[str]) -> None:
+    """Say how to switch to the first of the master keys that came from a newer kit."""
+    if fingerprints:
+        print(
+            tr(
+                "A newer master key was restored too. To use it, run: {cloudgrpc:secrets use master $key}",
+                key=fingerprints[0],
             )
         )
 

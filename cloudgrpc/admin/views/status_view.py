@@ -92,7 +92,8 @@ def _format_lines(status: pb.SystemStatusResponse, address: str, now: datetime) 
         yield "Compression", f"{format_size(status.disk.saved_bytes)} saved", ""
     label, taken_bytes = status_text.get_allocation(status)
     yield label, _format_usage_bar(taken_bytes, status.promisable_bytes), ""
-    if status.HasField("zone_safe_bytes"):
+    # It's zero whenever there are fewer zones than copies, which has its own warning unless the admin has accepted it.
+    if status.zone_safe_bytes:
         yield "Zone-safe", f"{format_size(status.zone_safe_bytes)} of capacity with each copy in a different zone", ""
     yield "Nodes", status_text.describe_nodes(status), ""
     yield "Chunks", status_text.describe_chunks(status.chunks), ""

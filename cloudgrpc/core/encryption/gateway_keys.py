@@ -16,6 +16,8 @@ class KeyReport:
     gateway_name: str
     current: str
     accepted: frozenset[str]
+    # The accepted keys that the gateway knows to be backed up.
+    saved: frozenset[str] = frozenset()
 
 
 @dataclass(frozen=True)

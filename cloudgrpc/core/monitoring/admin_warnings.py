@@ -112,8 +112,8 @@ class DataLostWarning(AdminWarning):
     counted_by = "count"
     gravity = "critical"
     hint = (
-        "To list the affected files, run: {cloudgrpc:admin check}   If you still have a removed node's disk, run: "
-        "{cloudgrpc:admin node readmit ID}"
+        "Uploading the affected files again repairs them. To list them, run: {cloudgrpc:admin check}   If you still "
+        "have a removed node's disk, run: {cloudgrpc:admin node readmit ID}"
     )
     count: int
 

@@ -124,13 +124,15 @@ def list_expiring() -> list[AbandonedTimeline]:
 
 def raise_warning(position: str) -> None:
     is_expiring = AbandonedTimeline.expires_at.is_null(False)
-    AbandonedTimeline.update(is_reported=True).where(AbandonedTimeline.position == position, is_expiring).execute()
+    change = AbandonedTimeline.update(is_reported=True, has_no_files_left=False)
+    change.where(AbandonedTimeline.position == position, is_expiring).execute()
 
 
 def clear_warning(position: str) -> None:
     """Stop warning about a timeline whose files are back, unless its payments and revocations are still missing."""
     is_settled = AbandonedTimeline.is_replayed & AbandonedTimeline.expires_at.is_null(False)
-    AbandonedTimeline.update(is_reported=False).where(AbandonedTimeline.position == position, is_settled).execute()
+    change = AbandonedTimeline.update(is_reported=False, has_no_files_left=True)
+    change.where(AbandonedTimeline.position == position, is_settled).execute()
 
 
 def has_expired(row: AbandonedTimeline) -> bool:

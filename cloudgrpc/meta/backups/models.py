@@ -123,6 +123,8 @@ class AbandonedTimeline(Table):
     expires_at = BigIntegerField(null=True)
     # The ID of the `Backup` row that protects the timeline's chunks on full nodes.
     hold_id = TextField(default="")
+    # Whether the database had all the timeline's files when it was last read to its end.
+    has_no_files_left = BooleanField(default=False)
 
 
 class Revocation(Table):

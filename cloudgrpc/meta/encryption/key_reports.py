@@ -20,8 +20,10 @@ def read() -> GatewayKeys:
     stored = list(GatewayKey.select().where(GatewayKey.process_id.in_(list(reports))))
     for row in stored:
         if row.is_current:
-            accepted = frozenset(other.key_id for other in stored if other.process_id == row.process_id) - {""}
-            reports[row.process_id] = KeyReport(row.gateway_name, row.key_id, accepted)
+            keys = [other for other in stored if other.process_id == row.process_id and other.key_id]
+            accepted = frozenset(key.key_id for key in keys)
+            saved = frozenset(key.key_id for key in keys if key.is_saved)
+            reports[row.process_id] = KeyReport(row.gateway_name, row.key_id, accepted, saved)
     removed = frozenset(row.key_id for row in RemovedMasterKey.select())
     return GatewayKeys(reports, Cluster.select(Cluster.master_key_id).scalar() or "", removed)
 
@@ -35,7 +37,11 @@ def store(process_id: str, report: KeyReport) -> None:
     GatewayKey.delete().where((GatewayKey.process_id == process_id) | is_stopped).execute()
     for key_id in sorted(report.accepted | {report.current}):
         GatewayKey.insert(
-            process_id=process_id, key_id=key_id, is_current=key_id == report.current, gateway_name=report.gateway_name
+            process_id=process_id,
+            key_id=key_id,
+            is_current=key_id == report.current,
+            gateway_name=report.gateway_name,
+            is_saved=key_id in report.saved,
         ).execute()
 
 

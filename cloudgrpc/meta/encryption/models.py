@@ -15,6 +15,8 @@ class GatewayKey(Table):
     key_id = TextField()
     is_current = BooleanField()
     gateway_name = TextField()
+    # Whether the gateway knows that a recovery code or kit file can bring the key back.
+    is_saved = BooleanField(default=False)
 
     class Meta:
         primary_key = CompositeKey("process_id", "key_id")

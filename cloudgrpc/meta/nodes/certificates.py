@@ -146,11 +146,11 @@ def _has_successor() -> ColumnBase:
     )
 
 
-def record_if_unknown(certificate: NewCertificate) -> None:
-    """Record a certificate that a node presented but that isn't in the database."""
+def record_if_unknown(certificate: NewCertificate, *, is_expected: bool = False) -> None:
+    """Record a presented certificate that isn't in the database. Admins are warned unless it `is_expected`."""
     if is_known(certificate.serial):
         return
-    _record(certificate, kinds.CertificateFound)
+    _record(certificate, kinds.CertificateIssued if is_expected else kinds.CertificateFound)
 
 
 def check(serial: str, node_id: str) -> None:

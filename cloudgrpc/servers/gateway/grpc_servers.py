@@ -193,7 +193,7 @@ def build_admin_service(components: GatewayComponents) -> list[GuardedRpc]:
         access_keys=components.users.access_keys,
         master_keys=components.database.master_keys,
         first_code=FirstRecoveryCode(
-            components.dependencies.config, components.dependencies.config_file, components.recovery_kits
+            components.dependencies.config, components.dependencies.config_file, components.database.recovery_kits
         ),
     )
     return _build_credential_guard(components).wrap_servicers(service)
@@ -226,7 +226,7 @@ def _add_node_service(components: GatewayComponents, server: grpc.aio.Server) ->
         hostname_changes=components.cluster.hostname_changes,
         restore_mode=components.restore_mode,
         upgrades=components.cluster.upgrades,
-        kit_delivery=components.recovery_kits,
+        kit_delivery=components.database.recovery_kits,
         cluster_choice=components.database.cluster_choice,
         log_shipper=components.database.log_shipper,
     )  # type: ignore[abstract]

@@ -14,7 +14,7 @@ from cloudgrpc.core.backoff import Backoff
 from cloudgrpc.core.encryption.rotation import compute_fingerprint
 from cloudgrpc.core.units import format_size
 from cloudgrpc.deployment import format_command
-from cloudgrpc.errors import DatabaseUnavailable, MasterKeyElsewhere
+from cloudgrpc.errors import DatabaseUnavailable, LocalFile, MasterKeyElsewhere
 from cloudgrpc.meta import connection, db, schema
 from cloudgrpc.meta.accounts import site_time_zone
 from cloudgrpc.meta.backups import change_log
@@ -42,7 +42,7 @@ from cloudgrpc.servers.process import create_stop_event, run_async, run_until_st
 from cloudgrpc.servers.renewal import keep_renewed, make_gateway_renewer
 from cloudgrpc.servers.tls_failures import METHOD, watch_handshakes
 from cloudgrpc.system.machine_clocks import can_call_adjtimex
-from cloudgrpc.trust import private_files
+from cloudgrpc.trust import private_files, secrets_backup
 from cloudgrpc.trust.gateway_credentials import open_authority
 from cloudgrpc.trust.secrets import (
     ADMIN,
@@ -86,6 +86,10 @@ PAYMENT_MODE_LABELS = {
 
 
 def run(config: Config, args: argparse.Namespace) -> None:
+    served_folder = deployment.get_serve_folder()
+    # `serve` restarts a gateway that has crashed, and the default settings would let anyone sign up.
+    if served_folder and not secrets_backup.has_settings(secrets_backup.read_settings_files(served_folder)):
+        raise LocalFile(path=served_folder / "config.toml", reason="is missing or damaged")
     rpc.tune_allocator()
     # This check for the kernel's clock status call may fork, so cache its result before any threads start.
     can_call_adjtimex()

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from contextlib import aclosing, suppress
+from contextlib import aclosing
 from dataclasses import asdict, dataclass
 from typing import TYPE_CHECKING, Any
 
@@ -215,8 +215,13 @@ class AdminDatabase:
         await self.timelines.wait_for_first_check()
         # Replay what the change log recorded after the backup. An unreadable log is only an error when reopening the
         # server for writes without `force`.
-        with suppress(*[] if request.open and not request.force else [BackupUnreadable]):
+        has_unreadable_changes = False
+        try:
             await self.recovery.replay()
+        except BackupUnreadable:
+            if request.open and not request.force:
+                raise
+            has_unreadable_changes = True
         result = await self.restore_mode.reconcile(admin, is_opening=request.open, force=request.force)
         # Each server stores its generation number on the nodes, so that it can detect a takeover by another server.
         # Read the latest generation from them, and store the new one once this server is writable.
@@ -240,6 +245,7 @@ class AdminDatabase:
             are_payments_unchecked=not result.is_compared,
             newer_state_at=format_rfc3339(result.newer_state_at),
             grace_s=self.restore_mode.grace_us // SECOND_US,
+            has_unreadable_changes=has_unreadable_changes,
             is_checking=not request.open and await self.recovery.is_checking(result),
         )
 

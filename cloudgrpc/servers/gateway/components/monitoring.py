@@ -76,7 +76,7 @@ class MonitoringComponents:
             ClusterTotalsReader(database, config.cluster),
             shared.overcommit,
             certificate_expiry=cluster.certificate_expiry,
-            is_key_unsaved=shared.is_key_unsaved,
+            is_key_unsaved=master_keys.has_unsaved,
             settings=config.database,
             configured_site=from_config(config),
             local_disks=LocalDisks(config.data_folder),

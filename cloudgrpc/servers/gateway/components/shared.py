@@ -15,7 +15,6 @@ from cloudgrpc.actions.jobs import Jobs
 from cloudgrpc.actions.leases import lease_us
 from cloudgrpc.actions.maintenance import MaintenanceTask, make_periodic_task
 from cloudgrpc.actions.monitoring.overload import AdmissionControl
-from cloudgrpc.actions.nodes.recovery_kit_delivery import RecoveryKitDelivery
 from cloudgrpc.actions.retention import EffectiveSettings
 from cloudgrpc.actions.transfers.budget import MemoryBudget
 from cloudgrpc.actions.visitors import meter
@@ -26,13 +25,11 @@ from cloudgrpc.core.accounts.shared_quotas import has_shared_quotas, is_legacy_s
 from cloudgrpc.errors import DatabaseUnavailable
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.meta.clock import liveness
-from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.servers.gateway.registry import ComponentRegistry
 from cloudgrpc.servers.gateway.web_url import get_web_app_url
 from cloudgrpc.system.memory import read_usable_bytes
 from cloudgrpc.system.meters import ProcessMetrics
 from cloudgrpc.trust.secrets import DIGEST, ensure_shared_secret
-from cloudgrpc.trust.secrets_backup import watch_unsaved
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -105,15 +102,6 @@ class SharedComponents:
         registry.add(process_tasks={"link traffic": store_traffic}, close=self.link_meter.store)
         self.access_check = DownloadAccessCheck(database, self.link_meter)
         self.digest_key = ensure_shared_secret(config, DIGEST)
-        # A function that returns whether a master key generated here still has no backup.
-        self.is_key_unsaved = watch_unsaved(config, lambda: sealing.keyring().ids)
-        self.recovery_kits = RecoveryKitDelivery(
-            config,
-            dependencies.config_file,
-            self.restore_mode.is_paused,
-            partial(database.read, sealing.find_needed_keys),
-        )
-        registry.add(warnings=self.recovery_kits.get_warnings)
         # Empty if there is no web app.
         self.web_url = (
             get_web_app_url(config, dependencies.trust).rstrip("/") if config.web.port or config.web.public_url else ""

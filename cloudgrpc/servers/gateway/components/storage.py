@@ -23,6 +23,7 @@ from cloudgrpc.actions.encryption.master_keys import MasterKeys
 from cloudgrpc.actions.encryption.plain_data import BackgroundEncryptor
 from cloudgrpc.actions.encryption.rewrapping import KeyRewrapper
 from cloudgrpc.actions.maintenance import MaintenanceTask, make_periodic_task
+from cloudgrpc.actions.nodes.recovery_kit_delivery import RecoveryKitDelivery
 from cloudgrpc.actions.replication.audit import ChunkAudit
 from cloudgrpc.actions.replication.chunk_copier import ChunkCopier, Throttle
 from cloudgrpc.actions.replication.consistency import ConsistencyCheck
@@ -34,6 +35,7 @@ from cloudgrpc.actions.replication.repair import ChunkRepair
 from cloudgrpc.actions.replication.scrub import ChunkScrubber
 from cloudgrpc.actions.replication.surplus_copies import SurplusCopies
 from cloudgrpc.actions.retention import RetentionGuard
+from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.servers.data_folder import UPGRADE_TEST_MARKER
 from cloudgrpc.servers.gateway import self_backup, upgrade_backups
 from cloudgrpc.servers.gateway.components.shared import get_renewal_interval_s
@@ -68,6 +70,7 @@ class DatabaseComponents:
             gateways.process_id,
             f"{gateways.hostname}:{config.gateway.port}",
             is_shared=bool(config.database.host),
+            config=config,
         )
         report_keys = make_periodic_task(self.master_keys.report, get_renewal_interval_s(config))
         registry.add(process_tasks={"master keys": report_keys}, warnings=self.master_keys.get_warnings)
@@ -142,6 +145,13 @@ class DatabaseComponents:
         self.recovery = ClusterRecovery(
             database, self.backups, store, nodes, self.timelines, others=self.other_timelines
         )
+        self.recovery_kits = RecoveryKitDelivery(
+            config,
+            dependencies.config_file,
+            self.timelines.may_be_outdated,
+            partial(database.read, sealing.find_needed_keys),
+        )
+        registry.add(warnings=self.recovery_kits.get_warnings)
 
     async def is_paused(self) -> bool:
         """Wait until the database is known to be current, then return whether maintenance is paused.

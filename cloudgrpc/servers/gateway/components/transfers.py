@@ -128,7 +128,7 @@ class TransferComponents:
             drive,
             nodes,
             is_local=cluster.is_local,
-            is_key_unsaved=shared.is_key_unsaved,
+            is_key_unsaved=database_components.master_keys.has_unsaved,
             makes_backups=bool(config.upkeep.backup_s),
         )
         self.ordered_uploads = OrderedUploads(context, self.sessions)

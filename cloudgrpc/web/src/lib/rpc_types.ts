@@ -3526,6 +3526,7 @@ export interface ReconcileClusterResponse {
   newerStateAt?: string;
   graceS?: string;
   isChecking?: boolean;
+  hasUnreadableChanges?: boolean;
 }
 
 export interface RestoreNewerStateRequest {

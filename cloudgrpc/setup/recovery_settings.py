@@ -1,0 +1,226 @@
+"""Bring an older data folder's settings, master keys and recovery code up to date from the kit on the disks."""
+
+from __future__ import annotations
+
+from contextlib import nullcontext, suppress
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from cloudgrpc.admin.secrets.code import adopt_newer_code, report_added_keys
+from cloudgrpc.errors import RecoveryCodeIncomplete, SettingsWrong
+from cloudgrpc.network import home_address
+from cloudgrpc.setup import recovery_address, recovery_damage
+from cloudgrpc.setup.flags import OWN_DISKS
+from cloudgrpc.setup.settings_file import SettingsFile
+from cloudgrpc.terminal import recovery_kit
+from cloudgrpc.terminal.language import tr, translate
+from cloudgrpc.text import text_files
+from cloudgrpc.trust import kit_master_keys, private_files, recovery_kit_sealing, sealed_recovery_kit, secrets_backup
+from cloudgrpc.trust.newer_codes import NewerCodes
+from cloudgrpc.trust.sealing_keys import SealingKeys
+from cloudgrpc.trust.secret_files import SecretFile
+from cloudgrpc.trust.secrets import MASTER, secret_path, secrets_folder
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable
+    from contextlib import AbstractContextManager
+    from pathlib import Path
+
+    from cloudgrpc.config import Config
+    from cloudgrpc.trust.secrets_backup import ListedDisk
+
+SETTINGS_FILE, ENV_FILE = secrets_backup.SETTINGS_FILES
+
+# The settings that contain this data folder's keys, or say where its keys, database and nodes are. The kit's values
+# could point to files that only the newer data folder had. None stands for the whole section.
+KEPT_SETTINGS: dict[str, tuple[str, ...] | None] = {
+    "data": None,
+    "database": None,
+    "encryption": ("master_key", "master_key_file", "old_master_keys"),
+    "cluster": ("secret", "secret_file", "old_secrets"),
+    "gateway": ("digest_key",),
+    "admin": ("key",),
+}
+
+
+@dataclass
+class DataFolderUpdate:
+    """Asks for the recovery sheet at most once, and only if the disks' kit differs from the data folder.
+
+    `restart` restarts the server with the kit's disks, and returns the IDs of the nodes on this machine. `kit_path` is
+    the argument of `--recover`.
+    """
+
+    config: Config
+    settings_folder: Path
+    kit_path: Path
+    restart: Callable[[list[ListedDisk]], Iterable[str]]
+    as_service: Callable[[], AbstractContextManager[None]] = nullcontext
+    # False if the data folder has just been created from the kit.
+    is_needed: bool = True
+    may_have_old_settings: bool = False
+    has_new_settings: bool = False
+    _has_asked: bool = False
+    _is_restored: bool = False
+    _kit: dict[str, bytes] | None = None
+
+    def add_keys(self) -> bool:
+        """Add the kit's master keys and recovery code, and return whether any key was new."""
+        kit = self._open_kit()
+        if kit is None:
+            return False
+        with self.as_service():
+            results = []
+            if secret_path(self.config, MASTER):
+                results = [SecretFile(self.config, "master").add(line) for line in _list_master_keys(kit)]
+            SealingKeys(secrets_folder(self.config)).restore(kit.get(secrets_backup.SEALING_KEY_FILE, b""))
+        added = [fingerprint for fingerprint, is_new in results if is_new]
+        report_added_keys(added)
+        return bool(added)
+
+    def restore(self) -> Iterable[str] | None:
+        """Restore the kit's keys, settings and disks. Return the local nodes' IDs if the server had to restart."""
+        listed = self.restore_files()
+        return None if listed is None else self.restart(listed)
+
+    def restore_files(self) -> list[ListedDisk] | None:
+        """Restore the kit's keys and settings, and return its disks. Return None if there's nothing new to apply."""
+        if self._is_restored:
+            return None
+        self.add_keys()
+        kit = self._open_kit()
+        if kit is None:
+            self.may_have_old_settings = not self._is_current()
+            return None
+        with self.as_service():
+            self._replace_settings(kit)
+        self._is_restored = True
+        return msgspec.json.decode(kit.get(secrets_backup.DISKS_FILE, b"[]"), type=list[secrets_backup.ListedDisk])
+
+    def confirm_newer_code(self) -> None:
+        """Ask for the current sheet if the data folder has the code of one that has been replaced."""
+        with self.as_service():
+            if self._has_asked or not NewerCodes(self.config).find():
+                return
+            self._has_asked = True
+            print(tr("Your recovery sheet is newer than this data folder. To skip this step, press Enter."), flush=True)
+            config_file = self.settings_folder / SETTINGS_FILE
+            with suppress(RecoveryCodeIncomplete):
+                recovery_kit.ask_code(lambda code: adopt_newer_code(self.config, config_file, code))
+
+    def has_all_keys(self) -> bool:
+        """Return whether the data folder is known to have every master key in the disks' kit."""
+        return (self._kit is not None and secret_path(self.config, MASTER) is not None) or self._is_current()
+
+    def _is_current(self) -> bool:
+        """Return whether the newest kit on this machine's disks is the one that the data folder would create."""
+        if not self.is_needed:
+            return True
+        newest = self._find_newest_kit()
+        with self.as_service():
+            key = SealingKeys(secrets_folder(self.config)).load_current_key()
+            if newest is None or key is None:
+                return False
+            files = secrets_backup.build_kit(self.config, key=key, settings_folder=self.settings_folder).files
+        return recovery_kit_sealing.compute_kit_id(files, key) == newest[0].kit_id
+
+    def _open_kit(self) -> dict[str, bytes] | None:
+        """Return the newer kit, or None if there is none or the admin doesn't have the sheet. Raises: SetupFailed."""
+        if self._has_asked or self._is_current():
+            return self._kit
+        newest = self._find_newest_kit()
+        if self.kit_path is not OWN_DISKS:
+            kit = recovery_kit.open_kit(self.kit_path)
+        elif newest is None:
+            return None
+        else:
+            print(
+                tr("The disks may have newer settings and keys. If you don't have your sheet, press Enter."), flush=True
+            )
+            try:
+                kit = recovery_kit.open_newest([newest[1]])
+            except RecoveryCodeIncomplete:
+                self._has_asked = True
+                return None
+        with self.as_service():
+            recovery_damage.check_kit({}, kit, self.config.data_folder)
+        self._has_asked, self._kit = True, kit
+        return kit
+
+    def _find_newest_kit(self) -> tuple[sealed_recovery_kit.RecoveryKitLabel, Path] | None:
+        kits = []
+        with self.as_service():
+            for store in self.config.data_folder.glob("node_storage_*"):
+                path = store / sealed_recovery_kit.FILE_NAME
+                with suppress(OSError):
+                    if label := sealed_recovery_kit.parse_label(sealed_recovery_kit.read(path)):
+                        kits.append((label, path))
+        return max(kits, default=None)
+
+    def _replace_settings(self, kit: dict[str, bytes]) -> None:
+        """Write the kit's settings after saving the old ones. If they wouldn't work here, only unpack them."""
+        if not secrets_backup.has_settings(kit):
+            self.may_have_old_settings = True
+            return
+        old_files = secrets_backup.read_settings_files(self.settings_folder)
+        try:
+            restored = merge_settings(kit, old_files, self.settings_folder / SETTINGS_FILE)
+        except SettingsWrong as error:
+            path, *_ = secrets_backup.unpack_settings(self.config, kit)
+            print(tr("The disks' settings can't be used here, so they were saved in {path}.", path=path))
+            print(translate(error), flush=True)
+            self.may_have_old_settings = True
+            return
+        recovery_address.replace_lost_address(restored, home_address.get_current_address(), is_asking=True)
+        new_files = {ENV_FILE: restored.dotenv.encode(), SETTINGS_FILE: restored.text.encode()}
+        changed = {name: content for name, content in new_files.items() if content != old_files.get(name, b"")}
+        if not changed:
+            return
+        copies = self.config.data_folder / recovery_damage.add_timestamp("replaced-settings")
+        private_files.make_folder(copies)
+        for name, content in old_files.items():
+            private_files.write(copies / name, content)
+        for name, content in changed.items():
+            private_files.write(self.settings_folder / name, content)
+        self.has_new_settings = True
+        print(tr("The settings were restored from the disks. The old ones are in {folder}.", folder=copies), flush=True)
+
+
+def merge_settings(kit: dict[str, bytes], old_files: dict[str, bytes], path: Path) -> SettingsFile:
+    """Return the kit's settings, with the old values of `KEPT_SETTINGS`. Raises: SettingsWrong if they're unusable."""
+    old = _parse_settings(old_files, path).load([])
+    kept = _select_kept_settings(old)
+    if not secret_path(old, MASTER):
+        # There's no key file to add the kit's master keys to.
+        known = {old.encryption.master_key, *old.encryption.old_master_keys}
+        added = [line for line in _list_master_keys(kit) if line not in known]
+        kept["encryption", "old_master_keys"] = [*old.encryption.old_master_keys, *added]
+
+    restored = _parse_settings(kit, path)
+    in_kit = _select_kept_settings(restored.load([]))
+    for (section, key), value in kept.items():
+        if in_kit[section, key] != value:
+            restored.put(section, **{key: value})
+    # A variable in .env overrides the file.
+    if _select_kept_settings(restored.load()) != kept:
+        raise SettingsWrong(faults=tr("{path} sets a different database or key", path=path.with_name(ENV_FILE)))
+    return restored
+
+
+def _parse_settings(files: dict[str, bytes], path: Path) -> SettingsFile:
+    text, dotenv = (text_files.decode_leniently(files.get(name, b"")) for name in (SETTINGS_FILE, ENV_FILE))
+    return SettingsFile(text, dotenv, path)
+
+
+def _select_kept_settings(config: Config) -> dict[tuple[str, str], object]:
+    selected: dict[tuple[str, str], object] = {}
+    for section, keys in KEPT_SETTINGS.items():
+        values = msgspec.json.decode(msgspec.json.encode(getattr(config, section)))
+        selected |= {(section, key): values[key] for key in keys or values}
+    return selected
+
+
+def _list_master_keys(kit: dict[str, bytes]) -> Iterable[str]:
+    return kit_master_keys.list_lines(kit, kit_master_keys.load_settings(kit))
