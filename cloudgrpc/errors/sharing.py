@@ -53,10 +53,10 @@ class OtherDrive(NotAllowed):
 class NotAnEditor(NotNow):
     code = "not_an_editor"
     words = (
-        "{email} isn't an editor of {name}. You can only offer a folder to someone who has accepted it"
-        "[{is_by_admin:unless} and can edit it]."
+        "{email} isn't [{is_by_admin:unless}an editor][{is_by_admin:if}a member] of {name}. You can only offer a "
+        "folder to someone who has accepted it[{is_by_admin:unless} and can edit it]."
     )
-    hint = "Choose one of the folder's editors."
+    hint = "Choose one of the folder's [{is_by_admin:unless}editors][{is_by_admin:if}members]."
     customer_words = (
         "{email} isn't an editor of “{name}”. You can only offer ownership to someone who has accepted the shared "
         "folder and can edit it."

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 4f9e22b03aead6aa08a12530f12bdea7074eac4e04dfd50fe1e92ff4cfe0bf41
+# sha256 of the proto: 83d799afb3cb139b7c608b231c31b0a7f159be1b740d88b3309acefe19e73dc5

@@ -3325,12 +3325,15 @@ class GetSharedFilesRequest(_message.Message):
     PAGE_SIZE_FIELD_NUMBER: _builtins.int
     PAGE_TOKEN_FIELD_NUMBER: _builtins.int
     CONSENT_FIELD_NUMBER: _builtins.int
+    WITH_UNAVAILABLE_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     page_size: _builtins.int
     """see ListFilesRequest"""
     page_token: _builtins.str
     consent: _builtins.str
     """filter by "accepted" or "waiting"; "" lists both"""
+    with_unavailable: _builtins.bool
+    """also list accepted shares that can't be opened for now"""
     def __init__(
         self,
         *,
@@ -3338,10 +3341,11 @@ class GetSharedFilesRequest(_message.Message):
         page_size: _builtins.int = ...,
         page_token: _builtins.str = ...,
         consent: _builtins.str = ...,
+        with_unavailable: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["consent", b"consent", "page_size", b"page_size", "page_token", b"page_token", "session_token", b"session_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["consent", b"consent", "page_size", b"page_size", "page_token", b"page_token", "session_token", b"session_token", "with_unavailable", b"with_unavailable"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -3508,6 +3512,7 @@ class SharedFileEntry(_message.Message):
     IS_WAITING_FIELD_NUMBER: _builtins.int
     SHARED_BY_NAME_FIELD_NUMBER: _builtins.int
     IS_PUBLIC_FIELD_NUMBER: _builtins.int
+    IS_UNAVAILABLE_FIELD_NUMBER: _builtins.int
     file_id: _builtins.str
     filename: _builtins.str
     shared_by_email: _builtins.str
@@ -3528,6 +3533,8 @@ class SharedFileEntry(_message.Message):
     """in lists; "" until the share is accepted"""
     is_public: _builtins.bool
     """in lists, for editors: true if a public link shows it, even through a parent folder"""
+    is_unavailable: _builtins.bool
+    """only with with_unavailable: true if it's still shared, but can't be opened for now"""
     def __init__(
         self,
         *,
@@ -3545,10 +3552,11 @@ class SharedFileEntry(_message.Message):
         is_waiting: _builtins.bool = ...,
         shared_by_name: _builtins.str = ...,
         is_public: _builtins.bool = ...,
+        is_unavailable: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_id", b"file_id", "file_size", b"file_size", "filename", b"filename", "is_folder", b"is_folder", "is_public", b"is_public", "is_waiting", b"is_waiting", "permission", b"permission", "share_name", b"share_name", "share_token", b"share_token", "shared_at", b"shared_at", "shared_by_email", b"shared_by_email", "shared_by_name", b"shared_by_name", "total_bytes", b"total_bytes", "until", b"until"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_id", b"file_id", "file_size", b"file_size", "filename", b"filename", "is_folder", b"is_folder", "is_public", b"is_public", "is_unavailable", b"is_unavailable", "is_waiting", b"is_waiting", "permission", b"permission", "share_name", b"share_name", "share_token", b"share_token", "shared_at", b"shared_at", "shared_by_email", b"shared_by_email", "shared_by_name", b"shared_by_name", "total_bytes", b"total_bytes", "until", b"until"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 import re
 from dataclasses import dataclass
+from functools import partial
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.files.files import MAX_PAGE_SIZE, MAX_UNPAGED_ENTRIES
@@ -241,7 +242,13 @@ class ShareManager:
         await self._db.run(sharing.remove_ended, principal, owner_email, name)
 
     async def list_received(
-        self, principal: Principal, page_size: int, page_token: str, consent: str = ""
+        self,
+        principal: Principal,
+        page_size: int,
+        page_token: str,
+        consent: str = "",
+        *,
+        with_unavailable: bool = False,
     ) -> tuple[list[IncomingShare], str]:
         """Return a page of the shares the person has received, and the next page token ("" on the last page).
 
@@ -252,9 +259,8 @@ class ShareManager:
         if consent not in {"", ACCEPTED, WAITING}:
             raise InvalidField(field="consent", reason="must be accepted, waiting or empty")
         limit = check_page_size(page_size, MAX_PAGE_SIZE, MAX_UNPAGED_ENTRIES)
-        shares, cursor = await self._db.read(
-            sharing.list_received, principal, read_token(page_token, int, str), limit, consent
-        )
+        list_page = partial(sharing.list_received, with_unavailable=with_unavailable)
+        shares, cursor = await self._db.read(list_page, principal, read_token(page_token, int, str), limit, consent)
         if cursor and not page_size:
             raise ListTooLong
         return shares, _encode_page_token(cursor)

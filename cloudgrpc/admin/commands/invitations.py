@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common, sign_in_links
 from cloudgrpc.core.accounts.otp import check_email
+from cloudgrpc.core.accounts.sign_in_links import has_no_mailbox
 from cloudgrpc.core.accounts.site import MAX_INVITATIONS_PER_REQUEST, OPEN
 from cloudgrpc.core.sharing import email_lists
 from cloudgrpc.deployment import format_command
@@ -87,16 +88,27 @@ def _list_or_invite_waiting(client: AdminClient, args: argparse.Namespace) -> No
     people = client.list_waiting()
     if args.json:
         render.print_json_list({"email": person.email, "shared_by": list(person.shared_by_emails)} for person in people)
-    elif not people:
+        return
+    if not people:
         common.print_status("No one is waiting for an invitation.")
-    elif args.invite:
-        _invite(client, args, [person.email for person in people])
+        return
+    # Inviting someone who can't receive a sign-in code would only take them off this list.
+    has_no_codes = client.site().has_no_codes
+    invitable = [person.email for person in people if not has_no_codes and not has_no_mailbox(person.email)]
+    if args.invite and invitable:
+        _invite(client, args, invitable)
     else:
         rows = [
             (render.printable(person.email), render.printable(", ".join(person.shared_by_emails))) for person in people
         ]
         render.print_table(("address", "shared by"), rows)
-        common.print_status(f"To invite them all, run: {format_command('admin invite waiting --invite')}")
+        if invitable:
+            common.print_status(f"To invite them all, run: {format_command('admin invite waiting --invite')}")
+    if len(invitable) < len(people):
+        common.print_status(
+            "People who can't get a code by email need a sign-in link instead. For each one, run: "
+            f"{format_command('admin sign-in-link EMAIL')}"
+        )
 
 
 def _add(client: AdminClient, args: argparse.Namespace) -> None:

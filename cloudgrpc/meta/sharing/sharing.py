@@ -74,6 +74,8 @@ class IncomingShare:
     # The name used in the recipient's paths. Unlike `name`, it's unique per owner and never changes.
     share_name: str
     is_waiting: bool = False
+    # Set while the owner's account is disabled.
+    is_unavailable: bool = False
     # These two are only set in lists, for accepted shares.
     owner_name: str = ""
     is_public: bool = False
@@ -117,6 +119,7 @@ class _ShareRow:
     account_id: str
     owner_email: str
     root_id: str
+    disabled_at: int | None
 
 
 def share(principal: Principal, entry_id: str, email: str, terms: Terms, *, notify: bool = False) -> str:
@@ -224,7 +227,7 @@ def unshare(principal: Principal, share_id: str) -> str:
         # Without this lock, an upload could check the share just before it's removed and still commit afterwards.
         tree.lock([row.account_id])
         if row.account_id != principal.account_id:
-            received = find_received(principal, share_id)
+            received = find_received(principal, share_id, with_unavailable=True)
             share_tombstones.remove(principal.email, received.owner_email, received.share_name)
     if row is None or not _delete_shares(principal, Share.share_id == share_id):
         raise ShareUnknown(what=f"Share {share_id}")
@@ -301,16 +304,18 @@ def remove_ended(principal: Principal, owner_email: str, name: str) -> None:
 
 
 def list_received(
-    principal: Principal, after: Cursor | None, limit: int, consent: str = ""
+    principal: Principal, after: Cursor | None, limit: int, consent: str = "", *, with_unavailable: bool = False
 ) -> tuple[list[IncomingShare], Cursor | None]:
     """Return a page of the shares the person has received, newest first, and the next page's cursor.
 
     The cursor is None on the last page. A page may be short, because it omits entries in the trash and shares from
     closed or disabled accounts. `consent` selects accepted or pending shares; pass "" for both.
+    `with_unavailable` adds the accepted shares from disabled accounts.
     """
     if tree.is_confined(principal):
         return [], None
-    share_rows = fetch_records(_ShareRow, _paginate(_select_received(principal, consent), after, limit))
+    query = _select_received(principal, consent, with_unavailable=with_unavailable)
+    share_rows = fetch_records(_ShareRow, _paginate(query, after, limit))
     ancestry = Ancestry()
     ancestry.load(row.entry_id for row in share_rows)
     live = [
@@ -337,9 +342,10 @@ def _add_list_details(shares: list[IncomingShare], ancestry: Ancestry) -> list[I
     ]
 
 
-def find_received(principal: Principal, share_id: str) -> IncomingShare:
+def find_received(principal: Principal, share_id: str, *, with_unavailable: bool = False) -> IncomingShare:
     """Return a share that the person received. Raises: ShareUnknown."""
-    row = next(iter(fetch_records(_ShareRow, _select_received(principal).where(Share.share_id == share_id))), None)
+    query = _select_received(principal, with_unavailable=with_unavailable).where(Share.share_id == share_id)
+    row = next(iter(fetch_records(_ShareRow, query)), None)
     ancestry = Ancestry()
     ancestry.load([row.entry_id] if row else [])
     if row is None or tree.is_confined(principal) or ancestry.get_relative_names(row.entry_id, row.root_id) is None:
@@ -461,6 +467,7 @@ def _select_shares() -> ModelSelect[Share]:
             Share.account,
             Account.email.alias("owner_email"),
             Account.root_id,
+            Account.disabled_at,
         )
         .join(Entry)
         .join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
@@ -469,9 +476,14 @@ def _select_shares() -> ModelSelect[Share]:
     )
 
 
-def _select_received(principal: Principal, consent: str = "") -> ModelSelect[Share]:
-    """Return a query for the active shares that the person received from open, enabled accounts."""
-    is_open = Account.closes_at.is_null() & Account.disabled_at.is_null()
+def _select_received(principal: Principal, consent: str = "", *, with_unavailable: bool = False) -> ModelSelect[Share]:
+    """Return a query for the active shares that the person received from open, enabled accounts.
+
+    `with_unavailable` adds disabled accounts' shares, but only accepted ones, so disabling a spammer hides theirs.
+    """
+    is_enabled = Account.disabled_at.is_null()
+    is_listed = is_enabled | (Share.consent == ACCEPTED) if with_unavailable else is_enabled
+    is_open = Account.closes_at.is_null() & is_listed
     is_wanted = Share.consent == consent if consent else Share.consent != BLOCKED
     return _select_shares().where(Share.email == principal.email, is_wanted, _is_active(), ~Share.is_suspended, is_open)
 
@@ -520,6 +532,7 @@ def _to_received_share(row: _ShareRow) -> IncomingShare:
         created_at=row.created_at,
         share_name=row.share_name,
         is_waiting=row.consent == WAITING,
+        is_unavailable=row.disabled_at is not None,
     )
 
 

@@ -20,6 +20,7 @@ from support.servers.smtp import SelfSignedCertificate, SmtpServer
 pytestmark = [pytest.mark.slow, pytest.mark.linux]
 
 LEA, PAUL, ZOE = "lea@example.org", "paul@example.org", "zoe@example.org"
+TOM = "tom@no-mail.invalid"
 UNAVAILABLE = "This shared item is unavailable for now. Try again later."
 
 
@@ -122,6 +123,17 @@ def invite_class(school, admin):
     assert [invited["email"] for invited in school.server.admin("invite")] == [LEA, PAUL, ZOE]
 
 
+def give_link_to_child_without_email(school, teacher, admin):
+    teacher.page.goto("/")
+    teacher.menu("Maths", "Share")
+    enter_people(teacher, TOM)
+    teacher.press("Invite")
+    expect(panel_row(teacher, "tom")).to_contain_text("Hasn't accepted yet")
+    assert "need a sign-in link" in school.server.run("admin", "invite", "waiting", "--invite", "--yes").stdout
+    admin.page.reload()
+    expect(admin.page.get_by_role("row").filter(has_text=TOM).get_by_role("button")).to_have_text("Sign-in link")
+
+
 def test_class_from_first_invitation_to_teacher_leaving(school):
     server = school.server
     server.run("admin", "invite", "add", "-", "--yes", typed="Name,Email\nMarie Abena,teacher@example.org\n")
@@ -131,6 +143,7 @@ def test_class_from_first_invitation_to_teacher_leaving(school):
     admin = school.open_tab("/admin/people", kind=ConsoleTab)
     admin.enter((server.data / "secrets/admin.key").read_text().strip())
     invite_class(school, admin)
+    give_link_to_child_without_email(school, teacher, admin)
 
     pupil = school.sign_up(LEA, "Lea Ndi", "phone")
     pupil.page.goto("/shared")
@@ -157,6 +170,8 @@ def test_class_from_first_invitation_to_teacher_leaving(school):
         pupil.page.goto(url)
         pupil.sees(UNAVAILABLE)
     school.review(pupil, "unavailable")
+    pupil.page.goto("/shared")
+    expect(pupil.page.locator("main .entry").filter(has_text="Maths")).to_contain_text("Unavailable for now")
     pupil.page.goto("/offline")
     pupil.sees("Unavailable for now. Your copy is being kept.")
     school.review(pupil, "offline")
@@ -171,6 +186,8 @@ def test_class_from_first_invitation_to_teacher_leaving(school):
     pupil.page.goto(bookmark)
     pupil.sees("Pythagoras")
     assert pupil.page.url != bookmark
+    pupil.page.goto(bookmark.replace("/preview/", "/edit/"))
+    expect(pupil.page.locator("textarea")).to_have_value("Pythagoras")
     pupil.page.goto("/offline")
     expect(pupil.page.locator("main .mark.offline")).to_have_count(1)
 

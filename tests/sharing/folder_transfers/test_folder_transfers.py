@@ -104,7 +104,9 @@ def test_admin_sees_dependent_folders_and_offers_one_for_disabled_account(user):
 
     output = admin(cluster, "user", "disable", user.email, "--yes")
     assert output.index(f"/Clients (16 B, 2 members; editors: {editor.email})") < output.index("Disabled")
-    assert "has accepted it." in admin(cluster, *words, "stranger@example.org", "--yes", exit_code=Exit.NOT_NOW)
+    output = admin(cluster, *words, "stranger@example.org", "--yes", exit_code=Exit.NOT_NOW)
+    assert "isn't a member" in output
+    assert "Choose one of the folder's members." in output
     admin(cluster, *words, exit_code=Exit.USAGE)
     admin(cluster, *words, viewer.email, "--yes")
     admin(cluster, *words, "--withdraw")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+from functools import partial
 
 import pytest
 
@@ -73,6 +74,24 @@ def test_only_current_members_learn_that_disabled_owners_folder_is_unavailable(o
     assert not is_unavailable(office.editor, office.clients)
     database.sql("UPDATE share SET until_at = 1")
     assert not is_unavailable(office.viewer, office.clients)
+
+
+def test_disabled_owners_share_is_listed_on_request_and_can_be_left(office, database):
+    def list_shares(person):
+        shares, _ = database.read(partial(sharing.list_received, with_unavailable=True), person, None, 10)
+        return [(share.name, share.is_unavailable) for share in shares]
+
+    stranger = database.enroll()
+    database.run(sharing.share, office.owner, office.clients, stranger.email, sharing.Terms("read", None))
+    assert list_shares(office.viewer) == list_shares(stranger) == [("Clients", False)]
+    database.run(account_admin.disable, office.owner.email, "", "boss", visitor())
+    assert list_shares(office.viewer) == list_shares(office.editor) == [("Clients", True)]
+    assert office.received(office.viewer) == list_shares(stranger) == []
+
+    database.run(sharing.unshare, office.editor, office.editor_share)
+    assert list_shares(office.editor) == []
+    database.sql("UPDATE account SET closes_at = 1 WHERE disabled_at IS NOT NULL")
+    assert list_shares(office.viewer) == []
 
 
 def test_bookmark_leads_to_transferred_folder_only_for_those_who_can_open_it(office, database):

@@ -390,7 +390,7 @@ class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
 
     async def GetSharedFiles(self, request: pb.GetSharedFilesRequest, caller: Caller) -> pb.GetSharedFilesResponse:
         shares, token = await self._sharing.list_received(
-            caller, request.page_size, request.page_token, request.consent
+            caller, request.page_size, request.page_token, request.consent, with_unavailable=request.with_unavailable
         )
         return _check_size(
             pb.GetSharedFilesResponse(

@@ -222,4 +222,5 @@ def serialize_shared_file(share: IncomingShare) -> pb.SharedFileEntry:
         total_bytes=share.size_bytes,
         share_name=share.share_name,
         is_waiting=share.is_waiting,
+        is_unavailable=share.is_unavailable,
     )

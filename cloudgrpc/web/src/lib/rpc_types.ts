@@ -553,6 +553,7 @@ export interface SharedFileEntry {
   isWaiting?: boolean;
   sharedByName?: string;
   isPublic?: boolean;
+  isUnavailable?: boolean;
 }
 
 export interface FileMetadataRequest {
@@ -802,6 +803,7 @@ export interface GetSharedFilesRequest {
   pageSize?: number;
   pageToken?: string;
   consent?: string;
+  withUnavailable?: boolean;
 }
 
 export interface GetSharedFilesResponse {

@@ -1,6 +1,7 @@
 /** The people whom users have shared with, but who can't sign up until an admin lets them. */
 import type { JSX } from "preact";
 import { t } from "../../../lib/language.ts";
+import { NO_EMAIL_SUFFIX } from "../../../lib/session.ts";
 import { call } from "../../lib/api.ts";
 import { useLive } from "../../lib/live_updates.ts";
 import { ActionButton } from "../../ui/confirmations.tsx";
@@ -11,17 +12,19 @@ import { createSignInLink } from "./sign_in_links.tsx";
 export function WaitingPeople({ hasNoCodes }: { hasNoCodes: boolean }): JSX.Element | null {
   const waiting = useLive(() => call("ListInvitations", { withWaiting: true })).data?.waiting;
   if (!waiting) return null;
-  const inviteAll = () => inviteWaiting(waiting.map(({ email = "" }) => email));
   // An invitation is no use to someone who can't receive a sign-in code.
+  const needsLink = (email: string) => hasNoCodes || email.endsWith(NO_EMAIL_SUFFIX);
+  const invitable = waiting.map(({ email = "" }) => email).filter((email) => !needsLink(email));
+  const inviteAll = () => inviteWaiting(invitable);
   const renderButton = (email = "") =>
-    hasNoCodes
+    needsLink(email)
       ? <ActionButton class="plain" needs="own" name={t("Sign-in link")} run={() => createSignInLink({ email })} />
       : <ActionButton class="plain" name={t("Invite")} run={() => inviteWaiting([email])} />;
   return (
     <Section
       isPart
       title={t("Waiting for an invitation")}
-      actions={!hasNoCodes && waiting.length > 1 && <ActionButton name={t("Invite all")} run={inviteAll} />}
+      actions={invitable.length > 1 && <ActionButton name={t("Invite all")} run={inviteAll} />}
     >
       <p class="hint">{t("Users have shared files with these people, who can't sign up yet.")}</p>
       <Table

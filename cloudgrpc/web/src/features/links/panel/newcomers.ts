@@ -8,7 +8,8 @@ import { startupData } from "../../../lib/session.ts";
 
 /** Return "" if anyone can sign up. The admin sees the addresses that were added, but not who opened a link. */
 export function describeSignUpRule(route: "address" | "link"): string {
-  if (startupData.hasNoCodes) return t("New users need a sign-in link from the admin.");
+  // Single sign-on lets people sign up without an emailed code.
+  if (startupData.hasNoCodes && !startupData.oidc) return t("New users need a sign-in link from the admin.");
   const rule = startupData.site?.join ?? "open";
   if (rule === "open") return "";
   if (rule === "closed") return t("This site isn't accepting new accounts.");

@@ -34,10 +34,10 @@ const MAX_PENDING_SHARES = 200;
 export async function fetchAcceptedShares(): Promise<SharedFileEntry[]> {
   const rows: SharedFileEntry[] = [];
   const listed = paginate((pageToken) =>
-    call("FileService/GetSharedFiles", { pageSize: 1000, pageToken, consent: "accepted" })
+    call("FileService/GetSharedFiles", { pageSize: 1000, pageToken, consent: "accepted", withUnavailable: true })
   );
   for await (const { sharedFiles = [] } of listed) rows.push(...sharedFiles);
-  checkCachedShares(rows);
+  checkCachedShares(rows.filter(({ isUnavailable }) => !isUnavailable));
   return sortByName(rows, ({ filename }) => filename);
 }
 
@@ -103,12 +103,17 @@ export function SharedWithMe(): JSX.Element {
 
 function AcceptedRow({ item, isStale }: { item: SharedFileEntry; isStale: boolean }): JSX.Element {
   const { fileId = "", filename: name = "", isFolder, until, shareName } = item;
+  const owner = getName({ email: item.sharedByEmail, fullName: item.sharedByName });
+  if (item.isUnavailable) {
+    const status = joinDetails(t("Unavailable for now"), owner);
+    return <ItemRow item={{ name, isFolder }} href="" status={status} getMenu={() => [getLeavingActions(item)]} />;
+  }
   const status = (
     <>
       {item.isPublic && !isStale && <PublicMark />}
       <OfflineMark id={fileId} />
       {joinDetails(
-        getName({ email: item.sharedByEmail, fullName: item.sharedByName }),
+        owner,
         !isStale && item.permission !== "write" && t("view only"),
         !isStale && until && t("until {day}", { day: shortDate(until) }),
         shareName && shareName !== name.normalize() && t("named “{name}” in your apps", { name: shareName }),
@@ -126,7 +131,7 @@ function AcceptedRow({ item, isStale }: { item: SharedFileEntry; isStale: boolea
 }
 
 function buildMenu(item: SharedFileEntry): MenuGroup[] {
-  const { fileId, filename, totalBytes, sharedByEmail: email = "", sharedByName: fullName } = item;
+  const { fileId, filename, totalBytes } = item;
   const parent = { ...OWN_ROOT, base: "/shared", permission: item.permission === "write" ? "write" : "read" } as const;
   const entry = toEntry({ ...item.isFolder ? { folderId: fileId } : { fileId }, filename, totalBytes }, parent);
   // This list doesn't include a file's version.
@@ -140,16 +145,21 @@ function buildMenu(item: SharedFileEntry): MenuGroup[] {
       { icon: "download", text: t("Download"), run: () => downloadLatest().catch(toastFailure) },
       ...getDeviceActions(entry).filter(({ isCommon }) => isCommon),
     ],
-    [
-      { icon: "close", text: t("Remove from my list…"), run: () => leave(item).catch(toastFailure) },
-      {
-        icon: BLOCK,
-        text: t("Block {who}…", { who: getName({ email, fullName }) }),
-        hint: fullName && getAddress({ email }),
-        isDangerous: true,
-        run: () => block(email),
-      },
-    ],
+    getLeavingActions(item),
+  ];
+}
+
+function getLeavingActions(item: SharedFileEntry): MenuGroup {
+  const { sharedByEmail: email = "", sharedByName: fullName } = item;
+  return [
+    { icon: "close", text: t("Remove from my list…"), run: () => leave(item).catch(toastFailure) },
+    {
+      icon: BLOCK,
+      text: t("Block {who}…", { who: getName({ email, fullName }) }),
+      hint: fullName && getAddress({ email }),
+      isDangerous: true,
+      run: () => block(email),
+    },
   ];
 }
 
