@@ -128,7 +128,7 @@ def give_link_to_child_without_email(school, teacher, admin):
     teacher.menu("Maths", "Share")
     enter_people(teacher, TOM)
     teacher.press("Invite")
-    expect(panel_row(teacher, "tom")).to_contain_text("Hasn't accepted yet")
+    expect(panel(teacher)).to_contain_text("4 haven't accepted yet")
     assert "need a sign-in link" in school.server.run("admin", "invite", "waiting", "--invite", "--yes").stdout
     admin.page.reload()
     expect(admin.page.get_by_role("row").filter(has_text=TOM).get_by_role("button")).to_have_text("Sign-in link")
