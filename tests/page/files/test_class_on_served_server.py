@@ -110,7 +110,9 @@ def invite_class(school, admin):
     admin.sees("Waiting for an invitation")
     admin.page.get_by_role("row").filter(has_text=ZOE).get_by_role("button", name="Invite").click()
     admin.answer("Invite")
-    expect(admin.page.get_by_role("row").filter(has_text=ZOE)).to_contain_text("Revoke")
+    # The two lists reload separately, so the address can briefly be in both.
+    expect(admin.page.get_by_role("row").filter(has_text=ZOE)).to_contain_text(["Revoke"])
+    expect(admin.page.get_by_role("row").filter(has_text=ZOE)).to_have_count(1)
     school.review(admin, "waiting")
     admin.press("Invite all")
     admin.sees("Invite 2 people?")
