@@ -46,6 +46,8 @@ def test_waiting_list_leaves_out_shares_that_would_not_open(database, alice, bob
     database.run(changes.trash, alice, share(database, alice, "Deleted", "deleted@example.org"))
     share(database, alice, "Old", "expired@example.org")
     database.sql("UPDATE share SET until_at = 1 WHERE email = 'expired@example.org'")
+    share(database, alice, "Suspended", "suspended@example.org")
+    database.sql("UPDATE share SET is_suspended = TRUE WHERE email = 'suspended@example.org'")
     share(database, bob, "Spam", "spammed@example.org")
     database.run(account_admin.disable, bob.email, "", "boss", visitor())
     assert list_waiting(database) == {}
