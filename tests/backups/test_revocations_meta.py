@@ -324,6 +324,24 @@ def test_replay_reapplies_blocks_and_unblocks_made_after_backup(database, restor
 
 
 @pytest.mark.lengthy
+def test_replay_keeps_new_addresses_out_of_block_lists_and_pending_shares(database, restored_from):
+    early, late, mover = (database.enroll() for _ in range(3))
+    database.run(sharing.respond, early, mover.email, "block")
+    database.run(sharing.share, early, database.mkdir(early, "a"), mover.email, sharing.Terms("read", None))
+    data = back_up(database)
+    database.run(sharing.respond, late, mover.email, "block")
+    new_email = f"new-{mover.email}"
+    database.run(account_admin.rename, mover.account_id, "", new_email, "boss", visitor())
+    records = journal_records(database)
+    with restored_from(data) as restored:
+        restored.run(revocation_replay.replay, records)
+        for person in (early, late):
+            assert restored.read(contacts.map_blocked, person.email) == {new_email: mover.email}
+        (share,), _ = restored.read(sharing.list_owned, early, "", None, 9)
+        assert (share.email, share.current_email) == (mover.email, new_email)
+
+
+@pytest.mark.lengthy
 def test_replay_from_late_node_does_not_undo_decision_made_after_restore(database, restored_from):
     link_id = link_folder(database, database.enroll(), "all")
     data = back_up(database)

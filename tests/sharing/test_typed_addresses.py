@@ -2,18 +2,24 @@
 
 from __future__ import annotations
 
+import asyncio
 from typing import TYPE_CHECKING
 
 import pytest
 
+from cloudgrpc.actions.sharing.sharing import ShareManager
 from cloudgrpc.core.sharing.removal import RemovalScope
 from cloudgrpc.errors import ShareUnknown
+from cloudgrpc.meta.events import folder_history
+from cloudgrpc.meta.files import changes, trash, versions
+from cloudgrpc.meta.links import invitation_limits
 from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.sharing import access_reports, contacts, members, sharing
+from cloudgrpc.meta.sharing import access_reports, contacts, folder_offers, members, sharing
 from cloudgrpc.meta.sharing.sharing import Terms
 from sharing.test_consent import pending_by_name, share_new_folder
 from sharing.test_share_names import change_email
 from sharing.test_sharing_meta import READ, received_shares
+from support.metadata.office import Office
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.accounts import Caller
@@ -73,6 +79,24 @@ def test_rejecting_share_keeps_new_address_out_of_senders_history(
     assert not is_in_history(database, alice, moved.email)
 
 
+def test_expired_share_keeps_new_address_out_of_senders_history(database: Meta, alice: Caller, bob: Caller) -> None:
+    share_id = database.run(sharing.share, alice, database.mkdir(alice, "a"), bob.email, READ)
+    moved = move_away(database, bob)
+    database.sql(f"UPDATE share SET until_at = 1 WHERE share_id = '{share_id}'")
+    assert database.run(sharing.delete_expired, 9) == 1
+    assert not is_in_history(database, alice, moved.email)
+
+
+def test_removal_by_typed_address_stops_account_from_rejoining(database: Meta, bob: Caller) -> None:
+    office = Office(database)
+    link_id = office.link(office.clients, access="join_write")
+    database.run(sharing.share, office.owner, office.clients, bob.email, READ)
+    moved = move_away(database, bob)
+    manager = ShareManager(database.database)
+    asyncio.run(manager.unshare(office.owner, "", office.clients, bob.email, bar_rejoining=True))
+    assert database.read(invitation_limits.applies, moved, link_id, invitation_limits.InvitationLimit.REMOVED)
+
+
 def test_accepting_share_shows_new_address(database: Meta, alice: Caller, bob: Caller) -> None:
     folder_id = database.mkdir(alice, "a")
     database.run(sharing.share, alice, folder_id, bob.email, READ)
@@ -91,3 +115,71 @@ def test_block_follows_account_but_is_shown_and_removed_by_typed_address(
     assert (database.read(contacts.list_blocked, alice.email), pending_by_name(database, alice)) == ([bob.email], {})
     database.run(sharing.respond, alice, bob.email, "unblock")
     assert (database.read(contacts.list_blocked, alice.email), pending_by_name(database, alice)) == ([], {"a": True})
+
+
+@pytest.mark.parametrize("verb", ["block", "unblock", "block in advance"])
+def test_block_list_does_not_confirm_guessed_address(database: Meta, alice: Caller, bob: Caller, verb: str) -> None:
+    guess = f"z{new_id()}@example.org"
+    database.run(sharing.respond, alice, bob.email, "block")
+    if verb == "block in advance":
+        database.run(sharing.respond, alice, guess, "block")
+    moved = change_email(database, bob, guess)
+    if verb != "block in advance":
+        database.run(sharing.respond, alice, guess, verb)
+    assert database.read(contacts.list_blocked, alice.email) == [bob.email, *([] if verb == "unblock" else [guess])]
+    share_new_folder(database, moved, alice, "a")
+    assert pending_by_name(database, alice) == ({"a": True} if verb == "unblock" else {})
+
+
+def list_authors(office: Office, file_id: str) -> list[str]:
+    """Return who the owner sees behind a file's version, the latest change to the folder, and the item in the trash."""
+    database, owner = office.db, office.owner
+    (version,), _ = database.read(versions.list_page, owner, file_id, None, 9)
+    (event,), _ = database.read(folder_history.list_events, owner, office.clients, 1 << 62, 1)
+    (trashed,), _ = database.read(trash.list_page, owner, None, 9)
+    return [version.made_by, event.by_email, trashed.deleted_by_email]
+
+
+@pytest.mark.parametrize("blocker", ["editor", "owner", "owner who still shares", "no one"])
+def test_block_keeps_new_address_off_former_editors_changes(database: Meta, blocker: str) -> None:
+    office = Office(database)
+    owner, editor = office.owner, office.editor
+    file_id = database.put(editor, "letter", 1, parent_id=office.clients)
+    database.run(changes.trash, editor, office.quote)
+    if blocker == "editor":
+        database.run(sharing.respond, editor, owner.email, "block")
+    elif blocker != "no one":
+        database.run(sharing.respond, owner, editor.email, "block")
+    if blocker in {"owner", "no one"}:
+        database.run(sharing.unshare_with, owner, office.clients, editor.email)
+    assert list_authors(office, file_id) == [editor.email] * 3
+    moved = move_away(database, editor)
+    expected = ["", editor.email, ""] if blocker in {"editor", "owner"} else [moved.email] * 3
+    assert list_authors(office, file_id) == expected
+
+
+def test_offer_that_lapses_with_block_keeps_new_address_out_of_history(database: Meta) -> None:
+    office = Office(database)
+    offer_id = office.offer()
+    database.run(sharing.respond, office.editor, office.owner.email, "block")
+    moved = move_away(database, office.editor)
+    database.run(folder_offers.end_if_over, offer_id)
+    assert not is_in_history(database, office.owner, moved.email)
+
+
+def test_transfer_preview_shows_and_sorts_by_typed_addresses(database: Meta) -> None:
+    office = Office(database)
+    first, second, above = sorted((database.enroll() for _ in range(3)), key=lambda person: person.email)
+    for person, folder_id in ((first, office.clients), (second, office.clients), (above, office.parent)):
+        database.run(sharing.share, office.owner, folder_id, person.email, READ)
+    database.run(sharing.respond, office.editor, office.viewer.email, "block")
+    change_email(database, first, f"z{new_id()}@example.org")
+    for person in (second, above, office.viewer):
+        move_away(database, person)
+    office.offer()
+    for person in (office.owner, office.editor):
+        preview = office.preview(person)
+        pending = [item.grant.shown_email for item in preview.kept if item.grant.kind == "invited"]
+        assert pending == [first.email, second.email]
+        blocked = [office.viewer.email] if person is office.editor else []
+        assert [item.grant.shown_email for item in preview.ended] == [*blocked, above.email]

@@ -331,7 +331,7 @@ def test_restore_asks_editor_at_terminal_before_publishing(alice: ShellUser, ali
     folder_id = owner.mkdir("office")
     owner.share(folder_id, alice_api.email, "write")
     alice_api.answer(owner.email)
-    for name in ("pay", "plan"):
+    for name in ("pay", "plan", "piped"):
         alice_api.delete(owner.upload(name, b"x", folder=folder_id).file_id)
     owner.share(folder_id, "cleo@example.org")
     prompt = alice.terminal()
@@ -347,8 +347,9 @@ def test_restore_asks_editor_at_terminal_before_publishing(alice: ShellUser, ali
     assert owner.names(folder_id) == ["pay"]
     prompt.give("exit")
     assert prompt.wait_for_exit() == Exit.OK
-    alice.shell("restore", "plan")
-    assert owner.names(folder_id) == ["pay", "plan"]
+    output = alice.shell("restore", "plan") + alice.script("restore --since 1h", "pwd")
+    assert "access" not in output
+    assert owner.names(folder_id) == ["pay", "piped", "plan"]
 
 
 def test_rm_at_prompt_shows_restore_command(alice: ShellUser, alice_api: GrpcUser) -> None:

@@ -319,6 +319,7 @@ class Office:
         invitation = anna.call("SharingService/CreateLink", fileId=self._team_id, options={"access": "join_write"})
         self._invitation_url = invitation["link"]["url"]
         self.join_team()
+        self._erin = Person(server, "erin")
 
     def join_team(self):
         for person in (self.carol, self.dave):
@@ -343,6 +344,23 @@ class Office:
             request = ("-u", f":{key}", "-X", method, "--data-binary", "@-")
             status, body = self._server.request(f"{self._server.url}/dav/pack", *request, body=b"pruned")
             assert status == expected, body
+
+    def change_address(self):
+        """Move Erin to a new address, while Anna has blocked her and Bob is waiting for her to accept a share."""
+        old_email = self._erin.email
+        self.anna.call("SharingService/AnswerShares", ownerEmail=old_email, answer="block")
+        file_id = self.bob.find_id("empty")
+        self.bob.call("FileService/ShareFile", fileId=file_id, shareWithEmail=old_email)
+        self._erin.email = "moved@example.org"
+        self._server.run(f"admin user rename {old_email} --email {self._erin.email} --yes")
+        assert self.anna.call("SharingService/ListBlocked")["emails"] == [old_email]
+        (share,) = self.bob.call("SharingService/ListShares", fileId=file_id)["shares"]
+        assert share["sharedWithEmail"] == old_email
+
+    def check_block(self):
+        """Check that the block has followed Erin. Release 0.9.0 replays it without the address that Anna typed."""
+        self._erin.sign_in()
+        assert self.anna.call("SharingService/ListBlocked")["emails"] == [self._erin.email]
 
     def change_access_and_pay(self):
         """Make the changes that go into the journals, which a restore from an older backup has to replay."""
@@ -440,6 +458,7 @@ def run_scenario(server):
     office.check(__version__)
     office.check_bookmark(archive_id, "/Archive")
     office.use_backup_key()
+    office.change_address()
     office.change_access_and_pay()
     lost_files = _roll_back(server, office)
 
@@ -475,6 +494,7 @@ def _roll_back(server, office):
     anna.files[f"{PROJECT}/budget.txt"] = lost_files["Project/budget.txt"]
     office.check("0.9.0")
     office.check_invitation_limits()
+    office.check_block()
     # Carol stays out, but Anna owns the folder again. Dave's share of its parent never ended, so Anna is warned.
     assert office.list_readers(anna, PROJECT) == ["anna", "bob", "dave"]
     assert any("/Office" in line for line in anna.read_notifications("shared_again"))
@@ -497,6 +517,7 @@ def _check_nothing_lost(office):
     for subscriber in office.later_subscribers:
         subscriber.check()
     office.check_invitation_limits()
+    office.check_block()
     assert office.list_readers(office.bob, "Project") == ["anna", "bob"]
 
 

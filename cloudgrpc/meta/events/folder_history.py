@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from typing import TYPE_CHECKING
 
 from peewee import JOIN, fn
@@ -18,6 +18,7 @@ from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.prepared import fetch_records
+from cloudgrpc.meta.sharing import typed_addresses
 from cloudgrpc.meta.sharing.models import Share
 
 if TYPE_CHECKING:
@@ -45,6 +46,12 @@ class _FolderEventRow:
         details = json.loads(self.details)
         return str(details.get("entry_id") or details.get("file_id") or details.get("folder_id"))
 
+    @property
+    def former_email(self) -> str:
+        """The address that a member had when they made the change, or "" if they still have it."""
+        email = str(json.loads(self.details).get("by", ""))
+        return "" if email == self.email else email
+
 
 def list_events(principal: Principal, folder_id: str, before: int, limit: int) -> tuple[list[HistoryEvent], int | None]:
     """Return a page of the folder's history, like `history.list_events`. Raises: Missing.
@@ -58,6 +65,7 @@ def list_events(principal: Principal, folder_id: str, before: int, limit: int) -
     top_id = folder.entry_id if folder.path_entries else ""
     share = Share.get_by_id(folder.share_id) if folder.share_id else None
     event_rows, last = _search(folder.owner_id, top_id, before, limit)
+    event_rows = _hide_new_addresses(folder.owner_id, event_rows)
     # Events from before the share was created, or from while the folder was outside it. Their entries are shown under
     # their current paths, if at all.
     unshared = {
@@ -104,6 +112,17 @@ def _search(owner_id: str, top_id: str, before: int, limit: int) -> tuple[list[_
     )
     event_rows = fetch_records(_FolderEventRow, query.limit(limit + 1))
     return event_rows[:limit], event_rows[limit - 1].event_id if len(event_rows) > limit else last
+
+
+def _hide_new_addresses(owner_id: str, event_rows: list[_FolderEventRow]) -> list[_FolderEventRow]:
+    """Show a former member under the address that they had at the time, if they or the owner blocked the other."""
+    moved = {row.email for row in event_rows if row.email and row.former_email}
+    is_owner = Account.account_id == owner_id
+    hidden = {email for email in moved if typed_addresses.select_blocked_owners(email).where(is_owner).exists()}
+    return [
+        replace(row, email=row.former_email, full_name="") if row.email in hidden and row.former_email else row
+        for row in event_rows
+    ]
 
 
 def _read_current_paths(folder: AccessibleEntry, entry_ids: Sequence[str]) -> dict[str, str]:

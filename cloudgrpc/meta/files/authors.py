@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from peewee import SQL, ModelSelect, fn
+from peewee import SQL, Case, ModelSelect, fn
 
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
@@ -13,13 +13,15 @@ from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.jobs import continuations
 from cloudgrpc.meta.jobs.continuations import Step
 from cloudgrpc.meta.models import ROWS_PER_STEP, limit_condition
+from cloudgrpc.meta.sharing import typed_addresses
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
     from cloudgrpc.meta.files.tree import Principal
 
-# Placeholder for an author whose account was removed. Unlike "", it doesn't attribute the version to the owner.
+# Placeholder for an author whose account was removed, or whose new address is hidden from the owner. Unlike "", it
+# doesn't attribute the version to the owner.
 REMOVED_AUTHOR = "removed"
 
 
@@ -50,6 +52,10 @@ def update_email(account_id: str, old_email: str) -> None:
     email = Account.get_by_id(account_id).email
     Version.update(made_by=email).where(limit_condition(Version, is_outdated)).execute()
     update_versions(account_id, old_email, until_at=None)
+    # The trash shows the current address of the member who deleted an item. The SQL matches the partial index.
+    is_deleted_by_account = (Entry.deleted_by == account_id) & SQL("deleted_by <> ''")
+    is_hidden = Entry.account.in_(typed_addresses.select_blocked_owners(email))
+    Entry.update(deleted_by=REMOVED_AUTHOR).where(is_deleted_by_account, is_hidden).execute()
 
 
 def update_versions(account_id: str, old_email: str, until_at: int | None) -> None:
@@ -68,5 +74,8 @@ def update_versions(account_id: str, old_email: str, until_at: int | None) -> No
         # The versions in the removed account's own drive are about to be deleted.
         is_elsewhere = Entry.select(Entry.entry_id).where(Entry.entry_id == Version.entry, Entry.account != account_id)
         is_outdated &= fn.EXISTS(is_elsewhere)
-    if Version.update(made_by=author).where(limit_condition(Version, is_outdated)).execute() == ROWS_PER_STEP:
+    blocked_owners = typed_addresses.select_blocked_owners(author)
+    hidden = Entry.select(Entry.entry_id).where(Entry.entry_id == Version.entry, Entry.account.in_(blocked_owners))
+    made_by = Case(None, [(fn.EXISTS(hidden), REMOVED_AUTHOR)], author)
+    if Version.update(made_by=made_by).where(limit_condition(Version, is_outdated)).execute() == ROWS_PER_STEP:
         continuations.add(Step.UPDATE_AUTHOR, account_id, old_email, until_at or now())

@@ -113,10 +113,12 @@ def _list_kept(plan: FolderTransferPlan, *, is_recipient: bool) -> list[Previewe
     folder = proposal.folder
     former_owner = Grant(GrantKind.MEMBER, folder.owner_id, folder.entry_id, proposal.owner.email, can_write=True)
     shares = plan.kept_shares if is_recipient else [*plan.kept_shares, *plan.blocked_shares]
+    # Sorting by current addresses would let the owner work out a hidden one, by sharing with addresses around it.
+    shares = sorted(shares, key=lambda share: (typed_addresses.get_share_address(share), share.share_id))
     are_links_suspended = is_recipient and proposal.recipient.are_links_suspended
     return [
         PreviewedGrant(former_owner, folder.name, folder.name),
-        *(_describe_share(plan, share) for share in sorted(shares, key=lambda share: (share.email, share.share_id))),
+        *(_describe_share(plan, share) for share in shares),
         *(_describe_link(plan, link, are_links_suspended=are_links_suspended) for link in plan.kept_links),
     ]
 

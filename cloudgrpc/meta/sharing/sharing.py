@@ -280,7 +280,10 @@ def respond(principal: Principal, owner_email: str, verb: str) -> str | None:
         )
     if verb == "block":
         share_tombstones.remove(principal.email, owner_email)
-        contacts.set_consent(principal.email, owner_email, BLOCKED)
+        contacts.block(principal.email, owner_email)
+        if owner_id:
+            # If this were left to maintenance, the event could name an address that the recipient has changed to.
+            folder_offers.end_lapsed_for(owner_id, principal.email)
     elif verb == "accept":
         contacts.set_consent(principal.email, owner_email, ACCEPTED)
     has_unblocked = verb == "unblock" and contacts.unblock(principal.email, owner_email)

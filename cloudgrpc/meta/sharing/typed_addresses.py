@@ -2,14 +2,15 @@
 
 Shares and blocks follow an account to its new address. But the owner of a share that hasn't been accepted goes on
 seeing the address that they typed, and so does someone who blocked the account. That address also selects the share or
-block when they change or remove it.
+block when they change or remove it. After a block, a former member's changes don't show their new address either.
 """
 
 from __future__ import annotations
 
-from peewee import Case, ColumnBase, fn
+from peewee import Case, ColumnBase, ModelSelect, fn
 
-from cloudgrpc.core.sharing.consent import ACCEPTED
+from cloudgrpc.core.sharing.consent import ACCEPTED, BLOCKED
+from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.sharing.models import Contact, Share
 
 
@@ -32,3 +33,12 @@ def remember_for_shares(email: str) -> None:
     """Keep showing this address on the shares that it hasn't accepted. Call this before they move to a new one."""
     is_first_change = Share.typed_email.is_null()
     Share.update(typed_email=email).where(Share.email == email, Share.consent != ACCEPTED, is_first_change).execute()
+
+
+def select_blocked_owners(email: str) -> ModelSelect[Account]:
+    """Select the IDs of the accounts that this person has blocked or is blocked by, and has no accepted share from."""
+    blocked = Contact.select(Contact.other_email).where(Contact.email == email, Contact.consent == BLOCKED)
+    blockers = Contact.select(Contact.email).where(Contact.other_email == email, Contact.consent == BLOCKED)
+    still_sharing = Share.select(Share.account).where(Share.email == email, Share.consent == ACCEPTED)
+    has_block = Account.email.in_(blocked) | Account.email.in_(blockers)
+    return Account.select(Account.account_id).where(has_block, Account.account_id.not_in(still_sharing))

@@ -47,7 +47,8 @@ class TrashRestorer:
         At a terminal, ask before restoring to someone else's folder gives anyone access, unless `is_confirmed` is set.
         """
         self._kept = kept
-        self._should_ask = not is_confirmed and terminal.can_ask()
+        # A script that captures the output would hide who the question is about.
+        self._should_ask = not is_confirmed and terminal.can_ask() and terminal.can_hint()
         self._session = session
         self._places = places
 

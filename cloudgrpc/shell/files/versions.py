@@ -104,7 +104,7 @@ def _version_to_json(version: pb.VersionEntry) -> dict[str, object]:
     type        e.g. "image/png"
     checksum    the content's checksum, as "blake3:<hex>"
     made_at
-    made_by     the uploader's email address; null if the account no longer exists
+    made_by     the uploader's email address; null if it's hidden or the account no longer exists
     is_newest
     is_extra    whether it's being kept beyond the version limit while there's free storage
     """

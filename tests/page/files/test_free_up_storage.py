@@ -266,13 +266,14 @@ def test_mass_move_into_share_says_where_files_went_and_offers_no_restore(visit,
         tab.page.screenshot(path=tmp_path / f"{screen}.png")
 
 
-def test_mass_deletion_by_device_is_restored_with_one_click(visit, make_cluster):
+def test_mass_deletion_by_device_is_restored_after_asking_about_its_link(visit, make_cluster):
     cluster = make_cluster(nodes=1, web_port=free_port(), **UNHURRIED, **LOGGED)
     user = new_user(cluster)
     device, folder = DavClient(user), user.mkdir("Photos")
     for number in range(12):
         user.upload(f"{number}.txt", bytes(1000), folder=folder)
     upload_and_trash(user, "by hand.txt", 1)
+    user.link(folder)
     device("DELETE", "/Photos", 204)
     cluster.change("UPDATE job SET due_at = 0 WHERE kind = 'mass_change'")
     cluster.wait(lambda: f"{device.key_name}: 13 files and folders" in cluster.gateway.out.read_text(), what="the mail")
@@ -280,6 +281,11 @@ def test_mass_deletion_by_device_is_restored_with_one_click(visit, make_cluster)
     expect(tab.page.locator(".note")).to_contain_text("13 éléments")
     tab.assert_accessible()
     tab.press("Restore them")
+    tab.sees("Who will get access")
+    tab.press("Cancel")
+    assert user.names() == []
+    tab.press("Restore them")
+    tab.page.get_by_role("dialog").get_by_role("button", name=tab.say("Restore")).click()
     expect(tab.page.locator(".note")).to_have_count(0)
     expect(tab.page.get_by_role("row").filter(has_text="Photos")).to_contain_text("11,7\u00a0ko")
     assert (len(user.names(folder)), trash_paths(user)) == (12, ["/by hand.txt"])
