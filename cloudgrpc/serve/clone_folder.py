@@ -34,8 +34,8 @@ def choose_outside(default_folder: Path) -> Path | None:
         installation = deployment.detect_installation()._replace(flags=("--data-dir", str(folder)))
         raise ServeFailed(
             reason=tr(
-                "the server that you started here is in {folder}, but the link to it is gone; to start that server, "
-                "run `{command}`, or choose another folder with --data-dir",
+                "the server you started here is stored in {folder}, but the link to that folder is missing; run "
+                "`{command}` to start that server, or choose another folder with --data-dir",
                 folder=folder,
                 command=installation.format_command("serve"),
             )

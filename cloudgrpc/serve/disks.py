@@ -181,8 +181,8 @@ def describe_missing(disk: KnownDisk) -> str:
 
 def describe_successor(disk: KnownDisk) -> str:
     return tr(
-        "Warning: the disk at {folder} ({node}) belongs to this server, but the data folder expects a different one. "
-        "If you've put back an older data folder, run:  {command}",
+        "Warning: the disk at {folder} ({node}) belongs to this server, but the data folder expects a "
+        "different disk. If you've restored an older data folder, run:  {command}",
         folder=disk.folder,
         node=disk.node_id,
         command=format_command("serve", "--recover"),

@@ -61,7 +61,7 @@ def _describe(paths: Sequence[Path], flags: list[str]) -> str:
     if sys.platform == "win32" or deployment.is_container():
         return disks.describe_forbidden(paths[0])
     return tr(
-        "files in {folder} belong to another user; to take them over, run `{command}`",
+        "files in {folder} belong to another user; to take ownership, run `{command}`",
         folder=paths[0],
         command=shlex.join(["sudo", "chown", *flags, f"{os.geteuid()}:{os.getegid()}", *map(str, paths)]),
     )

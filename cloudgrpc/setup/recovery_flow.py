@@ -81,7 +81,7 @@ def run(missing: recovery.MissingNodes, update: DataFolderUpdate, *, is_confirme
     _record_status(result)
     if update.may_have_old_settings:
         path = update.settings_folder / SETTINGS_FILE
-        result.notes.append(tr("The settings may be old, because they weren't restored. Check {path}.", path=path))
+        result.notes.append(tr("The settings weren't restored, so they may be out of date. Check {path}.", path=path))
     return result
 
 
@@ -128,8 +128,8 @@ def _record_status(result: RecoveryResult) -> None:
     if _has_warning(admin_warnings.RecoveryCodeOutdatedWarning):
         result.notes.append(
             tr(
-                "A recovery sheet that you replaced could work again. To enter the current one, run: "
-                "{cloudgrpc:secrets confirm}"
+                "An old recovery sheet that you replaced may work again. To enter the code from your current sheet, "
+                "run: {cloudgrpc:secrets confirm}"
             )
         )
 
@@ -171,8 +171,9 @@ def _open(
     elif is_behind:
         _tell(
             tr(
-                "The disks have newer changes that this data folder can't read. Run this command in a terminal, and "
-                "enter the code from your recovery sheet. If you don't have it, run: {cloudgrpc:admin reconcile}"
+                "The disks have newer changes that can't be read with this data folder. Run the same command in a "
+                "terminal and enter the code from your recovery sheet. If you don't have the sheet, run: "
+                "{cloudgrpc:admin reconcile}"
             )
         )
     else:

@@ -169,7 +169,7 @@ class DataFolderUpdate:
             restored = merge_settings(kit, old_files, self.settings_folder / SETTINGS_FILE)
         except SettingsWrong as error:
             path, *_ = secrets_backup.unpack_settings(self.config, kit)
-            print(tr("The disks' settings can't be used here, so they were saved in {path}.", path=path))
+            print(tr("The settings stored on the disks can't be used here, so they were saved in {path}.", path=path))
             print(translate(error), flush=True)
             self.may_have_old_settings = True
             return
@@ -205,7 +205,7 @@ def merge_settings(kit: dict[str, bytes], old_files: dict[str, bytes], path: Pat
             restored.put(section, **{key: value})
     # A variable in .env overrides the file.
     if _select_kept_settings(restored.load()) != kept:
-        raise SettingsWrong(faults=tr("{path} sets a different database or key", path=path.with_name(ENV_FILE)))
+        raise SettingsWrong(faults=tr("{path} specifies a different database or key", path=path.with_name(ENV_FILE)))
     return restored
 
 

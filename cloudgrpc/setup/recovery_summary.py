@@ -52,8 +52,9 @@ class RecoveryResult:
         if self.lost_count:
             lines.append(
                 trn(
-                    "{n} file is damaged. Uploading it again repairs it. To see which, run: {cloudgrpc:admin check}",
-                    "{n} files are damaged. Uploading them again repairs them. To see which, run: "
+                    "{n} file is damaged. Upload it again to repair it. To see which file, run: "
+                    "{cloudgrpc:admin check}",
+                    "{n} files are damaged. Upload them again to repair them. To list them, run: "
                     "{cloudgrpc:admin check}",
                     self.lost_count,
                 )
@@ -66,14 +67,18 @@ class RecoveryResult:
         time = render.local_time(self.expires_at)
         if not self.left_count:
             return [
-                tr("Any remaining files will be deleted on {time}. Before then, run this command again.", time=time)
+                tr(
+                    "Any remaining files will be deleted on {time}. To recover them, run this command again before "
+                    "then.",
+                    time=time,
+                )
             ]
         return [
             trn(
-                "{n} more file is only on the disks, and will be deleted on {time}. Before then, run this command "
-                "again.",
-                "{n} more files are only on the disks, and will be deleted on {time}. Before then, run this command "
-                "again.",
+                "{n} more file is only on the disks, and will be deleted on {time}. To recover it, run this command "
+                "again before then.",
+                "{n} more files are only on the disks, and will be deleted on {time}. To recover them, run this "
+                "command again before then.",
                 self.left_count,
                 time=time,
             )

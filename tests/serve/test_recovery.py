@@ -190,9 +190,9 @@ def test_both_sides_keep_their_files_and_a_replaced_sheet_is_reported(tmp_path):
         server.start(until="is storing files")
         output = server.recover([(MENU, "3"), (MENU, "3"), ("Bring back", "y"), NO_SHEET])
         assert COMPLETE in output
-        assert output.count("could work again") == 1
+        assert output.count("may work again") == 1
         server.wait_for("(?s)is running at.*newer recovery code.*confirm")
-        assert "could work again" not in server.recover([(SHEET, home.code)], exit_code=Exit.NOT_NOW)
+        assert "may work again" not in server.recover([(SHEET, home.code)], exit_code=Exit.NOT_NOW)
         assert "recovery_code_outdated" not in server.admin("--status")["warning_codes"]
         home.check_files()
 
@@ -214,7 +214,7 @@ def test_older_snapshot_names_recover_and_a_lost_file_keeps_it_from_completing(t
         chunk.unlink()
         server.run("admin", "check", exit_code=Exit.LOST)
         output = server.recover([], exit_code=Exit.NOT_NOW)
-        assert "1 file is damaged. Uploading it again repairs it." in output
+        assert "1 file is damaged. Upload it again to repair it." in output
         assert "chunk" not in output
         assert COMPLETE not in output
         assert "working server" not in output
@@ -293,7 +293,7 @@ def put_back_image_without_the_sheet(home):
     kits = read_kits(server)
     server.start(until="can't store files")
     assert read_kits(server) == kits
-    assert "The settings may be old" in server.recover([("Continue from the disks?", "y"), NO_SHEET])
+    assert "they may be out of date" in server.recover([("Continue from the disks?", "y"), NO_SHEET])
     server.wait_for(RUNNING)
 
 

@@ -66,11 +66,11 @@ def _describe_refund(preview: pb.RefundPreview) -> list[str]:
         return []
     lines = [f"After the refund, {preview.email} will have {format_size(preview.quota_bytes)} of storage."]
     if preview.until:
-        lines.append(f"Their plan will end on {render.local_time(preview.until)}.")
+        lines.append(f"Their plan will expire on {render.local_time(preview.until)}.")
     elif preview.former_until:
-        lines.append("Their plan will end immediately.")
+        lines.append("Their plan will expire immediately.")
     if preview.former_until not in {"", preview.until}:
-        lines.append(f"Without the refund, it would end on {render.local_time(preview.former_until)}.")
+        lines.append(f"Without the refund, it would expire on {render.local_time(preview.former_until)}.")
     return lines
 
 

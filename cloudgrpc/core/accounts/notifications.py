@@ -264,11 +264,11 @@ class RestoredByEditor(MemberChangeNotification):
     code = "restored_by_editor"
     words = "{member}: [{count} items in ]{path}"
     page = "/shared?by=me"
-    subject = "An editor restored something that more people can now open"
+    subject = "An editor restored an item, and more people can now open it"
     closing = (
-        "A deleted item or a previous version is back. Either it has a link that works again, or it was removed before "
-        "some of the people or links had access. If they shouldn't see it, move it out of the shared folder and check "
-        "its links."
+        "A deleted item or previous version was restored. Either a link to it works again, or it can now be "
+        "opened by people or through links added since it was removed. To keep it private from those "
+        "people, move it out of the shared folder and check its links."
     )
 
 
@@ -634,7 +634,7 @@ class GiftReceipt(Notification):
 
 class GiftRefunded(Notification):
     code = "gift_refunded"
-    words = "{tier_name}, {bytes:size}[. Your plan now lasts until {until_at:minute}.]"
+    words = "{tier_name}, {bytes:size}[. Your plan is now valid until {until_at:minute}.]"
     page = "/storage"
     subject = "Your gifted storage was removed"
     closing = "The person who bought the gift received a refund. None of your files were deleted."
@@ -646,7 +646,7 @@ class GiftRefunded(Notification):
 class PurchaseRefunded(Notification):
     code = "refunded"
     words = (
-        "{tier_name}, {bytes:size}. You now have {quota_bytes:size} of storage.[ Your plan lasts until "
+        "{tier_name}, {bytes:size}. You now have {quota_bytes:size} of storage.[ Your plan is valid until "
         "{until_at:minute}.]"
     )
     page = "/storage"

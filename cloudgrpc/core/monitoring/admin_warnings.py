@@ -112,8 +112,8 @@ class DataLostWarning(AdminWarning):
     counted_by = "count"
     gravity = "critical"
     hint = (
-        "Uploading the affected files again repairs them. To list them, run: {cloudgrpc:admin check}   If you still "
-        "have a removed node's disk, run: {cloudgrpc:admin node readmit ID}"
+        "Upload the affected files again to repair them. To list them, run: {cloudgrpc:admin check}   If "
+        "you still have a removed node's disk, run: {cloudgrpc:admin node readmit ID}"
     )
     count: int
 
@@ -912,7 +912,9 @@ class SalesRejected(RecurringWarning):
 class CountdownsCancelled(AdminWarning):
     code = "countdowns_cancelled"
     words = "Customers can't pay, so files over quota won't be deleted."
-    hint = "Set up a plan, and a payment number or Campay. Deletion countdowns will then start from the beginning."
+    hint = (
+        "Set up a plan and either a payment number or Campay. Deletion countdowns will then restart from the beginning."
+    )
 
 
 class MoneyMissing(RecurringWarning):

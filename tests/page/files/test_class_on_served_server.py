@@ -21,7 +21,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.linux]
 
 LEA, PAUL, ZOE = "lea@example.org", "paul@example.org", "zoe@example.org"
 TOM = "tom@no-mail.invalid"
-UNAVAILABLE = "This shared item is unavailable for now. Try again later."
+UNAVAILABLE = "This shared item is temporarily unavailable. Try again later."
 
 
 class School:
@@ -88,7 +88,7 @@ def share_with_class(school, teacher):
     teacher.page.reload()
     teacher.menu("Maths", "Share")
     create_link(teacher, "Invitation link")
-    teacher.sees("Anyone with it and an account can join")
+    teacher.sees("Anyone with the link and an account can join")
     school.review(teacher, "invitation-link")
     teacher.press("Back")
     enter_people(teacher, f"{LEA}, {PAUL}, {ZOE}")
@@ -173,9 +173,9 @@ def test_class_from_first_invitation_to_teacher_leaving(school):
         pupil.sees(UNAVAILABLE)
     school.review(pupil, "unavailable")
     pupil.page.goto("/shared")
-    expect(pupil.page.locator("main .entry").filter(has_text="Maths")).to_contain_text("Unavailable for now")
+    expect(pupil.page.locator("main .entry").filter(has_text="Maths")).to_contain_text("Temporarily unavailable")
     pupil.page.goto("/offline")
-    pupil.sees("Unavailable for now. Your copy is being kept.")
+    pupil.sees("Temporarily unavailable. Your copy is still saved.")
     school.review(pupil, "offline")
 
     admin.press("Transfer ownership")

@@ -28,4 +28,4 @@ def test_editor_is_asked_before_restoring_into_public_folder_and_owner_is_told(v
     tab.page.get_by_role("dialog").get_by_role("button", name="Restore").click()
     tab.sees("Restored to “{folder}”.", folder="Office")
     owner = visit(user, "/notices")
-    owner.sees("An editor restored something that more people can now open")
+    owner.sees("An editor restored an item, and more people can now open it")

@@ -38,7 +38,7 @@ def test_console_edits_free_storage_and_previews_refund_and_removal(make_cluster
     tab.sees("Renew your storage")
 
     seller = console(shop, "/people", "phone", "fr")
-    seller.sees("less than paid for")
+    seller.sees("less than they paid for")
     seller.press("Quota")
     seller.sees("Paid storage: {paid}. Free storage: {free}.", paid="100 Mo", free="10 Mo")
     seller.answer("Change quota", {"Free storage": "20 Mo"})

@@ -47,7 +47,7 @@ def test_commands_show_paid_storage_before_they_take_it_away(shop):
     assert len(admin_json(shop, "--payments", "--paid", "--since", "1d")["payments"]) == 2
     refund = admin(shop, "payment", "refund", first, "--reason", "twice", "--yes")
     assert "will have 110.0 MB of storage" in refund
-    assert "Without the refund, it would end on" in refund
+    assert "Without the refund, it would expire on" in refund
     assert "Month: 100.0 MB until" in admin(shop, "user", "remove", ann.email, "--yes")
 
 

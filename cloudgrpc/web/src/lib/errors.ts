@@ -13,7 +13,7 @@ export function isGatewayError(error: unknown): error is ApiError {
 /** Return the message that a customer sees for any error. */
 export function errorText(error: unknown): string {
   if (!isGatewayError(error)) return t("The server didn't respond. Your files are safe.");
-  if (isUnavailable(error)) return t("This shared item is unavailable for now. Try again later.");
+  if (isUnavailable(error)) return t("This shared item is temporarily unavailable. Try again later.");
   return translateCoded("fault", codedFact(error.facts, "reason"), "customer") || describeError(error, "customer");
 }
 

@@ -44,7 +44,7 @@ function ItemRow({ item }: { item: OfflineItem }): JSX.Element {
   const { percent, updateBytes, error } = statuses.value[id] ?? {};
   const hasFailed = !!error && isOnline.value && !isUnavailable;
   const summary = isUnavailable
-    ? t("Unavailable for now. Your copy is being kept.")
+    ? t("Temporarily unavailable. Your copy is still saved.")
     : copy && isComplete(item)
     ? `${size(sumBytes(listParts(copy)))} · ${shortDateTime(new Date(copy.checkedAt))}`
     : t("Not fully downloaded");

@@ -55,7 +55,7 @@ export function DependentFolders({ user, of }: { user: UserInfo; of: Dependencie
           <p class="hint">
             {t(
               user.disabledAt
-                ? "Members can't open these folders while the account is disabled. With the gateway's own key, you can offer each one to one of its members."
+                ? "Members can't open these folders while the account is disabled. With the gateway's own key, you can offer ownership of each folder to one of its members."
                 : "The owner can transfer these folders in the Share dialog. If they've left, disable the account, then offer the folders here.",
             )}
           </p>
@@ -86,7 +86,7 @@ export function DependentFolders({ user, of }: { user: UserInfo; of: Dependencie
       {dependentItems.length > 0 && (
         <p class="hint">
           {t(
-            "Only folders with members can be offered. To save other files, export them on the server before you delete the account.",
+            "You can only transfer folders that have members. To keep other files, export them on the server before you delete the account.",
           )}
         </p>
       )}

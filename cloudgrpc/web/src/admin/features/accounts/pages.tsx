@@ -37,7 +37,9 @@ const MAX_RECENT_FILES = 10;
 function userStatus(user: UserInfo): [string, string] {
   if (user.disabledAt) return [t("disabled"), "bad"];
   if (user.closesAt) return [t("closed"), ""];
-  return num(user.storageAllocated) < num(user.paidBytes) ? [t("less than paid for"), "warn"] : [t("active"), "ok"];
+  return num(user.storageAllocated) < num(user.paidBytes)
+    ? [t("less than they paid for"), "warn"]
+    : [t("active"), "ok"];
 }
 
 export function PeoplePage(): JSX.Element {

@@ -7,8 +7,9 @@ export function describeRefund({ email, quotaBytes, until, formerUntil }: Refund
   return [
     t("After the refund, {email} will have {size} of storage.", { email, size: size(quotaBytes) }),
     until
-      ? t("Their plan will end on {day}.", { day: day(until) })
-      : formerUntil && t("Their plan will end immediately."),
-    formerUntil && formerUntil !== until && t("Without the refund, it would end on {day}.", { day: day(formerUntil) }),
+      ? t("Their plan will expire on {day}.", { day: day(until) })
+      : formerUntil && t("Their plan will expire immediately."),
+    formerUntil && formerUntil !== until &&
+    t("Without the refund, it would expire on {day}.", { day: day(formerUntil) }),
   ].filter(Boolean).join(" ");
 }

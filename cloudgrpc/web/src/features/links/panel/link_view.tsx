@@ -160,7 +160,9 @@ function describeReach(link: LinkInfo, audience?: Audience): string {
   if (!isWorking(link)) return t("This link doesn't work at the moment");
   if (isInvitation(link)) {
     return t(
-      describeSignUpRule("link") ? "Anyone with it and an account can join" : "Anyone with it can sign in and join",
+      describeSignUpRule("link")
+        ? "Anyone with the link and an account can join"
+        : "Anyone with it can sign in and join",
     );
   }
   return isRequest(link) ? describeUploadReaders(audience) : describeLinkAccess(link);

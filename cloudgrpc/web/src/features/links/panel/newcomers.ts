@@ -14,7 +14,7 @@ export function describeSignUpRule(route: "address" | "link"): string {
   if (rule === "open") return "";
   if (rule === "closed") return t("This site isn't accepting new accounts.");
   const need = rule === "domain"
-    ? t("New users need your organisation's email address, or an invitation from the admin.")
+    ? t("New users need an email address from your organisation or an invitation from the admin.")
     : t("New users need an invitation from the admin.");
   const next = route === "address"
     ? t("Ask the admin to invite the people you've added.")

@@ -14,7 +14,7 @@ function describe(server: object): string {
 browserTest("Share panel says what new users need on each kind of server", () => {
   equal(describe({ site: { join: "open" } }), "");
   match(describe({ site: { join: "invitation" } }), /need an invitation/);
-  match(describe({ site: { join: "domain" } }), /organisation's email address/);
+  match(describe({ site: { join: "domain" } }), /email address from your organisation/);
   match(describe({ site: { join: "closed" } }), /new accounts/);
   match(describe({ site: { join: "open" }, hasNoCodes: true }), /sign-in link/);
   equal(describe({ site: { join: "open" }, hasNoCodes: true, oidc: { name: "School", url: "/" } }), "");

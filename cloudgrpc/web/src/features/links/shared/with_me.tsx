@@ -105,7 +105,7 @@ function AcceptedRow({ item, isStale }: { item: SharedFileEntry; isStale: boolea
   const { fileId = "", filename: name = "", isFolder, until, shareName } = item;
   const owner = getName({ email: item.sharedByEmail, fullName: item.sharedByName });
   if (item.isUnavailable) {
-    const status = joinDetails(t("Unavailable for now"), owner);
+    const status = joinDetails(t("Temporarily unavailable"), owner);
     return <ItemRow item={{ name, isFolder }} href="" status={status} getMenu={() => [getLeavingActions(item)]} />;
   }
   const status = (
