@@ -94,6 +94,13 @@ def test_file_is_missing_if_its_duplicates_are_lost_trashed_replaced_or_in_anoth
     assert list_missing(database, timeline) == ["photo"]
 
 
+def test_file_is_missing_while_its_duplicate_is_only_on_an_offline_node(database, alice):
+    timeline = strand_photo(database, alice)
+    store(database, alice, "twin")
+    database.set_offline("pool")
+    assert list_missing(database, timeline) == ["photo"]
+
+
 def test_file_deleted_after_timelines_split_is_not_missing(database, alice):
     timeline = strand_photo(database, alice)
     with open_state(timeline) as shared:

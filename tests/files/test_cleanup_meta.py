@@ -314,6 +314,13 @@ def test_duplicate_is_needed_by_members_if_starred_or_kept_file_is_outside_share
     assert [item.file.name for item in group if item.is_needed_by_members] == ["c", "d"]
 
 
+def test_files_on_offline_node_are_not_offered_as_duplicates(database, alice, put):
+    for name in "ab":
+        put(name, "same")
+    database.set_offline("pool")
+    assert not duplicate_paths(database, alice)
+
+
 def test_damaged_file_is_not_offered_as_duplicate(database, alice, put):
     damaged_id, *_ = (put(name, "same") for name in "abc")
     database.mark_copy_bad(*database.chunks_of(damaged_id), "pool")

@@ -92,7 +92,8 @@ class TimelineSnapshot(ExportSnapshot):
         "version": f"{COLUMNS['version']}, mime_type, made_by, is_foreign, is_hidden_on_arrival",
         "extent": COLUMNS["extent"],
         "chunk": COLUMNS["chunk"],
-        "copy": "chunk_id, state",
+        "copy": "chunk_id, node_id, state",
+        "node": "node_id, is_online",
         "taken_down": "account_id, size_bytes, digest",
         "revocation": "subject, kind, recorded_at",
         "event": "kind, details, account_id",
@@ -147,8 +148,10 @@ class TimelineSnapshot(ExportSnapshot):
         query = "SELECT disabled_reason FROM account WHERE account_id = ? AND disabled_at IS NOT NULL"
         return next((reason for (reason,) in self._db.execute(query, [account_id])), None)
 
-    def is_lost(self, version_id: str) -> bool:
-        good_copy = "SELECT 1 FROM copy WHERE copy.chunk_id = extent.chunk_id AND state = 'good'"
+    def is_unreachable(self, version_id: str) -> bool:
+        """Return whether a chunk has no good copy on an online node. An offline node may be dead."""
+        online_copies = "copy JOIN node ON node.node_id = copy.node_id AND is_online"
+        good_copy = f"SELECT 1 FROM {online_copies} WHERE copy.chunk_id = extent.chunk_id AND state = 'good'"
         return self._exists(f"extent WHERE version_id = ? AND position >= 0 AND NOT EXISTS ({good_copy})", version_id)
 
     def list_blocked_digests(self, file: TimelineFile) -> list[str]:
@@ -190,8 +193,8 @@ def iter_missing(
     """Yield the files that `target` lacks, and that were saved or restored on `source` after the two split.
 
     `shared` is the last state of both timelines that is still on the nodes. If they split later than that, `split_at`
-    says when. Erased accounts, blocked files and files whose verified content is live in the same drive are left out.
-    If an owner signed up on both timelines, their files have the ID of their account on `target`.
+    says when. Erased accounts, blocked files and files whose verified content can be read in the same drive are left
+    out. If an owner signed up on both timelines, their files have the ID of their account on `target`.
     """
     is_new = partial(_is_new, target=target, shared=shared, split_at=split_at)
     target_owners = {owner.account_id: owner for owner in target.owners()}
@@ -212,7 +215,7 @@ def iter_missing(
         live_digests = {
             file.get_verified_digest(keyring)
             for file in (target.iter_files(target_owner) if target_owner else ())
-            if file.entry.size_bytes in sizes and not target.is_lost(file.entry.version_id)
+            if file.entry.size_bytes in sizes and not target.is_unreachable(file.entry.version_id)
         }
         live_digests.discard("")
         recipient = owner._replace(account_id=(target_owner or owner).account_id)

@@ -226,8 +226,8 @@ def _group_candidates_by_size(principal: Principal, is_compared: Any) -> dict[in
     """Return the live files whose newest version matches a condition, grouped by size. Skip symbolic links."""
     columns = Entry.entry_id, Version.size_bytes, Version.digest, Version.wrapped_key, Version.claimed_by
     query = largest_files.live_files_query(principal, *columns).where(is_compared, Version.link_target == "")
-    # A damaged file must never be offered as the one to keep.
-    query = query.where(~damage.is_lost())
+    # A file that can't be read must never be offered as the one to keep.
+    query = query.where(~damage.is_unreachable())
     candidates = defaultdict(list)
     for candidate in prepared.fetch_records(_Candidate, query):
         candidates[candidate.size_bytes].append(candidate)
