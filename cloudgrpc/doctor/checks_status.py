@@ -35,7 +35,7 @@ def assess_warnings(
             disk_path = Path(cause.folder) if isinstance(cause, admin_warnings.NodeDiskFailed) else None
             yield make_problem(check, *describe_warning(warning), disk_path=disk_path)
         else:
-            yield make_note(check, *describe_warning(warning))
+            yield make_note(check, *describe_warning(warning), warning_code=kind.code if kind else "")
 
 
 def are_uploads_rejected(warnings: Sequence[pb.Concern]) -> bool:

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.monitoring import placeholders
+from cloudgrpc.core.monitoring.admin_warnings import MasterKeyNotBackedUp
 from cloudgrpc.core.units import format_day
 from cloudgrpc.deployment import format_command
 from cloudgrpc.doctor.findings import DoctorFinding, from_error, make_note, make_ok, make_problem
@@ -80,7 +81,8 @@ def check_secrets(config: Config) -> Iterator[DoctorFinding]:
     }
     if is_generated(config, MASTER) and master - saved:
         message = tr("the only copy of the master key is on this machine; if it's lost, no files can be read")
-        yield make_note(SECRETS, message, tr("Get a recovery code: {command}", command=format_command("secrets code")))
+        advice = tr("Get a recovery code: {command}", command=format_command("secrets code"))
+        yield make_note(SECRETS, message, advice, warning_code=MasterKeyNotBackedUp.code)
 
 
 def _check_placeholders(config: Config) -> Iterator[DoctorFinding]:

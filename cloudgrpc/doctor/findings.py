@@ -80,14 +80,16 @@ class DoctorFinding:
     to_do: str = ""
     # A path on the missing or failed disk that caused this problem. Several checks can report the same disk.
     disk_path: Path | None = None
+    # The code of the gateway's warning about the same thing.
+    warning_code: str = ""
 
 
 def make_ok(check: str, words: str) -> DoctorFinding:
     return DoctorFinding(check, CheckStatus.OK, words)
 
 
-def make_note(check: str, words: str, to_do: str = "") -> DoctorFinding:
-    return DoctorFinding(check, CheckStatus.NOTE, words, to_do)
+def make_note(check: str, words: str, to_do: str = "", *, warning_code: str = "") -> DoctorFinding:
+    return DoctorFinding(check, CheckStatus.NOTE, words, to_do, warning_code=warning_code)
 
 
 def make_problem(check: str, words: str, to_do: str, *, disk_path: Path | None = None) -> DoctorFinding:
@@ -108,10 +110,13 @@ def count_problems(findings: Sequence[DoctorFinding]) -> int:
 def drop_repeats(findings: Sequence[DoctorFinding], earlier: Sequence[DoctorFinding]) -> list[DoctorFinding]:
     """Leave out the notes that repeat an earlier finding. The gateway also warns about things that doctor checks."""
     shown = {finding.words.rstrip(".:") for finding in earlier}
+    # The gateway may have several warnings with one code, but they arrive together.
+    shown_codes = {finding.warning_code for finding in earlier if finding.warning_code}
     return [
         finding
         for finding in findings
-        if finding.status is not CheckStatus.NOTE or finding.words.rstrip(".:") not in shown
+        if finding.status is not CheckStatus.NOTE
+        or not (finding.words.rstrip(".:") in shown or finding.warning_code in shown_codes)
     ]
 
 

@@ -63,3 +63,10 @@ def test_doctor_only_drops_repeated_notes():
     earlier = [findings.make_note("secrets", "The key is a placeholder.")]
     repeated = [make("status", "The key is a placeholder", "") for make in (findings.make_note, findings.make_problem)]
     assert findings.drop_repeats(repeated, earlier) == repeated[1:]
+
+
+def test_doctor_mentions_unsaved_master_key_once():
+    earlier = [findings.make_note("secrets", "The key has one copy.", warning_code="key_unsaved")]
+    warnings = [pb.Concern(kind=code, title=code) for code in ("key_unsaved", "new")]
+    notes = list(checks_status.assess_warnings(warnings, [], accepts_fewer=False))
+    assert [note.words for note in findings.drop_repeats(notes, earlier)] == ["new"]
