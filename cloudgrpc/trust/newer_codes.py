@@ -34,6 +34,8 @@ class CodeReport(msgspec.Struct, frozen=True):
     kit_id: bytes
     # Whether it was read from one of this machine's disks. Otherwise it's only the node's word.
     is_local: bool
+    # Only known if `is_local`.
+    sealed_at_us: int = 0
 
 
 class NewerCodes:
@@ -71,7 +73,9 @@ class NewerCodes:
 
     def read_disk(self, node_id: str) -> CodeReport | None:
         label = sealed_recovery_kit.parse_label(self._read_kit(node_id))
-        return CodeReport(node_id, label.code_made_at, label.kit_id, is_local=True) if label else None
+        if label is None:
+            return None
+        return CodeReport(node_id, label.code_made_at, label.kit_id, is_local=True, sealed_at_us=label.sealed_at_us)
 
     def adopt(self, report: CodeReport, code: str, config_file: Path | None) -> list[str] | None:
         """Switch to `code` if it's the reported one, or return None. Return the master keys that its kit added."""

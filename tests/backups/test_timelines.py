@@ -33,6 +33,7 @@ from support.clusters.settings import IDLE
 from support.processes.program import ROOT
 from support.releases.earlier_releases import check_out
 from support.releases.executable import RELEASE_0_6_0
+from support.servers.remote_nodes import read_node_kit, run_secrets, set_up_recovery_code
 
 pytestmark = pytest.mark.slow
 
@@ -224,6 +225,30 @@ def test_restart_one_segment_behind_continues_without_admin(launch_cluster):
     assert warning_codes(cluster) & {BEHIND_WARNING, ABANDONED_WARNING} == {ABANDONED_WARNING}
     assert recover_and_list(cluster) == ["later", "old"]
     assert not wait_for_offered_state(cluster)
+
+
+@pytest.mark.parametrize("is_kit_newer", [True, False])
+def test_restart_one_segment_behind_is_read_only_if_disks_have_newer_kit(launch_cluster, tmp_path, is_kit_newer):
+    cluster, alice, take_snapshot = launch_cluster()
+    code = set_up_recovery_code(cluster)
+    secrets = cluster.data / "secrets"
+    upload_and_log(alice, "after the code")
+    snapshot = take_snapshot()
+    shutil.copytree(secrets, tmp_path / "secrets")
+    if is_kit_newer:
+        run_secrets(cluster.data, "add", "master")
+        keys = (secrets / "master.key").read_bytes()
+        cluster.wait(lambda: read_node_kit(cluster, "node1", code)["secrets/master.key"] == keys)
+    upload_and_log(alice, "lost")
+    cluster.kill_gateway()
+    shutil.copytree(tmp_path / "secrets", secrets, dirs_exist_ok=True)
+    if not is_kit_newer:
+        # The kit differs here too, but only because of a change while the server was stopped.
+        run_secrets(cluster.data, "add", "master")
+    boot_from(cluster, snapshot)
+    cluster.wait(lambda: warning_codes(cluster) & {BEHIND_WARNING, ABANDONED_WARNING}, what="another timeline")
+    expected = BEHIND_WARNING if is_kit_newer else ABANDONED_WARNING
+    assert warning_codes(cluster) & {BEHIND_WARNING, ABANDONED_WARNING} == {expected}
 
 
 def test_snapshot_from_before_key_rotation_is_read_only_despite_unreadable_log(launch_cluster, tmp_path):

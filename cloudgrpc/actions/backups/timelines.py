@@ -13,7 +13,7 @@ import contextvars
 import logging
 import math
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.backups.backup_reader import DAMAGED_REASON, MISSING_KEY_REASON
@@ -33,6 +33,8 @@ from cloudgrpc.meta.db import now
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable
+
     from cloudgrpc.actions.backups.backup_reader import BackupTimeline, RestorePointListing
     from cloudgrpc.actions.backups.backup_store import BackupStore
     from cloudgrpc.actions.backups.restore_mode import RestoreMode
@@ -85,7 +87,9 @@ class Timelines:
         settings: Upkeep,
         *,
         keys: Keys,
+        has_later_kit: Callable[[int], Awaitable[bool]] | None = None,
     ) -> None:
+        self._has_later_kit = has_later_kit
         # Set when a timeline was found, so that `run_once` replays it immediately.
         self.replay_requested = asyncio.Event()
         # The nodes whose log has been compared with the database since startup.
@@ -200,6 +204,8 @@ class Timelines:
             name = max(listing.unreadable)
             writer = DAMAGED_WRITER if listing.is_damaged(name) else UNKNOWN_WRITER
             divergences += await self._db.read(_describe_unreadable_file, name, writer)
+        if any(divergence.is_brief for divergence in divergences) and await self._has_older_settings():
+            divergences = [replace(divergence, is_brief=False) for divergence in divergences]
         for divergence in divergences:
             if await self._db.run(rollback.record, divergence, self._grace_us, self._retention_us):
                 log.warning(
@@ -208,6 +214,11 @@ class Timelines:
             self._mode.invalidate()
             self._replay_at_s = 0.0
             self.replay_requested.set()
+
+    async def _has_older_settings(self) -> bool:
+        """Return whether the settings or keys were rolled back too, so that continuing would overwrite newer ones."""
+        position_at = (await self._db.read(change_log.get_state)).position_at
+        return self._has_later_kit is not None and await self._has_later_kit(position_at)
 
     async def replay(self, listing: RestorePointListing) -> dict[str, BackupUnreadable]:
         """Replay the payments and revocations from the recorded timelines. Return the failures by position."""

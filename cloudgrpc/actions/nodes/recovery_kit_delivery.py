@@ -99,6 +99,15 @@ class RecoveryKitDelivery:
             self._logged = str(error)
             return b""
 
+    async def has_later_kit(self, after_at: int) -> bool:
+        """Return whether one of this machine's disks has a different kit, which was sealed after this time."""
+        with suppress(CloudError):
+            kit = await self._current.get()
+            node_ids = await asyncio.to_thread(self._newer_codes.list_local_node_ids)
+            reports = filter(None, await asyncio.gather(*map(self._read_disk, node_ids)))
+            return any(kit and report.kit_id != kit.kit_id and report.sealed_at_us > after_at for report in reports)
+        return False
+
     async def _get_update(self, node_id: str, kit_id: bytes, code_made_at: int) -> bytes:
         kit = await self._current.get()
         if kit is None:

@@ -86,7 +86,9 @@ class DatabaseComponents:
         store = BackupStore(nodes, keys, cluster.is_local, config.data_folder)
         is_testing_upgrade = (config.data_folder / UPGRADE_TEST_MARKER).exists()
         # Detects an outdated database by comparing it with the change log on the nodes.
-        self.timelines = Timelines(database, store, nodes, shared.restore_mode, config.upkeep, keys=keys)
+        self.timelines = Timelines(
+            database, store, nodes, shared.restore_mode, config.upkeep, keys=keys, has_later_kit=self._has_later_kit
+        )
         check_timelines = MaintenanceTask(
             self.timelines.run_once, lease=None, is_pausable=False, wanted=self.timelines.replay_requested
         )
@@ -152,6 +154,9 @@ class DatabaseComponents:
             partial(database.read, sealing.find_needed_keys),
         )
         registry.add(warnings=self.recovery_kits.get_warnings)
+
+    async def _has_later_kit(self, after_at: int) -> bool:
+        return await self.recovery_kits.has_later_kit(after_at)
 
     async def is_paused(self) -> bool:
         """Wait until the database is known to be current, then return whether maintenance is paused.
