@@ -191,11 +191,21 @@ def recover_in_place(server, curl):
     assert "nothing to recover" in run_setup(server, "--recover", [])
 
     server.sh(f"{stop}; mkdir snapshot; cp -a {data}/metadata.sqlite3* snapshot; {start}")
+    server.sh(f"cp -a {data}/../config.toml old.toml")
+    read_kit = f"cat {DISKS[0]}/*/recovery.sealed | sha256sum"
+    old_kit = server.sh(read_kit)
+    server.sh("cloudgrpc setup --yes --set drive.trash_days=45")
+    wait(server, lambda: server.sh(read_kit) != old_kit)
     for name in ("new", "newer"):
         server.sh(f"echo {name} > {name}; {curl} -T {name} http://{server.host.address}/dav/{name}")
         server.sh("cloudgrpc admin backups --now")
-    server.sh(f"{stop}; rm {data}/metadata.sqlite3*; cp -a snapshot/* {data}; {start}")
-    assert "signin#" in run_setup(server, "--recover", [(r"Continue from the disks\?", "y")])
+    server.sh(f"{stop}; rm {data}/metadata.sqlite3*; cp -a snapshot/* {data}")
+    server.sh(f"cp -a old.toml {data}/../config.toml; {start}")
+    output = run_setup(server, "--recover", [(r"Continue from the disks\?", "y"), ("Enter the code", code)])
+    assert "signin#" in output
+    assert "The recovery is complete" in output
+    assert "trash_days = 45" in server.sh(f"cat {data}/../config.toml")
+    assert not server.sh(f"find {data}/../config.toml {data}/replaced-settings-* -user root")
 
     server.sh(f"{stop}; cd {data}; truncate -s 0 secrets/master.key ../config.toml")
     server.sh(f"dd if=/dev/zero of={data}/metadata.sqlite3 bs=4096 count=4 conv=notrunc")
