@@ -283,6 +283,29 @@ def put_back_image_from_before_new_settings_key_and_disks(home):
     assert server.admin("--status")["nodes"] == {"total": 2, "online": 2}
 
 
+def restart_without_disk(server, unplugged):
+    """Restart the server with every disk plugged in, except this one."""
+    server.stop()
+    for disk in server.disks:
+        for store in list(disk.glob("*node_storage_*")):
+            store.rename(disk / (("unplugged_" if disk == unplugged else "") + store.name.removeprefix("unplugged_")))
+    server.start(until="is storing files")
+    online_count = len([disk for disk in server.disks if disk != unplugged])
+    wait_until(lambda: server.admin("--status")["nodes"]["online"] == online_count, "the nodes", PATIENCE_S)
+
+
+def upload_file_again_after_its_only_disk_dies(home):
+    server = home.server
+    restart_without_disk(server, server.disks[1])
+    home.upload("twin")
+    restart_without_disk(server, server.disks[0])
+    assert "Some files can't be read" in server.run("doctor", exit_code=Exit.FAILED).stdout
+    home.upload("twin")
+    home.check_files()
+    restart_without_disk(server, None)
+    server.wait_for(RUNNING)
+
+
 def put_back_image_without_the_sheet(home):
     server = home.server
     image = home.copy_data_folder("second image")
@@ -295,6 +318,9 @@ def put_back_image_without_the_sheet(home):
     assert read_kits(server) == kits
     assert "they may be out of date" in server.recover([("Continue from the disks?", "y"), NO_SHEET])
     server.wait_for(RUNNING)
+    assert "trash_days was lowered" in server.run("doctor", exit_code=Exit.FAILED).stdout
+    server.stop()
+    server.start("--set=drive.trash_days=50")
 
 
 def continue_without_unreadable_changes(home):
@@ -345,12 +371,15 @@ def test_recover_brings_back_the_settings_keys_and_disks(tmp_path):
         for disaster in (
             lose_settings_and_state,
             put_back_image_from_before_new_settings_key_and_disks,
+            upload_file_again_after_its_only_disk_dies,
             put_back_image_without_the_sheet,
             damage_database_and_newest_backup,
-            continue_without_unreadable_changes,
         ):
             disaster(home)
             home.check_files()
+            server.run("doctor")
+        continue_without_unreadable_changes(home)
+        home.check_files()
         assert "Zone-safe" not in server.run("admin", "--status", exit_code=None).stdout
         server.stop()
         assert "Traceback" not in server.whole_log
