@@ -53,6 +53,7 @@ FIRST_TEST_DELAY_S = 600.0
 # How long after startup a backup waits for all the nodes, and for at least one.
 ALL_NODES_TIMEOUT_S = 10.0
 ANY_NODE_TIMEOUT_S = 60.0
+NODES_RETRY_S = 0.5
 
 # Every new full backup is tested. After that, it's retested after this many backup intervals (`backup_s`) if anything
 # has changed, or after `retention.RETENTION_INTERVALS` if not.
@@ -213,18 +214,22 @@ class NodeBackups:
         view = await self._nodes.view()
         return any(view[node_id].is_online for node_id in series.node_ids & view.keys())
 
-    async def _are_nodes_starting(self) -> bool:
-        """Return whether to wait for nodes that start with the gateway. The database may still list them as online."""
-        uptime_s = clock.monotonic() - self._started_s
-        if uptime_s >= ANY_NODE_TIMEOUT_S:
-            return False
-        nodes = (await self._nodes.view()).values()
-        responses = await asyncio.gather(*(self._timelines.probe(node) for node in nodes if node.is_online))
-        return sum(responses) < (len(nodes) if uptime_s < ALL_NODES_TIMEOUT_S else 1)
+    async def _wait_for_starting_nodes(self) -> bool:
+        """Wait for nodes that start with the gateway, and return whether to make the backup in this run.
+
+        The database still lists them as online. Skipping a run for a dead disk would leave changes without a log.
+        """
+        while (uptime_s := clock.monotonic() - self._started_s) < ANY_NODE_TIMEOUT_S:
+            nodes = (await self._nodes.view()).values()
+            responses = await asyncio.gather(*(self._timelines.probe(node) for node in nodes if node.is_online))
+            if all(responses) or not any(responses) or uptime_s >= ALL_NODES_TIMEOUT_S:
+                return any(responses)
+            await asyncio.sleep(NODES_RETRY_S)
+        return True
 
     async def _create_due_backup(self, series: BackupSeries) -> None:
         """Create the backup that's due, as soon as a node accepts data. Back off after a failure."""
-        if await self._are_nodes_starting():
+        if not await self._wait_for_starting_nodes():
             return
         try:
             await self._store.rank_nodes(series.node_ids)
