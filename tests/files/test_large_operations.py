@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 import grpc
@@ -16,12 +15,13 @@ from support.clients.dav_client import DavClient
 from support.clients.file_transfers import new_user
 from support.clients.grpc_user import CALL_S
 from support.metadata import large_folder
+from support.processes.program import FAULTS
 
 if TYPE_CHECKING:
     from support.clients.grpc_user import GrpcUser
     from support.clusters.cluster import LocalCluster
 
-CRASH_LAUNCHER = Path(large_folder.__file__).parent / "faults" / "crash_launcher.py"
+CRASH_LAUNCHER = FAULTS / "crash_launcher.py"
 FILE_COUNT = ENTRIES_PER_STEP + 10
 CONTENT = b"content"
 FOLDER_BYTES = FILE_COUNT * len(CONTENT)
