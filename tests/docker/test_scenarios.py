@@ -141,7 +141,14 @@ def test_tunnel_keeps_home_address_loses_no_photo_and_alerts_when_broken(engine,
         project.sh("docker compose restart")
         project.wait(lambda: project.succeeds("serve --check"))
 
-    tunnel.run_scenario(HOME_URL, EMAIL, lambda words: project.cloudgrpc(f"{words} || true"), change_address, restart)
+    tunnel.run_scenario(
+        HOME_URL,
+        EMAIL,
+        run=lambda words: project.cloudgrpc(f"{words} || true"),
+        change_address=change_address,
+        restart=restart,
+        list_data_folder=lambda: [path.name for path in (project.folder / "data").iterdir()],
+    )
 
 
 def configure_home_server(engine, clone, tmp_path):

@@ -28,7 +28,14 @@ def test_tunnel_keeps_home_address_loses_no_photo_and_alerts_when_broken(tmp_pat
 
         def run_scenario():
             server.start("--url", HOME_URL, "--set", "alerts.delay_s=4")
-            tunnel.run_scenario(HOME_URL, OWNER, run, change_address=restart, restart=restart)
+            tunnel.run_scenario(
+                HOME_URL,
+                OWNER,
+                run=run,
+                change_address=restart,
+                restart=restart,
+                list_data_folder=lambda: [path.name for path in server.data.iterdir()],
+            )
             assert "also available" not in restart("--set", "web.other_urls=[]")
             tunnel.check_home_is_closed(HOME_URL, 8080)
             server.stop()

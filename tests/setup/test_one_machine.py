@@ -230,6 +230,7 @@ def test_tunnel_keeps_home_address_loses_no_photo_and_alerts_when_broken(booted_
         run=lambda words: server.sh(f"cloudgrpc {words} 2>/dev/null || true"),
         change_address=lambda: server.sh(f"cloudgrpc setup --yes --domain {TUNNEL_HOSTNAME}"),
         restart=lambda: server.sh("systemctl restart cloudgrpc-gateway"),
+        list_data_folder=lambda: server.sh("ls /var/lib/cloudgrpc/cloudgrpc-data").split(),
     )
     server.sh("cloudgrpc setup --yes --set 'web.other_urls=[]'")
     tunnel.check_home_is_closed(PAGE, 80)

@@ -9,6 +9,7 @@ from contextlib import closing, contextmanager
 import requests
 
 from cloudgrpc.core.nodes import join_code
+from cloudgrpc.integrations.address_probe import RECORD_FILENAME
 from support.clients.android import AndroidAppModel, CameraFile
 from support.processes.installed_programs import installed, search_path
 from support.runs.waiting import wait_until
@@ -50,7 +51,7 @@ class WebTunnel:
             finally:
                 caddy.kill()
 
-    def run_scenario(self, home_url, owner, run, change_address, restart):
+    def run_scenario(self, home_url, owner, *, run, change_address, restart, list_data_folder):
         """Connect a phone at home, add the tunnel, fill the drive, and break the tunnel.
 
         `run` runs a command and returns its output, even if it fails. `change_address` returns what the admin is told.
@@ -74,6 +75,9 @@ class WebTunnel:
             assert away.waiting == photos
             run(f"admin quota {owner} 100MB --yes")
             self._upload(away)
+            # Only an address that has worked causes an alert. After a restart, the gateway doesn't test it until the
+            # previous process's lease has expired.
+            wait_until(lambda: RECORD_FILENAME in list_data_folder(), "the gateway's test of its address", PATIENCE_S)
 
         with self.forward_to(UNUSED_PORT):
             restart()
