@@ -106,6 +106,8 @@ class TextRequest(Struct, tag=True):
     max_letters: int
     # Whether the content is a photo's preview. It has no text, but it may show a paper.
     is_photo: bool = False
+    # Whether the file is named as a text file, so that any markup in it is part of what the user sees.
+    is_plain_text: bool = False
 
     @property
     def parts(self) -> list[tuple[int, int]]:

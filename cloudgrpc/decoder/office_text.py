@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import posixpath
+import re
 from typing import TYPE_CHECKING
 from urllib.parse import unquote
 
@@ -10,6 +11,7 @@ from cloudgrpc.decoder import sheet_text
 from cloudgrpc.decoder.zipped_xml import Markup, TextCollector, XmlArchive
 
 if TYPE_CHECKING:
+    import zipfile
     from collections.abc import Iterator
 
 OFFICE = Markup(
@@ -54,6 +56,8 @@ OFFICE_PARTS = (
     r"xl/(comments\d*|comments/[^/]+|drawings/drawing\d*)\.xml",
     r"(word|ppt|xl)/(diagrams/data|charts/chart)\d*\.xml",
 )
+# Every picture except the document's own thumbnail.
+PICTURE_PART = re.compile(r"(?!Thumbnails/|docProps/).+\.(?:bmp|emf|gif|jpe?g|png|svg|tiff?|webp|wmf)", re.IGNORECASE)
 
 
 def read_archive(archive: XmlArchive, max_letters: int) -> Iterator[str]:
@@ -77,6 +81,10 @@ def has_embedded_parts(archive: XmlArchive) -> bool:
         for name in archive.find_parts(r"word/_rels/document\d*\.xml\.rels")
         for _, link in archive.list_elements(name)
     )
+
+
+def measure_pictures(zipped: zipfile.ZipFile) -> int:
+    return sum(part.compress_size for part in zipped.infolist() if PICTURE_PART.fullmatch(part.filename))
 
 
 def _read_open_document(archive: XmlArchive) -> Iterator[str]:

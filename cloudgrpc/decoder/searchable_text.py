@@ -15,11 +15,10 @@ from typing import TYPE_CHECKING, BinaryIO
 import pypdfium2  # type: ignore[import-untyped]
 import python_calamine
 from PIL import ExifTags, Image, ImageSequence
-from striprtf.striprtf import rtf_to_text
 
 from cloudgrpc.core.search import page_text
-from cloudgrpc.core.search.readable_files import MAX_SCANNED_PAGES, Gap
-from cloudgrpc.decoder import documents, office_text, printed_pages
+from cloudgrpc.core.search.readable_files import MAX_SCANNED_PAGES, Gap, may_be_pasted_scan
+from cloudgrpc.decoder import documents, office_text, printed_pages, rtf_text, sheet_text, web_page_text
 from cloudgrpc.decoder.messages import CPU_LIMIT_S, PAGE_BREAK, PDF_SIGNATURE, DocumentText
 from cloudgrpc.decoder.zipped_xml import XmlArchive
 from cloudgrpc.text import text_files
@@ -43,10 +42,6 @@ COMPOUND_FILE_SIGNATURE = b"\xd0\xcf\x11\xe0"
 WORD_STREAM = "WordDocument".encode("utf-16-le")
 OBJECT_STREAM = "\x03ObjInfo".encode("utf-16-le")
 RTF_SIGNATURE = b"{\\rtf"
-# Pictures are stored in hexadecimal, and striprtf would spend the whole time limit on stepping through them.
-RTF_PICTURE_DATA = re.compile(rb"(?<=\s)[0-9a-fA-F]{64}[0-9a-fA-F\r\n]*")
-# striprtf skips headers and footers, which is where an invoice has its phone and tax numbers.
-RTF_MARGIN = re.compile(rb"\{\\(?:(?:header|footer)[lrf]?|footnote)\b")
 TIFF_SIGNATURES = (b"II*\0", b"MM\0*", b"II+\0", b"MM\0+")
 # PDF viewers accept other bytes before the header, which some websites add by mistake.
 HEAD_BYTES = 1024
@@ -83,6 +78,8 @@ class _Findings:
 
     gap: Gap = ""
     scanned_pages: list[int] = field(default_factory=list)
+    # The size of the pictures in a document other than a PDF, which OCR doesn't read.
+    picture_bytes: int = 0
 
 
 def read_text(file: BinaryIO, request: TextRequest) -> DocumentText:
@@ -105,9 +102,11 @@ def read_text(file: BinaryIO, request: TextRequest) -> DocumentText:
         pieces = _read_pdf(file, findings)
         has_pages = True
     else:
-        pieces = _read_plain_text(file, request.max_letters, findings)
+        pieces = _read_plain_text(file, request, findings)
 
     text = _collect(pieces, request.max_letters, findings, has_pages=has_pages)
+    if not findings.gap and may_be_pasted_scan(text, findings.picture_bytes):
+        findings.gap = "embedded"
     if text or findings.scanned_pages:
         return DocumentText(text, has_pages, findings.gap, tuple(findings.scanned_pages))
     with suppress(Exception):
@@ -157,21 +156,22 @@ def _read_archive(file: BinaryIO, max_letters: int, findings: _Findings) -> Iter
         archive = XmlArchive(zipped)
         yield from office_text.read_archive(archive, max_letters)
         findings.gap = archive.gap or ("embedded" if office_text.has_embedded_parts(archive) else "")
+        findings.picture_bytes = office_text.measure_pictures(zipped)
 
 
 def _read_rtf(file: BinaryIO, findings: _Findings) -> Iterator[str]:
-    content = RTF_PICTURE_DATA.sub(b"", file.read())
+    content = rtf_text.PICTURE_DATA.sub(b"", file.read())
+    findings.picture_bytes = (file.tell() - len(content)) // 2
     if b"\\objdata" in content:
         findings.gap = "embedded"
-    content = RTF_MARGIN.sub(rb"{\\par", content)
-    # striprtf's pattern for links is greedy, and takes quadratic time on a long line. Line breaks mean nothing in RTF.
-    content = content.replace(b"{\\field", b"{\n\\field")
-    yield rtf_to_text(content.decode("cp1252", errors="replace"), errors="replace")  # type: ignore[no-untyped-call]
+    yield rtf_text.read_rtf(content)
 
 
 def _read_compound_file(file: BinaryIO, findings: _Findings) -> Iterator[str]:
     content = file.read()
     file.seek(0)
+    # Neither library lists pictures, but they're what makes a file with little text large.
+    findings.picture_bytes = len(content)
     if WORD_STREAM in content and not HAS_DOC_READER:
         findings.gap = "format"
         with suppress(python_calamine.CalamineError):
@@ -200,17 +200,26 @@ def _read_old_workbook(file: BinaryIO) -> Iterator[str]:
         if sheet.start is None:
             continue
         for row in sheet.iter_rows():
-            if cells := [documents.format_cell(value) for value in row if value != ""]:
+            if cells := [_format_old_cell(value) for value in row if value != ""]:
                 yield " ".join(cells) + "\n"
 
 
-def _read_plain_text(file: BinaryIO, max_letters: int, findings: _Findings) -> Iterator[str]:
-    text = text_files.decode_any(file.read(max_letters * MAX_LETTER_BYTES))
+def _format_old_cell(value: object) -> str:
+    return sheet_text.format_number(value) if isinstance(value, float) else documents.format_cell(value)
+
+
+def _read_plain_text(file: BinaryIO, request: TextRequest, findings: _Findings) -> Iterator[str]:
+    content = file.read(request.max_letters * MAX_LETTER_BYTES)
+    text = text_files.decode_any(content)
     if len(BINARY_CHARACTER.findall(text)) > len(text) * MAX_BINARY_SHARE:
         raise ValueError("not a text file")
     if file.read(1):
         findings.gap = "too_long"
-    yield text
+    if not request.is_plain_text and web_page_text.is_web_page(text):
+        findings.picture_bytes = web_page_text.measure_pictures(text)
+        yield from web_page_text.read_web_page(content, text)
+    else:
+        yield text
 
 
 def _read_pdf(file: BinaryIO, findings: _Findings) -> Iterator[str]:

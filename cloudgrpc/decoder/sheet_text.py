@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from contextlib import suppress
 from datetime import date, timedelta
+from decimal import ROUND_HALF_UP, Decimal
 from typing import TYPE_CHECKING
 
 from cloudgrpc.decoder.zipped_xml import Markup, TextCollector, XmlArchive, strip_prefix
@@ -26,6 +27,7 @@ DATE_FORMAT_IDS = {"14", "15", "16", "17", "22"}
 FORMAT_LITERAL = re.compile(r'"[^"]*"|\[[^]]*]|\\.')
 DAY_ZERO = date(1899, 12, 30)
 OLD_MAC_DAY_ZERO = date(1904, 1, 1)
+ROUNDING_STEPS = (Decimal("0.01"), Decimal(1))
 
 
 class SheetCollector(TextCollector):
@@ -71,9 +73,21 @@ class SheetCollector(TextCollector):
             if cell_type == "n" and self._cell.get("s") in self._date_styles:
                 return str(self._day_zero + timedelta(days=float(value)))
             if cell_type == "n":
-                # Excel shows 15 digits, but stores 17: 0.1 may be 0.10000000000000001.
-                return f"{float(value):.15g}" if "." in value else value
+                return format_number(float(value)) if "." in value else value
         return value if cell_type in {"str", "inlineStr", "d"} else ""
+
+
+def format_number(value: float) -> str:
+    """Return a number, followed by the rounded amounts that its cell may show, as in "12.375 (12.38, 12)"."""
+    if value.is_integer():
+        return str(int(value))
+    # Excel shows 15 digits, but stores 17: 0.1 may be 0.10000000000000001.
+    exact = Decimal(f"{value:.15g}")
+    if not exact.is_finite():
+        return ""
+    rounded = dict.fromkeys(exact.quantize(step, ROUND_HALF_UP) for step in ROUNDING_STEPS)
+    shown = [f"{amount:f}" for amount in rounded if amount and amount != exact]
+    return f"{exact:f} ({', '.join(shown)})" if shown else f"{exact:f}"
 
 
 def read_sheets(archive: XmlArchive, max_letters: int) -> Iterator[str]:

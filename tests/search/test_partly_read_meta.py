@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from cloudgrpc.core.search.rereading import is_affected
+from cloudgrpc.core.search.rereading import is_affected, keep_earlier_text
 from cloudgrpc.core.search.row_limits import build_rows
+from cloudgrpc.core.search.word_lists import StoredText, pack_text
 from cloudgrpc.meta.search import index_state, index_upgrade, sweep
 from support.metadata.searched_drive import Documents
 
@@ -26,16 +27,16 @@ def list_gaps(drive, person, **options):
 
 
 def test_partly_read_list_has_documents_but_not_videos_or_ordinary_photos(drive, database, alice):
-    for name in ("old.PPT", "film.mp4", "~$old.ppt", "letters", "new.pdf"):
+    for name in ("old.PPT", "mail.eml", "film.mp4", "~$old.ppt", "letters", "new.pdf"):
         drive.add(name)
-    for name in ("ledger.csv", "scan.pdf", "1.txt", "2.txt", "3.txt", "4.txt"):
+    for name in ("ledger.csv", "scan.pdf", "1.txt", "2.txt", "3.txt", "4.txt", "5.txt"):
         drive.add(name, "loyer")
     drive.add_photo("beach.jpg", KRIBI)
     drive.change_rows("ledger.csv", gap="too_long")
     drive.change_rows("scan.pdf", scanned_pages=[2])
     database.put(alice, "export.csv", 11 << 20)
-    expected = {"old.PPT": "format", "ledger.csv": "too_long", "export.csv": "too_large"}
-    assert list_gaps(drive, alice, limit=3) == expected
+    expected = {"old.PPT": "format", "mail.eml": "format", "ledger.csv": "too_long", "export.csv": "too_large"}
+    assert list_gaps(drive, alice, limit=4) == expected
     database.run(index_state.set_has_ocr, has_ocr=False)
     assert list_gaps(drive, alice) == expected | {"scan.pdf": "no_ocr"}
 
@@ -82,4 +83,36 @@ def test_upgrade_rereads_only_affected_files_and_asks_before_downloading(drive, 
 
 def test_upgrade_rereads_ledger_that_reached_the_old_limit():
     rows = build_rows("achat 150 " * 20_000, False, size_bytes=300_000)
-    assert is_affected("ledger.xlsx", 300_000, rows.words, rows.text)
+    assert is_affected("ledger.xlsx", 300_000, rows.words, rows.text, reader_version=1)
+
+
+def test_upgrade_from_0_9_0_rereads_only_affected_types(drive, database, alice):
+    affected = {"lease.RTF": "loyer", "page.xls": "<td>loyer</td>", "sums.xlsx": "loyer 12.5", "cut.docx": "loyer"}
+    others = {"whole.xlsx": "loyer 12", "note.txt": "<b>loyer 12.5</b>", "long.pdf": "loyer", "short.docx": "loyer"}
+    for name, text in (affected | others).items():
+        drive.add(name, text)
+    drive.add_photo("fax.tif", KRIBI, "loyer")
+    for name in ("cut.docx", "long.pdf", "fax.tif"):
+        drive.change_rows(name, gap="too_long")
+    for table in ("search_row", "search_index"):
+        database.sql(f"UPDATE {table} SET reader_version = 2")
+    database.run(index_state.apply_setting, is_on=True)
+    database.run(index_state.allow_downloads, "admin")
+    for file in database.read(index_upgrade.list_old_files, "", 10):
+        database.run(index_upgrade.review, file)
+
+    assert not database.read(index_upgrade.list_old_files, "", 10)
+    assert len(drive.find(alice, "loyer")) == 9
+    assert {file.name for file in database.read(sweep.sweep, alice.account_id, 10).unread} == set(affected)
+
+
+@pytest.mark.parametrize(("size_bytes", "is_reread"), [(20_000, False), (400_000, True)])
+def test_upgrade_rereads_document_that_may_be_a_pasted_scan(size_bytes, is_reread):
+    rows = build_rows("Bail", False, size_bytes)
+    assert is_affected("lease.docx", size_bytes, rows.words, rows.text, reader_version=2) == is_reread
+
+
+def test_rereading_replaces_markup_but_keeps_text_from_ocr():
+    page = StoredText("Société", has_pages=False)
+    assert keep_earlier_text(page, [], pack_text("<p>Soci&eacute;t&eacute;</p>", False)) == (page, [])
+    assert keep_earlier_text(StoredText("", has_pages=False), [0], pack_text(*page)) == (page, [])

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import base64
 import io
+import random
 import zipfile
 from pathlib import Path
 
@@ -30,7 +32,7 @@ def read_line(content: bytes) -> str:
     return " ".join(read(content).text.split())
 
 
-def build_zip(parts: dict[str, str]) -> bytes:
+def build_zip(parts: dict[str, str | bytes]) -> bytes:
     content = io.BytesIO()
     with zipfile.ZipFile(content, "w", zipfile.ZIP_DEFLATED) as archive:
         for name, text in parts.items():
@@ -185,7 +187,73 @@ def test_zip_bomb_is_read_only_up_to_budget():
 
 def test_rtf_reader_includes_footers_but_not_pictures():
     content = rb"{\rtf1\ansi{\footer 677 12 34 56\par}{\pict\pngblip %b}Re\'e7u 15 \u8364?}" % (b"0f" * 500)
-    assert read_line(content) == "677 12 34 56 Reçu 15 €"
+    assert read_line(content) == "Reçu 15 € 677 12 34 56"
+
+
+@pytest.mark.parametrize(
+    "aside",
+    [
+        rb"{\super \chftn{\*\footnote \chftn\pard\plain {cl\'e9 \}}}}",
+        rb"{\*\atnid AN}{\*\atnauthor Anna}\chatn{\*\annotation{\*\atnref 0}\pard {cl\'e9 \}}}",
+        rb"{\shp{\*\shpinst\shpleft0{\sp{\sn shapeType}{\sv 202}}{\shptxt \pard {cl\'e9 \}\par}}}}",
+        rb"{\*\do\dobxpage\dptxbx{\dptxbxtext\pard {cl\'e9 \}}}}",
+    ],
+    ids=["footnote", "comment", "text box", "old text box"],
+)
+@pytest.mark.parametrize("ending", [b"}\r\n\0", b""], ids=["whole", "cut short"])
+def test_rtf_reader_moves_notes_comments_and_text_boxes_out_of_phrases(aside, ending):
+    assert read_line(rb"{\rtf1\ansi Contrat%b de bail%b" % (aside, ending)) == "Contrat de bail clé }"
+
+
+@pytest.mark.parametrize(
+    ("value", "text"),
+    [
+        ("36063.912499999999", "36063.9125 (36063.91, 36064)"),
+        ("2.675", "2.675 (2.68, 3)"),
+        ("-1250.5", "-1250.5 (-1251)"),
+        ("99.999", "99.999 (100.00)"),
+        ("0.19", "0.19"),
+        ("1500", "1500"),
+    ],
+)
+def test_sheet_reader_adds_amounts_rounded_as_excel_shows_them(value, text):
+    assert read_line(build_zip({"xl/worksheets/sheet1.xml": f"<row><c><v>{value}</v></c></row>"})) == text
+
+
+@pytest.mark.parametrize(
+    "page",
+    [
+        "\ufeff<html><style>td {color: red}</style><td>Soci&eacute;t&#233;<td>1&nbsp;500 <b>F</b>CFA</html>",
+        "Soci&eacute;t&eacute; <table><tr><td>1 500</td><td>FCFA</td></tr></table>",
+        '<?xml version="1.0"?><Row><Cell><Data>Soci&#233;té</Data></Cell><Cell><![CDATA[1 500 FCFA]]></Cell></Row>',
+        (
+            'MIME-Version: 1.0\nContent-Type: multipart/related; boundary="b"\n\n--b\nContent-Type: text/html\n'
+            "Content-Transfer-Encoding: quoted-printable\n\n<p class=3Da>Soci=C3=A9=\nt&eacute; 1 500 FCFA\n--b--"
+        ),
+    ],
+    ids=["page", "fragment", "Excel 2003 XML", "single file"],
+)
+def test_web_page_saved_as_office_file_is_read_as_shown(page):
+    assert read_line(page.encode()) == "Société 1 500 FCFA"
+
+
+def test_text_file_keeps_its_markup():
+    request = TextRequest(100, MAX_LETTERS, is_plain_text=True)
+    assert searchable_text.read_text(io.BytesIO(b"<table>&amp;"), request).text == "<table>&amp;"
+
+
+@pytest.mark.parametrize(("size_bytes", "words", "gap"), [(101_000, 1, "embedded"), (60_000, 1, ""), (101_000, 99, "")])
+def test_document_that_is_mostly_a_picture_is_not_fully_read(size_bytes, words, gap):
+    text, picture = "Bail " * words, random.Random(1).randbytes(size_bytes)
+    files = [
+        build_zip({"word/document.xml": word_run(text), "word/media/image1.jpeg": picture}),
+        build_zip({"content.xml": f"<p>{text}</p>", "Pictures/1.png": picture, "Thumbnails/thumbnail.png": picture}),
+        rb"{\rtf1 %b{\pict\jpegblip %b}}" % (text.encode(), picture.hex().encode()),
+        b'<p>%b<img src="data:image/png;base64,%b">' % (text.encode(), base64.b64encode(picture)),
+        build_doc(text) + picture,
+    ]
+    for document in map(read, files):
+        assert (document.text.strip(), document.gap) == (text.strip(), gap)
 
 
 @pytest.mark.parametrize(("kind", "gap"), [("aFChunk", "embedded"), ("package", "embedded"), ("chart", "")])

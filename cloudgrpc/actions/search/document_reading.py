@@ -12,7 +12,13 @@ from cloudgrpc.actions.job_turns import JobTurns
 from cloudgrpc.actions.jobs import PostponementLog
 from cloudgrpc.actions.photos.places import read_place
 from cloudgrpc.core.jobs import INDEXING
-from cloudgrpc.core.search.readable_files import MAX_DOCUMENT_BYTES, MAX_LETTERS, TIFF_EXTENSIONS, get_extension
+from cloudgrpc.core.search.readable_files import (
+    MAX_DOCUMENT_BYTES,
+    MAX_LETTERS,
+    TEXT_EXTENSIONS,
+    TIFF_EXTENSIONS,
+    get_extension,
+)
 from cloudgrpc.core.search.rereading import keep_earlier_text
 from cloudgrpc.core.search.row_limits import build_rows
 from cloudgrpc.core.search.word_lists import StoredText
@@ -96,8 +102,10 @@ class DocumentReader:
             self.has_found_scan.set()
 
     async def _read_original(self, claimed: ClaimedIndexingJob) -> DocumentText | None:
+        is_plain_text = get_extension(claimed.file.name) in TEXT_EXTENSIONS
+        request = TextRequest(claimed.file.size_bytes, MAX_LETTERS, is_plain_text=is_plain_text)
         async with contextlib.aclosing(self._fetcher.stream(claimed)) as content:
-            return await self._decoder.read_text(TextRequest(claimed.file.size_bytes, MAX_LETTERS), content)
+            return await self._decoder.read_text(request, content)
 
     async def _read_photo(self, claimed: ClaimedIndexingJob) -> DocumentText | None:
         """Check whether a photo shows a paper, and whether a TIFF has more pages than its preview."""

@@ -8,7 +8,6 @@ from typing import NamedTuple
 from cloudgrpc.core import field_errors
 from cloudgrpc.core.files.paths import MAX_NAME_BYTES
 from cloudgrpc.core.search.query import Term, list_other_forms, parse_query
-from cloudgrpc.core.search.spellings import list_spellings
 from cloudgrpc.core.search.word_lists import WORD
 from cloudgrpc.errors import InvalidField
 from cloudgrpc.text.collation import fold, split_key_parts
@@ -68,7 +67,7 @@ def _build_rule(term: Term) -> _NameRule:
         forms = list_other_forms(word)
         patterns.append(f"(?:{'|'.join([re.escape(word), *map(_build_form_pattern, forms)])})")
         spellings.append(_drop_longer([word, *forms]))
-    others = list_spellings(term.whole)
+    others = term.list_spellings()
     pattern = "|".join([r"[\W_]*".join(patterns), *(other.pattern for other in others)])
     return _NameRule(re.compile(pattern), spellings, [other.key_parts for other in others])
 

@@ -10,7 +10,7 @@ import re
 from typing import TYPE_CHECKING, NamedTuple
 
 from cloudgrpc.core.search.query import list_other_forms
-from cloudgrpc.core.search.spellings import Spelling, list_spellings, may_be_separate_words
+from cloudgrpc.core.search.spellings import Spelling, may_be_separate_words
 from cloudgrpc.core.search.word_lists import (
     FREQUENCY_LINES,
     LETTER,
@@ -67,7 +67,7 @@ class ContentWords:
             self._words[bit] = [_build_word(word, is_prefix=is_prefix) for word, is_prefix in parts]
             patterns = [_build_pattern(word, is_prefix=is_prefix) for word, is_prefix in parts]
             as_typed = r"[\W_]*".join(patterns)
-            spellings = self._spellings[bit] = list_spellings(term.whole)
+            spellings = self._spellings[bit] = term.list_spellings()
             self.patterns[bit] = re.compile("|".join([as_typed, *(spelling.pattern for spelling in spellings)]))
             if len(words) > 1 or spellings:
                 self.phrases |= bit

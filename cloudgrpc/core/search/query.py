@@ -10,7 +10,7 @@ import re
 import unicodedata
 from dataclasses import dataclass
 
-from cloudgrpc.core.search.spellings import NUMBER
+from cloudgrpc.core.search.spellings import NUMBER, Spelling, list_spellings, spell_identifier
 from cloudgrpc.core.search.word_lists import WORD
 from cloudgrpc.text.collation import fold
 
@@ -20,6 +20,10 @@ _ELISION = re.compile(r"^(?:[cdjlmnst]|qu)'(?=\w\w)|(?<=\w\w)'s$")
 # `fold` has already converted curly and French quotation marks. One without a partner only separates words.
 _PHRASE_OR_WORD = re.compile(r'"([^"]*)"|([^\s,/"]+)')
 _SEPARATED = re.compile(r"[^\s,/]+")
+# The typed groups of an identifier, such as "RC/DLA/2019/B/1234". Each has a digit, or is too short to be most words.
+_GROUP = r"(?:[a-z.#-]*\d[a-z\d._-]*|[a-z]{1,4})(?![^\s,/])"
+_GROUPS = re.compile(rf"(?<![^\s,/]){_GROUP}(?:(?:[\s/]+|\s-\s){_GROUP})*")
+_FROM_FIRST_TO_LAST_DIGIT = re.compile(r"[^\s/]*\d(?:.*\d)?[^\s/]*")
 
 # Pairs of singular and plural endings, each with the pattern for what must come before them.
 _ENDINGS = (
@@ -40,6 +44,11 @@ class Term:
     is_quoted: bool = False
     # The typed word or number whose other `spellings` also match. Each group in "150 000" has the whole number here.
     whole: str = ""
+    # The typed groups around this one that may form an identifier with it, as in "FR76 3000 6000".
+    identifier: str = ""
+
+    def list_spellings(self) -> list[Spelling]:
+        return list_spellings(self.whole) + spell_identifier(self.identifier)
 
 
 def parse_query(text: str) -> list[Term]:
@@ -53,7 +62,9 @@ def parse_query(text: str) -> list[Term]:
             terms.append(Term(phrase, is_quoted=True, whole=phrase if NUMBER.fullmatch(phrase) else ""))
         else:
             number = numbers.get(match.start())
-            terms += [Term(_ELISION.sub("", part), whole=number or part) for part in _SEPARATED.findall(phrase or word)]
+            identifier = _find_identifier(folded, *match.span())
+            parts = _SEPARATED.findall(phrase or word)
+            terms += [Term(_ELISION.sub("", part), whole=number or part, identifier=identifier) for part in parts]
     typed = unicodedata.normalize("NFC", text).split()
     articles = set(ARTICLES)
     if "thé" in map(str.lower, typed):
@@ -64,6 +75,18 @@ def parse_query(text: str) -> list[Term]:
     required = [term for term in terms if term.is_quoted or term.text not in articles]
     # A query of only quotation marks looks for them in names, instead of matching everything.
     return list(dict.fromkeys(required or terms or map(Term, _SEPARATED.findall(folded))))
+
+
+def _find_identifier(query: str, start: int, end: int) -> str:
+    """Return the identifier that the word at `start` may belong to, or "".
+
+    A short word beside the digits may be a prefix or an ordinary word, so it's only part of its own identifier.
+    """
+    for groups in _GROUPS.finditer(query):
+        if groups.start() <= start < groups.end() and (core := _FROM_FIRST_TO_LAST_DIGIT.search(query, *groups.span())):
+            identifier = query[min(start, core.start()) : max(end, core.end())]
+            return identifier if spell_identifier(identifier) else ""
+    return ""
 
 
 def list_other_forms(word: str) -> list[str]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from itertools import zip_longest
 from typing import TYPE_CHECKING
 
@@ -10,8 +11,10 @@ from cloudgrpc.core.search.readable_files import (
     MAX_BYTES_BY_EXTENSION,
     MAX_DOCUMENT_BYTES,
     MAX_SCANNED_PAGES,
+    TEXT_EXTENSIONS,
     TIFF_EXTENSIONS,
     get_extension,
+    may_be_pasted_scan,
 )
 from cloudgrpc.core.search.row_limits import MAX_SIZE_RATIO, MIN_ALLOWANCE_BYTES
 from cloudgrpc.core.search.word_lists import PAGE_BREAK, StoredText, pack_text, unpack_text
@@ -26,10 +29,29 @@ _LONG_DATA_BYTES = 800_000
 # Only the file itself shows whether it has embedded parts or more pages.
 _UNCHECKED_EXTENSIONS = ("docx", "docm", "dotx", *TIFF_EXTENSIONS)
 
+# Reader 2 read every other type as the current one does.
+CHANGED_SINCE_READER_2 = tuple(sorted(MAX_BYTES_BY_EXTENSION.keys() - {"pdf", *TEXT_EXTENSIONS}))
+# Either may be an RTF file, and only the file itself shows whether it has text boxes, comments or notes.
+_RTF_EXTENSIONS = ("rtf", "doc")
+_EXCEL_EXTENSIONS = ("xlsx", "xlsm", "xltx", "xls")
+_FRACTION = re.compile(r"\d\.\d")
+_MARKUP = re.compile(r"</\w|MIME-Version:")
 
-def is_affected(name: str, size_bytes: int, words: bytes, packed: bytes) -> bool:
-    """Return whether reader 1, which stored these rows, may have missed part of the file."""
+
+def is_affected(name: str, size_bytes: int, words: bytes, packed: bytes, reader_version: int) -> bool:
+    """Return whether the older reader that stored these rows may have missed part of the file."""
     extension = get_extension(name)
+    if reader_version == 1 and _affects_reader_1(extension, size_bytes, words, packed):
+        return True
+    if extension not in CHANGED_SINCE_READER_2:
+        return False
+    text = unpack_text(packed).text
+    has_fractions = extension in _EXCEL_EXTENSIONS and _FRACTION.search(text)
+    is_misread = extension in _RTF_EXTENSIONS or has_fractions or _MARKUP.search(text)
+    return bool(is_misread) or may_be_pasted_scan(text, size_bytes)
+
+
+def _affects_reader_1(extension: str, size_bytes: int, words: bytes, packed: bytes) -> bool:
     if not words or extension in _UNCHECKED_EXTENSIONS:
         return True
     text, has_pages = unpack_text(packed)
@@ -48,7 +70,8 @@ def keep_earlier_text(fresh: StoredText, scanned_pages: Sequence[int], packed: b
 
     OCR adds to a page's own text, so a stored page that's longer than the new one has been through it.
     """
-    if not packed:
+    # Only PDFs and photos go through OCR. Other text may have become shorter because its markup is now left out.
+    if not packed or (fresh.text and not fresh.has_pages):
         return fresh, list(scanned_pages)
     earlier = unpack_text(packed)
     normalised = unpack_text(pack_text(*fresh)).text

@@ -61,6 +61,12 @@ _ACRONYM = re.compile("[a-z]{2,5}")
 # Where N'Diaye, O'Brien, d'Almeida and Eto'o have their apostrophes.
 _BEFORE_APOSTROPHE = re.compile(r"[mn](?=[^aeiouy]\w)|o(?=\w{4})|d(?=[aeiou]\w{5})|\w{2,}([ao])(?=\1$)")
 _LETTERS_BY_FREQUENCY = "easintrloudcmpvgfbhqyxjwkz"
+# An account, company or invoice number has at least this many letters and digits, and at least this many digits.
+_MIN_IDENTIFIER_LENGTH = 8
+_MIN_IDENTIFIER_DIGITS = 4
+_MAX_IDENTIFIER_LENGTH = 48
+# The longest phone number with its country code. Up to here, a number's own spellings already cover its groups.
+_MAX_PHONE_DIGITS = 12
 _RUN = re.compile("[a-z]+|[0-9]+")
 
 
@@ -96,6 +102,21 @@ def list_spellings(text: str) -> list[Spelling]:
     return [spelling._replace(pattern=spelling.pattern + ending) for spelling in _spell_digits(digits)]
 
 
+def spell_identifier(text: str) -> list[Spelling]:
+    """Let a long identifier, such as an IBAN or "FA-2017-0010", match with any separators or none."""
+    joined = "".join(_RUN.findall(text))
+    has_length = _MIN_IDENTIFIER_LENGTH <= len(joined) <= _MAX_IDENTIFIER_LENGTH
+    if not (has_length and text.isascii()) or sum(map(str.isdecimal, joined)) < _MIN_IDENTIFIER_DIGITS:
+        return []
+    number = NUMBER.fullmatch(text)
+    if number and (number["fraction"] or number["written_date"] or len(joined) <= _MAX_PHONE_DIGITS):
+        return []
+    # Letters aren't anchored, because each typed group of letters is matched separately: see `parse_query`.
+    first = rf"{joined[0]}(?<!\d\d)" if joined[0].isdecimal() else joined[0]
+    pattern = r"[\W_]{0,3}".join([first, *joined[1:]]) + (r"(?!\d)" if joined[-1].isdecimal() else "")
+    return [Spelling(pattern, partial(_has_groups, joined.encode()), list(joined.replace("0", "")))]
+
+
 def _spell_digits(digits: str) -> list[Spelling]:
     """Return the spellings of a whole number. Their patterns don't say what may follow it."""
     if len(digits) >= _MIN_PHONE_DIGITS:
@@ -103,7 +124,7 @@ def _spell_digits(digits: str) -> list[Spelling]:
         if len(digits) >= _NATIONAL_DIGITS:
             codes.append(r"\d{3}")
         pattern = "[ .,()'/_-]{0,2}".join([_start_number(digits[0], codes), *digits[1:]])
-        return [Spelling(pattern, partial(_has_digit_groups, digits.encode()), list(digits.replace("0", "")))]
+        return [Spelling(pattern, partial(_has_groups, digits.encode()), list(digits.replace("0", "")))]
     joined = _start_number(digits)
     spellings = [Spelling(joined, re.compile(rf"{joined}(?!\d)".encode()).search, split_key_parts(digits))]
     grouped = f"{int(digits):,}"
@@ -123,23 +144,29 @@ def _start_number(digits: str, prefixes: Sequence[str] = ()) -> str:
     return f"{digits}(?:" + "|".join(rf"(?<=(?<!\d){prefix}{digits})" for prefix in (*zeros, *prefixes)) + ")"
 
 
-def _has_digit_groups(digits: bytes, word_list: bytes) -> bool:
-    """Return whether a word list has these digits, in one word or several. Only the first may be a single digit."""
-    if digits in word_list:
+def _has_groups(joined: bytes, word_list: bytes) -> bool:
+    """Return whether a word list has this number or identifier, in one word or several.
+
+    Most documents have every single character as a word, so two such groups can't be next to each other, unless one
+    is the first. In a phone number, only the first can be one at all.
+    """
+    if joined in word_list:
         return True
-    ends = {len(digits)}
+    allows_single = len(joined) > _NATIONAL_DIGITS or not joined.isdigit()
+    # For each place where a group may end, whether that group may be a single character.
+    ends = {len(joined): allows_single}
     # Work backwards, because the first group may have a country code attached.
-    for end in range(len(digits), 0, -1):
+    for end in range(len(joined), 0, -1):
         if end not in ends:
             continue
-        if digits[:end] + b" " in word_list:
+        if joined[:end] + b" " in word_list:
             return True
-        for start in range(end - 2, 0, -1):
-            group = digits[start:end] + b" "
+        for start in range(end - 1, 0, -1):
+            group = joined[start:end] + b" "
             if group not in word_list:
                 break
-            if b" " + group in word_list:
-                ends.add(start)
+            if (end - start > 1 or ends[end]) and b" " + group in word_list:
+                ends[start] = ends.get(start) or (allows_single and end - start > 1)
     return False
 
 

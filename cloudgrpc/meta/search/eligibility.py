@@ -8,11 +8,13 @@ from operator import or_
 
 from peewee import SQL, ColumnBase, Expression, fn
 
-from cloudgrpc.core.search.readable_files import MAX_BYTES_BY_EXTENSION, TIFF_EXTENSIONS
+from cloudgrpc.core.search.readable_files import MAX_BYTES_BY_EXTENSION, READER_VERSION, TIFF_EXTENSIONS
+from cloudgrpc.core.search.rereading import CHANGED_SINCE_READER_2
 from cloudgrpc.meta.db import is_postgres
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.photos import hidden_filter
 from cloudgrpc.meta.photos.models import Media
+from cloudgrpc.meta.search.models import SearchRow
 
 # The name prefixes of the files that Microsoft Office, macOS and Emacs keep beside a document, with its extension.
 _COMPANION_PREFIXES = ("~$", "._", ".#")
@@ -64,6 +66,16 @@ def is_tiff() -> ColumnBase:
     named = Entry.alias("named")
     has_extension = reduce(or_, (named.name.endswith(f".{extension}") for extension in TIFF_EXTENSIONS))
     return fn.EXISTS(named.select(SQL("1")).where(named.entry_id == Version.entry, has_extension))
+
+
+def is_read_by_current_rules() -> ColumnBase:
+    """Return the condition that today's reader would find nothing more than the one that stored `SearchRow`."""
+    version = Version.alias("read_version")
+    named = Entry.alias("read_entry")
+    has_changed = reduce(or_, (named.name.endswith(f".{extension}") for extension in CHANGED_SINCE_READER_2))
+    changed = version.select(SQL("1")).join(named, on=(named.entry_id == version.entry))
+    changed = changed.where(version.version_id == SearchRow.version, has_changed)
+    return (SearchRow.reader_version >= READER_VERSION) | ((SearchRow.reader_version == SQL("2")) & ~fn.EXISTS(changed))
 
 
 def _get_ending(length: int) -> ColumnBase:

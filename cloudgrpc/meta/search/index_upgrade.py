@@ -41,7 +41,7 @@ def review(file: OldFile) -> None:
     rows = index_rows.load(file.version_id)
     if rows is None or rows.gap or rows.reader_version >= READER_VERSION:
         return
-    if rereading.is_affected(file.name, file.size_bytes, rows.words, rows.text):
+    if rereading.is_affected(file.name, file.size_bytes, rows.words, rows.text, rows.reader_version):
         index_rows.save(file.version_id, rows._replace(gap="outdated"))
     else:
         update = SearchRow.update(reader_version=READER_VERSION)
@@ -52,6 +52,6 @@ def review(file: OldFile) -> None:
 def _list_old_files(after_id: str, limit: int) -> ModelSelect[SearchRow]:
     query = SearchRow.select(Version.version_id, Version.owner_id, Entry.name, Version.size_bytes)
     query = query.join(Version).join(Entry, on=(Entry.entry_id == Version.entry))
-    is_old = (SearchRow.reader_version > NOT_READ) & (SearchRow.reader_version < READER_VERSION)
+    is_old = (SearchRow.reader_version > NOT_READ) & ~eligibility.is_read_by_current_rules()
     query = query.where(SearchRow.version > after_id, SearchRow.kind == WORDS, is_old, ~index_rows.has_gap())
     return query.where(~eligibility.is_photo() | eligibility.is_tiff()).order_by(SearchRow.version).limit(limit)

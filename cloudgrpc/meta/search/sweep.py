@@ -13,7 +13,6 @@ from peewee import SQL, Case, ColumnBase, Expression, ModelInsert, ModelSelect, 
 
 from cloudgrpc.core.jobs import INDEXING, OCR, PREVIEW
 from cloudgrpc.core.photos.media import POSITIONS
-from cloudgrpc.core.search.readable_files import READER_VERSION
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
@@ -26,7 +25,7 @@ from cloudgrpc.meta.photos import hidden_filter
 from cloudgrpc.meta.photos.models import Media
 from cloudgrpc.meta.replication.models import Chunk, Copy
 from cloudgrpc.meta.search import index_rows, index_state
-from cloudgrpc.meta.search.eligibility import is_eligible, is_photo, is_tiff
+from cloudgrpc.meta.search.eligibility import is_eligible, is_photo, is_read_by_current_rules, is_tiff
 from cloudgrpc.meta.search.models import NOT_READ, SCAN, WORDS, SearchIndex, SearchKey, SearchLocalNode, SearchRow
 
 if TYPE_CHECKING:
@@ -172,7 +171,7 @@ def measure_progress() -> IndexProgress:
 def _has_current_rows(version_id: Any) -> ColumnBase:
     """An older reader's rows stay current unless `index_upgrade` marks them."""
     is_complete = (SearchRow.reader_version > NOT_READ) & ~index_rows.has_gap()
-    return _has_row(version_id, WORDS, (SearchRow.reader_version >= READER_VERSION) | is_complete)
+    return _has_row(version_id, WORDS, is_complete | is_read_by_current_rules())
 
 
 def _has_row(version_id: Any, kind: str, *conditions: ColumnBase) -> ColumnBase:
