@@ -133,6 +133,11 @@ def is_same_shot(name: str, other_name: str) -> bool:
     return len(stems) == 1
 
 
+def list_original_stems(name: str) -> list[str]:
+    """Return the names, without file extensions, of the photos that this one could be an edited copy of."""
+    return [original.rpartition(".")[0] for original in _list_unedited_names(name)[1:]]
+
+
 def parse_sidecar(content: bytes) -> SidecarMetadata:
     """Parse a sidecar file. A file without a date isn't a sidecar file, and gives an empty result."""
     try:

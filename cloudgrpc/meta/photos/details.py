@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 @dataclass(frozen=True)
 class PhotoDetails:
     caption: Caption
-    # The video, if this is a Live Photo.
+    # The video, if this is a Live Photo or an edited copy of one.
     motions: list[File]
 
 
@@ -32,5 +32,6 @@ def get_for_photo(principal: Principal, file_id: str) -> PhotoDetails:
     with suppress(Missing):
         folder = tree.resolve_folder(principal, file.parent_id or "")
         video_ids = [video_id for _, video_id in live_photos.find_videos([file.entry_id])]
+        video_ids = video_ids or live_photos.find_videos_of_original(file.entry_id, file.name)
         motions += file_search.get_files_by_id(principal, folder, video_ids).values()
     return PhotoDetails(captions.get_for_file(file.entry_id), motions)

@@ -11,6 +11,8 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import JOIN, Expression, ModelSelect, fn
 
+from cloudgrpc.core.files import paths
+from cloudgrpc.core.photos.takeout import list_original_stems
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.photos.models import Media
@@ -61,6 +63,25 @@ def find_videos(ids: Sequence[str]) -> ModelSelect[Entry]:
     )
 
 
+def find_videos_of_original(file_id: str, name: str) -> list[str]:
+    """Return the video of the Live Photo that a Google Takeout file such as `a-edited.jpg` was made from.
+
+    The video still belongs to the original, so it isn't moved, hidden or deleted with the edited copy.
+    """
+    keys = [
+        paths.name_key(f"{stem}.{extension}") for stem in list_original_stems(name) for extension in STILL_EXTENSIONS
+    ]
+    original_ids = _find_siblings(file_id, keys) if keys else []
+    return [video_id for _, video_id in find_videos(original_ids)] if original_ids else []
+
+
+@prepared.rows(str)
+def _find_siblings(file_id: str, name_keys: Sequence[str]) -> ModelSelect[Entry]:
+    query = Entry.select(_Partner.entry_id).join(Media, JOIN.CROSS).join(_Partner, JOIN.CROSS)
+    query = query.join(_PartnerMedia, JOIN.CROSS).where(Entry.entry_id == file_id, Media.version == Entry.version_id)
+    return query.where(_is_same_moment(_Partner, _PartnerMedia), _Partner.name_key.in_(name_keys))
+
+
 @prepared.rows(str)
 def filter_paired_videos(ids: Sequence[str]) -> ModelSelect[Entry]:
     """Return the IDs in `ids` of Live Photo videos whose still image exists."""
@@ -72,8 +93,13 @@ def _is_sibling(other: Any, other_media: Any, *, own_endings: Sequence[str], its
     """Return a condition for files with the same folder and stem as `Entry`, and nearly its `Media` date."""
     # RTRIM strips trailing characters that appear in any of the extensions, so it stops at the dot.
     stem_with_dot = fn.RTRIM(Entry.name_key, "".join(own_endings))
-    is_in_same_folder = (other.parent == Entry.parent) & other.trashed_at.is_null()
     has_same_stem = other.name_key.in_([stem_with_dot.concat(ext) for ext in its_endings])
+    return _is_same_moment(other, other_media) & has_same_stem
+
+
+def _is_same_moment(other: Any, other_media: Any) -> Any:
+    """Return a condition for files with the same folder as `Entry`, and nearly its `Media` date."""
+    is_in_same_folder = (other.parent == Entry.parent) & other.trashed_at.is_null()
     is_its_media = other_media.version == other.version_id
     is_near_in_time = fn.ABS(other_media.taken_at - Media.taken_at) < MAX_TIME_GAP_US
-    return is_in_same_folder & has_same_stem & is_its_media & is_near_in_time
+    return is_in_same_folder & is_its_media & is_near_in_time

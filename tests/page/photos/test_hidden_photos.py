@@ -98,6 +98,32 @@ def test_reimport_repairs_earlier_import_without_duplicating_albums(visit, user)
     assert sorted(list_timeline(user)) == ["bride.jpg", "cake.jpg", "receipt.jpg"]
 
 
+def test_import_shows_edited_photo_once_and_keeps_its_original(visit, user):
+    export = {
+        "2019/a.jpg": make_photo(1),
+        "2019/a-edited.jpg": jpeg(None, size=(48, 96), seed=2),
+        "2019/a.jpg.json": make_sidecar(favorited=True),
+        "Trip/metadata.json": b'{"title": "Trip"}',
+        "Trip/a.jpg": make_photo(1),
+    }
+    tab = visit(user, "about:blank", "phone")
+    phone = SimulatedPhone(tab)
+    phone.write({f"Takeout/{path}": content for path, content in export.items()})
+    phone.pick("Takeout")
+    tab.page.goto("/backup/takeout")
+    tab.press("Choose Takeout folder")
+    tab.press("Import")
+    tab.sees("Import another folder")
+    tab.sees("1 photo has an edited version")
+    assert {name: file.is_favourite for name, file in list_timeline(user).items()} == {"a-edited.jpg": True}
+    original = user.resolve("/Photos/Takeout/2019/a.jpg").file
+    assert (original.is_hidden, original.is_favourite) == (True, False)
+    (album,) = user.albums()
+    tab.page.goto(f"/albums/{album.album_id}")
+    expect(tab.page.get_by_role("link", name="a-edited.jpg")).to_be_visible()
+    assert album.file_count == 1
+
+
 def test_nomedia_folder_and_screenshots_are_hidden_from_timeline(visit, user):
     tab = visit(user, "about:blank", "phone", "fr")
     phone = SimulatedPhone(tab)

@@ -6,9 +6,9 @@
  * `trashed` if the photo was deleted. Each album folder has a file with the album's title. Folder names are in the
  * user's language, so we rely on them as little as possible.
  */
-import { isPhoto } from "../../../lib/kinds.ts";
+import { fileKind, isPhoto } from "../../../lib/kinds.ts";
 import type { Item } from "../staged_files.ts";
-import { generateSidecarNames, getShotName, matchesTitle } from "./sidecar_names.ts";
+import { generateSidecarNames, getNameKey, getOriginalKey, getShotName, matchesTitle } from "./sidecar_names.ts";
 
 // Matches the gateway's size limit for sidecar files.
 const MAX_JSON_BYTES = 1 << 20;
@@ -46,6 +46,8 @@ export interface Contents {
   /** The sidecar file for each photo that has a readable one. */
   sideFiles: Map<Item, Item>;
   facts: Map<Item, PhotoMetadata>;
+  /** The edited copy of each photo that has one. Google Photos only shows the edit, but exports both. */
+  edits: Map<Item, Item>;
   /** The files in Google's Locked Folder. */
   locked: Set<Item>;
   albums: Album[];
@@ -82,6 +84,7 @@ export async function readContents(items: Item[]): Promise<Contents> {
     photos: [],
     sideFiles: new Map(),
     facts: new Map(),
+    edits: new Map(),
     locked: new Set(items.filter(({ path }) => IN_LOCKED_FOLDER.test(path.normalize("NFC")))),
     albums: [],
     trashed: [],
@@ -102,7 +105,9 @@ async function addFolder(contents: Contents, files: Map<string, Item>): Promise<
   const others = new Set(files.values());
   const unreadable = new Set<Item>();
   const photos: Item[] = [];
-  for (const { name, item, side, fields } of await withSideFiles(files)) {
+  const matched = await withSideFiles(files);
+  for (const [original, edit] of findEdits(matched)) contents.edits.set(original, edit);
+  for (const { name, item, side, fields } of matched) {
     others.delete(item);
     if (side) others.delete(side);
     if (fields && isTrashed(name, fields)) {
@@ -132,6 +137,18 @@ async function addFolder(contents: Contents, files: Map<string, Item>): Promise<
   }
   for (const item of unreadable) contents.unreadable.push(item);
   for (const item of others) contents.others.push(item);
+}
+
+/** Yield each original with its edit, which shares its sidecar file. A file that has its own is a separate photo. */
+function* findEdits(photos: MatchedPhoto[]): Generator<[Item, Item]> {
+  // The kind keeps a Live Photo's video from being taken for the original of its edited picture.
+  const withKind = (name: string, key: string) => `${fileKind(name) === "video"}/${key}`;
+  const edits = new Map(photos.map((photo) => [withKind(photo.name, getOriginalKey(photo.name)), photo]));
+  for (const { name, item, side } of photos) {
+    const edit = edits.get(withKind(name, getNameKey(name)));
+    // Hiding a photo also hides its duplicates, so an edit that changed nothing would disappear with its original.
+    if (side && edit?.side === side && edit.item.file.size !== item.file.size) yield [item, edit.item];
+  }
 }
 
 function parseMetadata({ photoTakenTime, archived, favorited, description, people }: JsonFields): PhotoMetadata {

@@ -108,3 +108,29 @@ Deno.test("truncated sidecar name matching several photos applies only to the on
     deepStrictEqual(paths([...facts.keys()]), expected);
   }
 });
+
+Deno.test("edit is matched with the original whose sidecar it shares", async () => {
+  const { edits } = await read({
+    "2019/live.HEIC": "original",
+    "2019/live.MP4": "video",
+    "2019/live-modifié.jpg": "edit",
+    "2019/live.HEIC.json": SIDECAR,
+    "2019/a.jpg": "unedited",
+    "2019/a-EFFECTS.jpg": "creation",
+    "2019/a-sunset.jpg": "another photo",
+    "2019/a-sunset.jpg.json": SIDECAR,
+    "2019/a.jpg.json": SIDECAR,
+    "2019/a(1).jpg": "original",
+    "2019/a-edited(1).jpg": "edit",
+    "2019/a.jpg(1).json": SIDECAR,
+    "2019/same.jpg": "unchanged",
+    "2019/same-edited.jpg": "unchanged",
+    "2019/same.jpg.json": SIDECAR,
+    "2019/beach.jpg": "no sidecar",
+    "2019/beach-party.jpg": "nor here",
+  });
+  deepStrictEqual([...edits].map(paths), [
+    ["2019/a(1).jpg", "2019/a-edited(1).jpg"],
+    ["2019/live.HEIC", "2019/live-modifié.jpg"],
+  ]);
+});

@@ -5,6 +5,7 @@ import { withRetries } from "../../transfers/index.ts";
 import { FOLDER } from "../active_backup.ts";
 import type { Photo } from "../missing_files.ts";
 import type { Contents } from "./contents.ts";
+import { findStoredEdits } from "./edits.ts";
 
 const BATCH_SIZE = 100;
 
@@ -12,14 +13,17 @@ const BATCH_SIZE = 100;
  * Send the photos' metadata. Include duplicates, whose sidecar files may have more. Return the photos that got no
  * caption because their copy in the drive is shared with more people than the import's folder. Raises: ApiError.
  */
-export async function applyMetadata(photos: Photo[], { facts, locked }: Contents): Promise<Photo[]> {
+export async function applyMetadata(photos: Photo[], contents: Contents): Promise<Photo[]> {
+  const { facts, locked } = contents;
+  const edits = findStoredEdits(photos, contents);
   const known = photos
     .filter(({ item, fileId }) => fileId && (facts.has(item) || locked.has(item)))
     .map(({ item, fileId }) => ({ ...facts.get(item), fileId, isLocked: locked.has(item) }));
 
   const marks = known.map(({ fileId, takenAt, isFavourite, isArchived, isLocked }) => {
-    // Don't mark a locked photo as a favourite, or it would appear in the favourites list.
-    return { fileId, takenAt, isFavourite: isFavourite && !isLocked, isHidden: isArchived || isLocked };
+    // Don't mark a locked photo or an edit's original as a favourite, or it would appear in the favourites list.
+    const isLeftOut = isLocked || edits.has(fileId ?? "");
+    return { fileId, takenAt, isFavourite: isFavourite && !isLeftOut, isHidden: isArchived || isLeftOut };
   });
   for (const batch of inBatches(marks, BATCH_SIZE)) {
     await withRetries(() => call("FileService/ImportPhotoMarks", { photos: batch }));

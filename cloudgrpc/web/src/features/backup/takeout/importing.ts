@@ -12,8 +12,10 @@ import { createItem } from "../folder.ts";
 import { importRules } from "../rules.ts";
 import { FOLDER, toUpload } from "../active_backup.ts";
 import { compareWithDrive, filterByState, findDuplicates, type Photo } from "../missing_files.ts";
+import type { Item } from "../staged_files.ts";
 import { type AlbumFailure, type AlbumFiles, importAlbums } from "./albums.ts";
 import { type Contents, readContents } from "./contents.ts";
+import { findStoredEdits } from "./edits.ts";
 import { LOCKED_FOLDER, prepareLockedFolder } from "./locked_folder.ts";
 import { applyMetadata } from "./imported_metadata.ts";
 
@@ -165,12 +167,16 @@ async function finishImport(plan: Plan): Promise<void> {
   currentImport.value = { step: "done", plan, albumCount: albums.length - failures.length, failures, uncaptioned };
 }
 
-/** Return the albums with the files that have been uploaded. Locked photos are never added to albums. */
+/** Return the albums with their uploaded files. Edits replace originals, and locked photos are left out. */
 function collectAlbums({ photos, contents }: Plan): AlbumFiles[] {
   const lockedIds = new Set(photos.filter(({ item }) => contents.locked.has(item)).map(({ fileId }) => fileId));
-  const unlocked = photos.filter(({ fileId }) => !lockedIds.has(fileId));
-  const fileIds = new Map(unlocked.map(({ item, fileId }) => [item, fileId]));
+  const edits = findStoredEdits(photos, contents);
+  const fileIds = new Map<Item, string>();
+  for (const { item, fileId = "" } of photos) {
+    const shownId = edits.get(fileId) ?? fileId;
+    if (shownId && !lockedIds.has(fileId) && !lockedIds.has(shownId)) fileIds.set(item, shownId);
+  }
   return contents.albums
-    .map(({ title, photos }) => ({ title, fileIds: photos.flatMap((item) => fileIds.get(item) ?? []) }))
+    .map(({ title, photos }) => ({ title, fileIds: [...new Set(photos.flatMap((item) => fileIds.get(item) ?? []))] }))
     .filter((album) => album.fileIds.length);
 }

@@ -12,6 +12,7 @@ browserTest("locked photo that was already backed up leaves its albums and the P
     locked: new Set([item]),
     sideFiles: new Map(),
     facts: new Map(),
+    edits: new Map(),
     albums: [],
     trashed: [],
     unreadable: [],

@@ -18,6 +18,8 @@ const STILL_EXTENSIONS = [".HEIC", ".heic", ".JPG", ".jpg"];
 const FILENAME_PARTS = /^(.*?)(\(\d+\))?(\.[^.]*)?$/s;
 // Matches "-edited" in "a-edited.jpg" and "a-edited(1).jpg".
 const LAST_WORD = /-([\p{L}\p{M}][\p{L}\p{M} ]*)(?=(\(\d+\))?\.\w+$)/u;
+// Google's own creations are named like edits in every language, but Google Photos shows them beside the original.
+const CREATION = /^(effects|smile|mix|animation|collage|pano|motion|cinematic|twinkle|snow)$/i;
 
 const utf8 = new TextEncoder();
 
@@ -56,6 +58,18 @@ export function matchesTitle(name: string, title: string): boolean {
 export function getShotName(name: string): string {
   const names = uneditedNames(name);
   return getStem(names[names.length - 1]);
+}
+
+/** Return the `getNameKey` of the photo that this one would be an edit of, or "" if it isn't named like one. */
+export function getOriginalKey(name: string): string {
+  const [, original] = uneditedNames(name);
+  return original && !CREATION.test(LAST_WORD.exec(name)?.[1] ?? "") ? getNameKey(original) : "";
+}
+
+/** Return a name without its file extension, which an edit may change. */
+export function getNameKey(name: string): string {
+  const [, stem, number = ""] = FILENAME_PARTS.exec(name) ?? [];
+  return stem + number;
 }
 
 /** Return the names that a sidecar file's name may be based on, each with a duplicate number such as "(1)". */

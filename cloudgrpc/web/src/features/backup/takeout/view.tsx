@@ -197,6 +197,7 @@ function ImportNotes({ plan, sendOriginals }: { plan: Plan; sendOriginals?: () =
   const { trashed, unreadable } = contents;
   const locked = contents.photos.filter((item) => contents.locked.has(item));
   const archived = photos.filter(({ item, state }) => state !== "twin" && contents.facts.get(item)?.isArchived);
+  const edited = photos.filter(({ item, state }) => state !== "twin" && contents.edits.has(item));
   return (
     <>
       {locked.length > 0 && (
@@ -215,6 +216,17 @@ function ImportNotes({ plan, sendOriginals }: { plan: Plan; sendOriginals?: () =
           {t(plural("{n} archived photo is hidden from Photos.", "{n} archived photos are hidden from Photos."), {
             n: countDistinct(archived),
           })}
+        </Note>
+      )}
+      {edited.length > 0 && (
+        <Note icon="hidden">
+          {t(
+            plural(
+              "{n} photo has an edited version, so its original is hidden from Photos.",
+              "{n} photos have edited versions, so their originals are hidden from Photos.",
+            ),
+            { n: countDistinct(edited) },
+          )}
         </Note>
       )}
       {trashed.length > 0 && (
