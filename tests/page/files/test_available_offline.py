@@ -80,7 +80,8 @@ def test_pupil_opens_lesson_and_album_on_silent_network(start_phone, user, conne
     teacher = new_user(user.cluster)
     maths = teacher.mkdir("Maths")
     lesson = teacher.mkdir("Lesson", maths)
-    teacher.upload("Fractions.pdf", coloured_pdf(5), folder=lesson)
+    pdf = coloured_pdf(5)
+    teacher.upload("Fractions.pdf", pdf, folder=lesson)
     homework = teacher.mkdir("Homework", lesson)
     teacher.upload("letter.docx", LETTER.read_bytes(), folder=homework)
     teacher.upload("notes.md", b"# Monday", folder=homework)
@@ -109,12 +110,16 @@ def test_pupil_opens_lesson_and_album_on_silent_network(start_phone, user, conne
             tab.link(name).tap()
             expect_loaded(tab.page.locator(".zoom img:not([src^='/thumbnails'])"))
             tab.press("Back to folder", "link")
-        tab.page.goto(f"/shared/{maths}/Lesson", wait_until="commit")
+        for path, name in {"/albums": "Kribi", "/shared": "Lesson"}.items():
+            tab.page.goto(path, wait_until="commit")
+            expect(tab.page.locator(".items a b")).to_have_text([name])
+        tab.page.goto(f"/files?id={lesson}", wait_until="commit")
         tab.link("Fractions.pdf").tap()
         for number in range(1, 6):
             expect_loaded(tab.page.get_by_alt_text(f"Page {number}"))
         tab.sees("Offline copy · ")
         expect(tab.page.locator(".tools")).to_have_count(0)
+        assert tab.download(lambda: tab.press("Download"))[1].read_bytes() == pdf
         tab.press("Back to folder", "link")
         tab.link("Homework").tap()
         tab.link("letter.docx").tap()
@@ -128,12 +133,12 @@ def test_pupil_opens_lesson_and_album_on_silent_network(start_phone, user, conne
         expect(tab.row("answers.txt").get_by_role("img", name="Available offline")).to_be_visible()
 
 
-def test_offline_copy_stays_until_replaced_or_unshared(visit, user):
+def test_offline_copy_stays_until_replaced_or_unshared(visit, user, connection):
     teacher = new_user(user.cluster)
     folder = teacher.mkdir("Class")
     teacher.upload("a.txt", b"first draft", folder=folder)
     share = teacher.share(folder, user.email, "read")
-    tab = visit(user, f"/shared/{folder}")
+    tab = visit(user, f"/shared/{folder}", base_url=f"http://{connection.address}")
     tab.menu("a.txt")
     keep(tab, "a.txt")
 
@@ -147,11 +152,15 @@ def test_offline_copy_stays_until_replaced_or_unshared(visit, user):
     update.click()
     tab.sees("Try again")
     open_kept(tab, "a.txt")
-    tab.sees("first draft")
-    tab.sees("View latest version")
-    tab.context.unroute_all()
+    tab.sees("Couldn't load this content")
+    connection.drop()
     tab.page.reload()
+    tab.sees("first draft")
+    tab.context.unroute_all()
+    connection.is_down = False
     tab.sees("final text")
+    tab.page.goto("/offline")
+    expect(tab.page.locator(".mark.offline")).to_be_visible()
 
     tab.page.evaluate(EVICT_CONTENT)
     tab.page.goto("/offline")
@@ -215,6 +224,9 @@ def test_offline_copies_end_with_session(visit, user, ending):
     tab.page.goto("/account")
     if ending == "sign out":
         tab.page.get_by_role("button", name="Sign out: ").first.click()
+        tab.sees("1 offline file will be removed from this device.")
+        assert has_copies(tab)
+        tab.press("Sign out")
     user.cluster.wait(lambda: not observer.evaluate("caches.has('offline')"), what="the copy's removal")
 
 

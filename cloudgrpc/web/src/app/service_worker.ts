@@ -7,7 +7,8 @@
 import { CACHED_SUFFIX, DOWNLOAD_PATH, PAGE_CHECK_PATH } from "../lib/urls.ts";
 import { inKeptFiles, type KeptFile } from "../lib/database.ts";
 import { randomId } from "../lib/random.ts";
-import { isOfflineUrl, readOffline, readOfflineIndex, sliceResponse } from "../lib/offline_cache.ts";
+import { isOfflineUrl, readOfflineIndex } from "../lib/offline_cache.ts";
+import { readOfflineContent } from "../lib/offline_ranges.ts";
 
 interface WorkerEvent extends MessageEvent {
   request: Request;
@@ -129,8 +130,7 @@ async function waitForGateway(fresh: Promise<Response>, timeoutMs: number): Prom
 }
 
 async function serveOfflineCopy(request: Request, url: string): Promise<Response> {
-  const copy = await readOffline(url);
-  return copy ? sliceResponse(copy, request.headers.get("Range")) : fetch(request);
+  return await readOfflineContent(url, request.headers.get("Range")) ?? fetch(request);
 }
 
 /**

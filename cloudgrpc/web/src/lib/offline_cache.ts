@@ -50,17 +50,3 @@ export async function evictOfflineContent(): Promise<boolean> {
 export function isDeviceFull(error: unknown): boolean {
   return error instanceof DOMException && error.name === "QuotaExceededError";
 }
-
-/** Answer a Range header from a complete response. Media players can't seek without this. */
-export async function sliceResponse(whole: Response, range: string | null): Promise<Response> {
-  const [, first, last] = /^bytes=(\d*)-(\d*)$/.exec(range ?? "") ?? [];
-  if (!first && !last) return whole;
-  const [body, headers] = [await whole.blob(), new Headers(whole.headers)];
-  if (!body.size) return new Response(body, { headers });
-  const start = first ? Number(first) : Math.max(0, body.size - Number(last));
-  const end = first && last ? Math.min(Number(last) + 1, body.size) : body.size;
-  if (start >= end) return new Response(null, { status: 416, headers: { "Content-Range": `bytes */${body.size}` } });
-  headers.set("Content-Range", `bytes ${start}-${end - 1}/${body.size}`);
-  headers.set("Content-Length", String(end - start));
-  return new Response(body.slice(start, end), { status: 206, headers });
-}

@@ -17,16 +17,22 @@ export interface OfflineList extends Parent {
 export const offlineCopies = signal({
   /** Whether the user has chosen to keep anything, even if it isn't complete. */
   isUsed: false,
-  /** The complete files, folders and albums. */
+  /** The files, folders and albums that are complete, and current as far as we know. */
   ids: new Set<string>(),
-  /** The complete files, by ID. */
+  /** The complete files, by ID, including outdated ones. */
   files: new Map<string, Entry>(),
   /** The lists, by URL. */
   lists: new Map<string, OfflineList & { offlineAt: number }>(),
 });
 
-export function OfflineMark({ id }: { id: string }): JSX.Element | null {
-  if (!offlineCopies.value.ids.has(id)) return null;
+export function isSameVersion(copy: Entry, listed: Entry): boolean {
+  return copy.version === listed.version && copy.size === listed.size;
+}
+
+/** `listed` is the row that the mark is in. It may show a version that no check has found yet. */
+export function OfflineMark({ id, listed }: { id: string; listed?: Entry }): JSX.Element | null {
+  const copy = offlineCopies.value.files.get(id);
+  if (!offlineCopies.value.ids.has(id) || (copy && listed && !isSameVersion(copy, listed))) return null;
   return (
     <span class="mark offline" role="img" aria-label={t("Available offline")} title={t("Available offline")}>
       <Icon name="on-device" class="s" />

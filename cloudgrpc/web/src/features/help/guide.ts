@@ -19,6 +19,10 @@ export interface Topic {
   stepsWithoutMail?: Message[];
 }
 
+const HOME_SCREEN_STEP = msg(
+  "On an iPhone, tap Safari's Share button, then “Add to Home Screen”, and sign in from that icon. Otherwise, Safari deletes offline files and scans that are waiting to upload after 7 days without a visit.",
+);
+
 export const GUIDE: Topic[] = [
   {
     name: "sign-in",
@@ -30,6 +34,7 @@ export const GUIDE: Topic[] = [
       msg("Come back and enter the 6-digit code, or open the link in the email. Both expire after 5 minutes."),
       msg("If you're using someone else's device, untick <b>Stay signed in on this device for 30 days</b>."),
       msg("Don't share your code with anyone, not even us."),
+      HOME_SCREEN_STEP,
     ],
     stepsWithoutMail: [
       msg(
@@ -38,6 +43,7 @@ export const GUIDE: Topic[] = [
       msg("Open the link on your device and select <b>Open my files</b>."),
       msg("To add another device, go to <b>Account</b> and select <b>Sign in on another device</b>."),
       msg("Don't share your sign-in link with anyone."),
+      HOME_SCREEN_STEP,
     ],
   },
   {

@@ -10,10 +10,10 @@ import { confirmAction, openDialog, toast } from "../../ui/dialogs.tsx";
 import { Shown } from "../../ui/loading_states.tsx";
 import { entryUrl, listing, offlineCopies } from "../files/index.ts";
 import { checkRoom } from "./downloading.ts";
-import { findMissing, listParts, type OfflineTarget, type Snapshot, sumBytes } from "./items.ts";
+import { countMissingBytes, type OfflineTarget, type Snapshot } from "./items.ts";
 import { planItem } from "./planning.ts";
 import { changeItems, isComplete, items, loadItems, removeItem, storedKeys } from "./store.ts";
-import { describeFailure, statuses, syncItem } from "./syncing.ts";
+import { describeFailure, retryItem, statuses } from "./syncing.ts";
 
 /** Say what's needed before this browser can keep files, or return "" if it can. */
 export function describeRequirement(): string {
@@ -46,14 +46,14 @@ async function keep(target: OfflineTarget): Promise<void> {
   const pending = await openDialog<Snapshot>((close) => <SizeQuestion target={target} close={close} />);
   if (!pending) return;
   requestPersistentStorage();
-  await checkRoom(countMissingBytes(pending));
+  await checkRoom(countMissingBytes(pending.files, storedKeys.peek()));
   const item = { ...target, userId: getCacheOwner() ?? "", sharedPath: findSharedPath(target), pending };
   await changeItems((all) => [...all.filter(({ id }) => id !== target.id), item]);
   toast(t("Downloading “{name}”. Keep this page open.", { name: target.name }));
-  await syncItem(target.id);
-  const { error, updateBytes } = statuses.value[target.id] ?? {};
+  await retryItem(target.id, { isAgreed: false });
+  const { error } = statuses.value[target.id] ?? {};
   if (error) throw error;
-  if (updateBytes) toast(t("Not fully downloaded"));
+  if (items.value.some(({ id, pending }) => id === target.id && pending)) toast(t("Not fully downloaded"));
 }
 
 function findSharedPath({ id }: OfflineTarget): string | undefined {
@@ -63,8 +63,18 @@ function findSharedPath({ id }: OfflineTarget): string | undefined {
   return path?.startsWith("/shared/") ? path : undefined;
 }
 
-function countMissingBytes(snapshot: Snapshot): number {
-  return sumBytes(findMissing(listParts(snapshot), storedKeys.peek()));
+/** Safari erases a site's storage after seven days without a visit, unless the site is on the Home Screen. */
+export function HomeScreenHint(): JSX.Element | null {
+  // Only Apple's browsers have `standalone`, and a Mac has no touch screen.
+  const isIphoneTab = (navigator as { standalone?: boolean }).standalone === false && navigator.maxTouchPoints > 0;
+  if (!isIphoneTab) return null;
+  return (
+    <p class="hint">
+      {t(
+        "Safari deletes offline files after 7 days without a visit. To prevent this, tap Share, then “Add to Home Screen”, and download them in that app.",
+      )}
+    </p>
+  );
 }
 
 function SizeQuestion({ target, close }: { target: OfflineTarget; close: (plan?: Snapshot) => void }): JSX.Element {
@@ -76,8 +86,15 @@ function SizeQuestion({ target, close }: { target: OfflineTarget; close: (plan?:
       </header>
       <div class="body">
         <Shown of={plan}>
-          {(snapshot) => <p>{t("This will download about {size}.", { size: size(countMissingBytes(snapshot)) })}</p>}
+          {(snapshot) => (
+            <p>
+              {t("This will download about {size}.", {
+                size: size(countMissingBytes(snapshot.files, storedKeys.peek())),
+              })}
+            </p>
+          )}
         </Shown>
+        <HomeScreenHint />
       </div>
       <footer>
         <button type="button" class="button" onClick={() => close()}>{t("Cancel")}</button>

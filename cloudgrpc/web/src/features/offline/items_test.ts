@@ -1,5 +1,5 @@
 import { deepStrictEqual } from "node:assert";
-import { findMissing, hasRoom, needsConsent, toKeys } from "./items.ts";
+import { findMissing, hasRoom, toKeys } from "./items.ts";
 
 const MB = 1 << 20;
 
@@ -8,15 +8,14 @@ function part(name: string, version: number, bytes = MB) {
 }
 
 Deno.test("a new version is downloaded again, but a renamed file isn't", () => {
-  deepStrictEqual(findMissing([part("b", 1), part("a", 2)], toKeys([part("a", 1)])), [part("a", 2)]);
+  const missing = findMissing([part("b", 1), part("a", 2)], toKeys([part("a", 1)]));
+  deepStrictEqual(missing, [{ key: "/files/ab12?version=2&offline=1", bytes: MB }]);
 });
 
-Deno.test("only a large download that the user hasn't agreed to needs consent", () => {
-  const film = part("film", 1, 80 * MB);
-  deepStrictEqual(needsConsent([part("note", 2)], []), false);
-  deepStrictEqual(needsConsent([film], []), true);
-  deepStrictEqual(needsConsent([film, part("note", 2)], [film]), false);
-  deepStrictEqual(needsConsent([part("film", 2, 80 * MB)], [film]), true);
+Deno.test("a large file that 0.9.0 stored whole isn't downloaded again as ranges", () => {
+  const film = part("film", 1, 5 * MB);
+  deepStrictEqual(findMissing([film], new Set()).map(({ bytes }) => bytes), [2 * MB, 2 * MB, MB]);
+  deepStrictEqual(findMissing([film], toKeys([film])), []);
 });
 
 Deno.test("offline copies leave room for files that are waiting to upload", () => {

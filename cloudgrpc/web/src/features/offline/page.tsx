@@ -1,17 +1,18 @@
-/** The page that lists what's kept on this device. */
-import type { JSX } from "preact";
+/** The lists of what's kept on this device. */
+import type { ComponentChildren, JSX } from "preact";
 import { useEffect } from "preact/hooks";
-import { isOnline } from "../../lib/api.ts";
+import { isConnectionError, isOnline } from "../../lib/api.ts";
 import { shortDateTime, size } from "../../lib/format.ts";
 import { t } from "../../lib/language.ts";
+import type { Loaded } from "../../lib/loading.ts";
 import { Link } from "../../ui/link.tsx";
-import { Empty } from "../../ui/loading_states.tsx";
+import { Empty, Shown } from "../../ui/loading_states.tsx";
 import { FileName, Icon, IconButton, KindIcon } from "../../ui/parts.tsx";
 import { OfflineMark } from "../files/index.ts";
-import { confirmRemoval, describeRequirement } from "./dialog.tsx";
-import { findMissing, listParts, type OfflineItem, sumBytes } from "./items.ts";
+import { confirmRemoval, describeRequirement, HomeScreenHint } from "./dialog.tsx";
+import { countMissingBytes, findMissing, listFiles, listParts, type OfflineItem, sumBytes } from "./items.ts";
 import { isComplete, items, loadItems, storedKeys } from "./store.ts";
-import { describeFailure, statuses, syncItem } from "./syncing.ts";
+import { describeFailure, retryItem, statuses } from "./syncing.ts";
 import { syncAll } from "./watching.ts";
 
 export function OfflinePage(): JSX.Element {
@@ -35,13 +36,36 @@ export function OfflinePage(): JSX.Element {
             <p>{describeRequirement() || t("Choose “Available offline” in the menu of a file, folder or album.")}</p>
           </Empty>
         )}
+      <HomeScreenHint />
     </>
   );
 }
 
+interface FallbackProps<T> {
+  of: Loaded<T>;
+  place: "shared" | "albums";
+  children: (data: T) => ComponentChildren;
+}
+
+/** Like `Shown`, but lists the shared items or albums on this device if the server's list can't be reached. */
+export function ShownOrKept<T>({ of, place, children }: FallbackProps<T>): JSX.Element {
+  const isUnreachable = of.data === undefined && (!isOnline.value || isConnectionError(of.error));
+  const kept = isUnreachable ? items.value.filter((item) => findPlace(item) === place) : [];
+  if (!kept.length) return <Shown of={of}>{children}</Shown>;
+  return <ul class="items">{kept.map((item) => <ItemRow key={item.id} item={item} />)}</ul>;
+}
+
+function findPlace({ kind, copy, pending }: OfflineItem): string {
+  if (kind === "album") return "albums";
+  const parent = kind === "folder" ? (copy ?? pending)?.lists[0] : listFiles(copy, pending)[0]?.entry.parent;
+  return parent?.permission === "own" ? "files" : "shared";
+}
+
 function ItemRow({ item }: { item: OfflineItem }): JSX.Element {
   const { id, name, kind, copy, pending, isUnavailable } = item;
-  const { percent, updateBytes, error } = statuses.value[id] ?? {};
+  const { percent, error } = statuses.value[id] ?? {};
+  const updateBytes = pending?.waiting?.length ? countMissingBytes(listFiles(pending), storedKeys.value) : 0;
+  const canUpdate = !!updateBytes && isOnline.value && !isUnavailable;
   const hasFailed = !!error && isOnline.value && !isUnavailable;
   const summary = isUnavailable
     ? t("Temporarily unavailable. Your copy is still saved.")
@@ -61,13 +85,18 @@ function ItemRow({ item }: { item: OfflineItem }): JSX.Element {
         </small>
         {hasFailed && <small role="alert">{describeFailure(error)}</small>}
       </Link>
-      {(hasFailed || !!updateBytes) && (
+      {hasFailed && (
+        <button type="button" class="button" onClick={() => retryItem(id, { isAgreed: false })}>
+          {t("Try again")}
+        </button>
+      )}
+      {canUpdate && percent === undefined && (
         <button
           type="button"
           class="button"
-          onClick={() => syncItem(id, { isAgreed: !!updateBytes })}
+          onClick={() => retryItem(id, { isAgreed: true })}
         >
-          {updateBytes ? t("Update ({size})", { size: size(updateBytes) }) : t("Try again")}
+          {t("Update ({size})", { size: size(updateBytes) })}
         </button>
       )}
       <IconButton icon="close" name={`${t("Remove")}: ${name}`} onClick={() => confirmRemoval(item)} />

@@ -5,15 +5,24 @@ import { errorText } from "../../lib/errors.ts";
 import { t } from "../../lib/language.ts";
 import { isDeviceFull } from "../../lib/offline_cache.ts";
 import { toast } from "../../ui/dialogs.tsx";
-import { checkRoom, downloadSnapshot, prepareWorker } from "./downloading.ts";
-import { findMissing, listParts, needsConsent, type OfflineItem, sumBytes, withoutRemovedFiles } from "./items.ts";
+import { getAllowanceBytes, hasFailedWrite, setFailedWrite, spendAllowance } from "./data_limits.ts";
+import { checkRoom, deviceFullError, downloadFiles, prepareWorker } from "./downloading.ts";
+import {
+  chooseDownloads,
+  countMissingBytes,
+  divideSnapshot,
+  isStored,
+  listParts,
+  type OfflineFile,
+  type OfflineItem,
+  type Snapshot,
+  sumBytes,
+} from "./items.ts";
 import { ItemGoneError, planItem } from "./planning.ts";
 import { changeItems, isComplete, items, loadItems, removeItem, storedKeys, updateItem } from "./store.ts";
 
 interface SyncStatus {
   percent?: number;
-  /** The size of a download that's waiting for the user to agree. */
-  updateBytes?: number;
   error?: unknown;
 }
 
@@ -33,7 +42,10 @@ export async function syncItem(id: string, { isAgreed = false } = {}): Promise<v
     const removed = new AbortController();
     const unsubscribe = items.subscribe((all) => all.some((each) => each.id === id) || removed.abort());
     try {
-      setStatus(id, await updateCopy(item, isAgreed, removed.signal));
+      await updateCopy(item, isAgreed, removed.signal);
+      setStatus(id, {});
+      const wasUnfinished = !item.copy || !!item.pending?.files.length || isAgreed;
+      if (wasUnfinished && isComplete(item)) toast(t("“{name}” is available offline.", { name: item.name }));
     } catch (error) {
       setStatus(id, removed.signal.aborted ? {} : { error });
       if (isUnavailable(error)) await updateItem(id, { isUnavailable: true });
@@ -43,6 +55,12 @@ export async function syncItem(id: string, { isAgreed = false } = {}): Promise<v
       unsubscribe();
     }
   });
+}
+
+/** Download an item because the user asked to, even if a write has failed before. */
+export function retryItem(id: string, options: { isAgreed: boolean }): Promise<void> {
+  setFailedWrite(id, false);
+  return syncItem(id, options);
 }
 
 /** Delete a copy, and keep the item's successor instead if it only has a new owner. */
@@ -71,41 +89,76 @@ function setStatus(id: string, status: SyncStatus): void {
   statuses.value = { ...statuses.peek(), [id]: status };
 }
 
-async function updateCopy(item: OfflineItem, isAgreed: boolean, signal: AbortSignal): Promise<SyncStatus> {
-  const { id } = item;
-  const latest = await planItem(item, item.pending ?? item.copy);
-  const { name } = latest;
-  const missing = findMissing(listParts(latest), storedKeys.peek());
-  if (missing.length || item.isUnavailable) {
-    // The download may never finish, so deleted files can't wait for it.
-    const [copy, pending] = [item.copy, item.pending].map((old) => old && withoutRemovedFiles(old, latest));
-    await updateItem(id, { name, copy, pending, isUnavailable: undefined });
+async function updateCopy(item: OfflineItem, isAgreed: boolean, signal: AbortSignal): Promise<void> {
+  const latest = await planItem(item);
+  const keys = storedKeys.peek();
+  const missing = latest.files.filter((file) => !isStored(file, keys));
+  if (!missing.length) {
+    setFailedWrite(item.id, false);
+    await saveContents(item.id, latest, []);
+    return prepareWorker(latest.readers);
   }
-  if (!isAgreed && needsConsent(missing, listParts(item.pending))) {
-    return { updateBytes: sumBytes(missing) };
-  }
-  await checkRoom(sumBytes(missing));
+  // The browser's estimate of its free space can't be trusted, so each new attempt would spend data to fail again.
+  const isPaused = hasFailedWrite(item.id);
+  const automatic = chooseDownloads(item, latest, keys, isPaused ? 0 : getAllowanceBytes());
+  const chosen = isAgreed ? missing : automatic.chosen;
+  // If this were recorded as agreed, a download that can't fit would hold up every later change.
+  if (isAgreed) await checkRoom(countMissingBytes(missing, keys));
+  const agreed = { ...latest, files: latest.files.map(withoutFallbackMarks) };
+  await recordFailedWrite(item.id, saveContents(item.id, agreed, chosen));
+  if (!isAgreed) spendAllowance(automatic.unaskedBytes);
+  if (isPaused) throw deviceFullError();
+  if (!chosen.length) return;
+  await checkRoom(countMissingBytes(chosen, keys));
   await prepareWorker(latest.readers);
-  let copy = latest;
-  if (missing.length || item.pending) {
-    setStatus(id, { percent: 0 });
-    await updateItem(id, { pending: latest });
-    const totalBytes = sumBytes(latest.files.flatMap(({ parts }) => parts)) || 1;
-    let doneBytes = 0;
-    const { snapshot, failure } = await downloadSnapshot(latest, signal, ({ bytes }) => {
-      doneBytes += bytes;
-      setStatus(id, { percent: Math.floor(100 * doneBytes / totalBytes) });
-    });
-    if (failure || listParts(snapshot).some(({ isFallback }) => isFallback)) {
-      await updateItem(id, { pending: snapshot });
-      if (failure) throw failure;
-      return updateCopy({ ...item, pending: snapshot }, false, signal);
-    }
-    copy = snapshot;
-  }
-  await updateItem(id, { name, copy, pending: undefined });
-  if (!item.copy && !signal.aborted && isComplete({ ...item, copy })) {
-    toast(t("“{name}” is available offline.", { name }));
-  }
-  return {};
+  const hasFallbacks = await recordFailedWrite(item.id, downloadChosen(item.id, agreed, chosen, signal));
+  const updated = items.peek().find(({ id }) => id === item.id);
+  if (hasFallbacks && updated) await updateCopy(updated, false, signal);
+}
+
+/** Download files and record the result. Return whether any of them turned out to need its original instead. */
+async function downloadChosen(
+  id: string,
+  latest: Snapshot,
+  chosen: OfflineFile[],
+  signal: AbortSignal,
+): Promise<boolean> {
+  const keys = storedKeys.peek();
+  const totalBytes = sumBytes(listParts({ files: chosen })) || 1;
+  let doneBytes = totalBytes - countMissingBytes(chosen, keys);
+  const onProgress = (bytes: number) => {
+    doneBytes += bytes;
+    setStatus(id, { percent: Math.min(100, Math.floor(100 * doneBytes / totalBytes)) });
+  };
+  onProgress(0);
+  const { files, failure } = await downloadFiles(chosen.map(withoutFallbackMarks), { keys, signal, onProgress });
+  await loadItems();
+  const downloaded = new Map(files.map((file) => [file.entry.id, file]));
+  await saveContents(
+    id,
+    { ...latest, files: latest.files.map((file) => downloaded.get(file.entry.id) ?? file) },
+    files,
+  );
+  if (failure) throw failure;
+  return listParts({ files }).some(({ isFallback }) => isFallback);
+}
+
+function saveContents(id: string, latest: Snapshot, chosen: OfflineFile[]): Promise<void> {
+  const update = (item: OfflineItem) => {
+    const { copy, pending } = divideSnapshot(item, latest, chosen, storedKeys.peek());
+    return { ...item, name: latest.name, isUnavailable: undefined, copy, pending };
+  };
+  return changeItems((all) => all.map((item) => item.id === id ? update(item) : item));
+}
+
+/** Once a file has been chosen or is listed as waiting, a fallback is a part like any other. */
+function withoutFallbackMarks({ entry, parts }: OfflineFile): OfflineFile {
+  return { entry, parts: parts.map(({ url, bytes }) => ({ url, bytes })) };
+}
+
+function recordFailedWrite<T>(id: string, work: Promise<T>): Promise<T> {
+  return work.catch((error) => {
+    if (isDeviceFull(error)) setFailedWrite(id, true);
+    throw error;
+  });
 }

@@ -4,7 +4,7 @@ import { browserTest } from "../../lib/testing/browser.ts";
 import { errorResponse, type FakeGateway, loseConnection } from "../../lib/testing/fake_gateway.ts";
 import { CACHE_OWNER } from "../../lib/unsaved_work.ts";
 import { offlineCopies } from "../files/index.ts";
-import { downloadSnapshot } from "./downloading.ts";
+import { downloadFiles } from "./downloading.ts";
 import { listParts } from "./items.ts";
 import { planItem } from "./planning.ts";
 import { changeItems, items, loadItems } from "./store.ts";
@@ -19,7 +19,8 @@ async function keepOffline(gateway: FakeGateway): Promise<string> {
   localStorage.setItem(CACHE_OWNER, "alice");
   gateway.onRpc("FileService/ResolvePath", () => RESOLVED);
   gateway.onRoute("GET /files/page/page.html", () => new Response("<script></script>", { headers: SECURITY_HEADERS }));
-  const { snapshot } = await downloadSnapshot(await planItem(TARGET), new AbortController().signal, () => {});
+  const snapshot = await planItem(TARGET);
+  await downloadFiles(snapshot.files, { keys: new Set(), signal: new AbortController().signal, onProgress() {} });
   await changeItems(() => [{ ...TARGET, userId: "alice", copy: snapshot }]);
   return listParts(snapshot)[0].url;
 }

@@ -3,10 +3,12 @@ import { computed, effect, untracked } from "@preact/signals";
 import { isOnline, refusalCount } from "../../lib/api.ts";
 import { t } from "../../lib/language.ts";
 import { OFFLINE_CACHE } from "../../lib/offline_cache.ts";
+import { address, navigate } from "../../lib/router.ts";
 import { account } from "../../lib/session.ts";
 import { toast } from "../../ui/dialogs.tsx";
 import { listing, offlineCopies } from "../files/index.ts";
 import { prepareWorker } from "./downloading.ts";
+import { findKeptPath } from "./folder_links.ts";
 import { items, loadItems } from "./store.ts";
 import { syncItem } from "./syncing.ts";
 
@@ -28,6 +30,10 @@ export async function watchOfflineItems(): Promise<void> {
   effect(() => {
     void refusalCount.value;
     if (canSync.value) untracked(syncAll);
+  });
+  effect(() => {
+    const path = isOnline.value ? undefined : findKeptPath(address.value, offlineCopies.value.lists);
+    if (path) untracked(() => navigate(path, { replace: true }));
   });
   computed(describeVisibleChanges).subscribe((changes) => changes && syncAll());
   document.addEventListener("visibilitychange", () => {

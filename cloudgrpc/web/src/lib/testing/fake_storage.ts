@@ -21,10 +21,14 @@ function toUrl(key: string | Request): string {
   return key instanceof Request ? key.url : new URL(key, ORIGIN).href;
 }
 
-class FakeCache {
+export class FakeCache {
   private readonly responses = new Map<string, Response>();
 
+  /** Set this to reject the writes that a nearly full device has no room for. */
+  isTooLarge = (_url: string) => false;
+
   put(key: string | Request, response: Response): Promise<void> {
+    if (this.isTooLarge(toUrl(key))) return Promise.reject(new DOMException("", "QuotaExceededError"));
     this.responses.delete(toUrl(key)); // moves it to the end
     this.responses.set(toUrl(key), response);
     return Promise.resolve();

@@ -2,7 +2,7 @@
 import { call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { t } from "../../../lib/language.ts";
-import { readOffline } from "../../../lib/offline_cache.ts";
+import { readOfflineContent } from "../../../lib/offline_ranges.ts";
 import { toast } from "../../../ui/dialogs.tsx";
 import { getFolderName, listing } from "../browse/listing.ts";
 import { contentUrl, type Entry, withLiveVideos } from "../entries.ts";
@@ -44,7 +44,7 @@ export async function download(chosen: Entry[]): Promise<void> {
 /** Save a file from its copy on this device, and return whether there was one. */
 async function downloadOfflineCopy({ id, name, version }: Entry): Promise<boolean> {
   const copy = offlineCopies.value.files.get(id);
-  const response = copy?.version === version && await readOffline(contentUrl(copy));
+  const response = copy?.version === version && await readOfflineContent(contentUrl(copy));
   if (!response) return false;
   const url = URL.createObjectURL(await response.blob());
   recordDownloads([{ id, version }]);

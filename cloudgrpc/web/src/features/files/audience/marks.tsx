@@ -15,7 +15,8 @@ export function PublicMark(): JSX.Element {
   );
 }
 
-export function Marks({ entry: { id, marks = [], parent, isDamaged } }: { entry: Entry }): JSX.Element {
+export function Marks({ entry }: { entry: Entry }): JSX.Element {
+  const { id, marks = [], parent, isDamaged } = entry;
   const isPublic = marks.includes("public") || !!listing.value.audience?.publicLinks;
   return (
     <>
@@ -23,7 +24,7 @@ export function Marks({ entry: { id, marks = [], parent, isDamaged } }: { entry:
       {marks.includes("members") && <Mark icon="people" name={t("shared")} />}
       {marks.includes("file_request") && <Mark icon="inbox" name={t("File request")} />}
       {isPublic && parent.permission !== "read" && <PublicMark />}
-      <OfflineMark id={id} />
+      <OfflineMark id={id} listed={entry} />
     </>
   );
 }

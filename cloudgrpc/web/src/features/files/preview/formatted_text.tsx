@@ -4,6 +4,7 @@
  */
 import { type ComponentChild, h, type JSX } from "preact";
 import { useEffect, useMemo } from "preact/hooks";
+import { isOnline } from "../../../lib/api.ts";
 import { loadBundle } from "../../../lib/bundles.ts";
 import { normalizeName } from "../../../lib/free_names.ts";
 import { Link } from "../../../ui/link.tsx";
@@ -11,7 +12,7 @@ import { listing } from "../browse/listing.ts";
 import { contentUrl, entryUrl } from "../entries.ts";
 import { parseLink } from "./links.ts";
 import type { Tree } from "./tree.ts";
-import { offlineCopies } from "../offline_copies.tsx";
+import { isSameVersion, offlineCopies } from "../offline_copies.tsx";
 
 /** Parse Markdown. The parser is loaded on first use, to keep it out of the initial page load. */
 export async function readMarkdown(text: string): Promise<Tree[]> {
@@ -42,7 +43,8 @@ function renderTree(tree: Tree): ComponentChild {
   const entry = link && listing.value.entries.find(({ name }) => normalizeName(name) === normalizeName(link.sibling));
   if (!entry) return children;
   const copy = offlineCopies.value.files.get(entry.id);
+  const usesCopy = copy?.offline?.hasOriginal && (isSameVersion(copy, entry) || !isOnline.value);
   return tag === "img"
-    ? <img src={contentUrl(copy?.offline?.hasOriginal ? copy : entry)} alt={tree.children.join("")} loading="lazy" />
+    ? <img src={contentUrl(usesCopy ? copy : entry)} alt={tree.children.join("")} loading="lazy" />
     : <Link href={entryUrl(entry, listing.value.path)}>{children}</Link>;
 }

@@ -14,7 +14,7 @@ import { FilePlaceholder } from "./placeholders.tsx";
 export function Pdf({ entry }: { entry: Entry }): JSX.Element {
   const hasOnlyPages = entry.offline && !entry.offline.hasOriginal;
   if (hasPdfViewer() && !hasOnlyPages) return <iframe src={pdfUrl(entry)} title={entry.name} />;
-  return entry.offline?.hasOriginal ? <OpenElsewhere entry={entry} /> : <RenderedPdf entry={entry} />;
+  return entry.offline && !entry.offline.hasPages ? <OpenElsewhere entry={entry} /> : <RenderedPdf entry={entry} />;
 }
 
 /** Return the page to open at, which a search result puts in the URL. */
@@ -54,7 +54,9 @@ function Pages({ entry, layout }: { entry: Entry; layout: PdfLayout }): JSX.Elem
   return (
     <article class="reading paged" tabIndex={0} aria-label={entry.name}>
       <div ref={bar} class="pdf-bar">
-        {isOnline.value && <a class="button plain" href={pdfUrl(entry)} target="_blank">{t("Open PDF")}</a>}
+        {(isOnline.value || entry.offline?.hasOriginal) && (
+          <a class="button plain" href={pdfUrl(entry)} target="_blank">{t("Open PDF")}</a>
+        )}
       </div>
       {!entry.offline && isFileCheaper(entry.size, layout) && (
         <p class="note screen-only">

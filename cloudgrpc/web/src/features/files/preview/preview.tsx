@@ -30,10 +30,11 @@ import {
 import { Caption, editCaption, usePhotoDetails } from "./caption.tsx";
 import { Content } from "./content.tsx";
 import { Details, formatTakenAt } from "./details.tsx";
+import { useViewedVersion } from "./kept_copy.ts";
 import { getPrintActions, handlePrintKey } from "./printing.tsx";
 import { useSwiping } from "./swiping.ts";
 import { MotionVideo } from "./video.tsx";
-import { chooseVersion, isEditable, isSmall } from "./views.ts";
+import { isEditable, isSmall } from "./views.ts";
 import { offlineCopies } from "../offline_copies.tsx";
 import { useTransferredFile } from "../transferred_files.ts";
 
@@ -43,7 +44,7 @@ const BUTTON_ICONS = ["download", "star", "trash"];
 
 export function PreviewPage(): JSX.Element {
   const { parts: [id = ""], query } = address.value;
-  const { months, path } = listing.value;
+  const { months, path, offlineAt } = listing.value;
   const files = shownEntries.value.filter(({ isFolder }) => !isFolder);
   const at = files.findIndex((file) => file.id === id);
   const loaded = useLoaded(() => at < 0 ? fetchEntry(id) : Promise.resolve(undefined), `${id} ${at < 0}`);
@@ -52,7 +53,8 @@ export function PreviewPage(): JSX.Element {
   // Lists on the storage and offline pages don't use `listing`, so only the URL identifies them.
   const otherList = /^\/(storage\/|offline$)/.test(query.get("in") ?? "") && query.get("in");
   const back = path || otherList || (entry ? pathTo(entry.parent.names, entry.parent.base) : "/");
-  const viewed = entry && chooseVersion(entry, copy, Number(query.get("version")));
+  const requested = Number(query.get("version"));
+  const viewed = useViewedVersion({ entry, copy, requested, isConfirmed: at < 0 ? !!loaded.data : !offlineAt });
   const isReadOnly = !!viewed?.offline && !isOnline.value;
   const getPosition = (index: number) => months ? getPhotoIndex(months, files[index]) : index;
   /** The photo timeline is only partly loaded, so the next entry in the list may not be the next photo. */
@@ -189,15 +191,6 @@ export function PreviewPage(): JSX.Element {
                 : file && <Content key={`${file.version} ${!!file.offline}`} entry={file} />}
           </Shown>
         </div>
-        {entry && viewed?.offline && viewed.version !== entry.version && !isReadOnly && (
-          <button
-            type="button"
-            class="button original over"
-            onClick={() => navigate(`${entryUrl(entry, back)}&version=${entry.version}`, { replace: true })}
-          >
-            {t("View latest version")}
-          </button>
-        )}
         <Caption {...caption} />
         {neighbour(-1) && <IconButton icon="back" class="turn prev" name={t("Previous")} onClick={() => step(-1)} />}
         {neighbour(1) && <IconButton icon="next" class="turn after" name={t("Next")} onClick={() => step(1)} />}
@@ -206,7 +199,7 @@ export function PreviewPage(): JSX.Element {
       {entry && viewed && (
         <Details
           key={id}
-          entry={entry}
+          entry={viewed.offline && !requested ? viewed : entry}
           viewed={viewed.version}
           hasVersions={!isReadOnly}
           back={back}

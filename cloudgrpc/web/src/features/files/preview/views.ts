@@ -27,10 +27,19 @@ export function chooseView({ name, mime, kind }: Pick<Entry, "name" | "mime" | "
   return reader ?? (kind === "archive" || BINARY_EXTENSIONS.test(name) ? "none" : "text");
 }
 
-/** Return what to show: the `requested` version if it isn't 0, otherwise the offline copy, otherwise the latest. */
-export function chooseVersion(entry: Entry, copy: Entry | undefined, requested: number): Entry {
-  const version = requested || (copy ?? entry).version;
-  if (version === copy?.version) {
+/**
+ * Return what to show: the `requested` version if it isn't 0, otherwise the latest. The offline copy stands in for the
+ * version that it contains, and for the latest one if the server can't be reached.
+ */
+export function chooseVersion(
+  entry: Entry,
+  copy: Entry | undefined,
+  { requested, isReachable }: { requested: number; isReachable: boolean },
+): Entry {
+  const version = requested || (isReachable ? entry : copy ?? entry).version;
+  // A server that was restored from a backup can reuse a version number.
+  const isReplaced = isReachable && version === entry.version && copy?.size !== entry.size;
+  if (version === copy?.version && !isReplaced) {
     return {
       ...entry,
       version,

@@ -6,7 +6,7 @@ import { plural, t } from "../../../lib/language.ts";
 import { useFresh } from "../../../lib/loading.ts";
 import { withoutMarks } from "../../../lib/direction_marks.ts";
 import { address, navigate } from "../../../lib/router.ts";
-import { Empty, LoadError, Shown } from "../../../ui/loading_states.tsx";
+import { Empty, LoadError } from "../../../ui/loading_states.tsx";
 import { confirmAction, toast } from "../../../ui/dialogs.tsx";
 import { Link } from "../../../ui/link.tsx";
 import { openMenu } from "../../../ui/menu.tsx";
@@ -14,6 +14,7 @@ import { Icon, IconButton } from "../../../ui/parts.tsx";
 import { askForName, List, listing, refresh, timelineUrl } from "../../files/index.ts";
 import { download } from "../../files/later.ts";
 import { getOfflineAction } from "../../offline/index.ts";
+import { ShownOrKept } from "../../offline/later.ts";
 import { share } from "../panel/share.tsx";
 import { AlbumCards, allAlbums, formatAlbumDates } from "./parts.tsx";
 
@@ -29,9 +30,9 @@ function All(): JSX.Element {
       <div class="head">
         <h1 class="title">{t("Albums")}</h1>
       </div>
-      <Shown of={albums}>
+      <ShownOrKept of={albums} place="albums">
         {(found) => !found.length ? <EmptyState title={t("No albums yet")} /> : <AlbumCards albums={found} />}
-      </Shown>
+      </ShownOrKept>
     </>
   );
 }

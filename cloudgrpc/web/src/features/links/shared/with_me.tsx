@@ -8,7 +8,7 @@ import { checkCachedShares } from "../../../lib/offline.ts";
 import type { SharedFileEntry } from "../../../lib/rpc_types.ts";
 import { confirmAction } from "../../../ui/dialogs.tsx";
 import { BLOCK } from "../../../ui/later_icons.ts";
-import { Empty, Shown } from "../../../ui/loading_states.tsx";
+import { Empty } from "../../../ui/loading_states.tsx";
 import type { MenuGroup } from "../../../ui/menu.tsx";
 import {
   getDeviceActions,
@@ -20,6 +20,7 @@ import {
   toEntry,
 } from "../../files/index.ts";
 import { download } from "../../files/later.ts";
+import { ShownOrKept } from "../../offline/later.ts";
 import { OfferRow } from "../ownership/answering.tsx";
 import { getAddress, getName } from "../panel/rows.tsx";
 import { LongList } from "../views/long_list.tsx";
@@ -56,7 +57,7 @@ async function fetchIncoming() {
 export function SharedWithMe(): JSX.Element {
   const incoming = useSharing(fetchIncoming);
   return (
-    <Shown of={incoming}>
+    <ShownOrKept of={incoming} place="shared">
       {({ accepted, waiting, ended, blocked, offers }) => {
         const senders = [...new Set(waiting.map(({ sharedByEmail = "" }) => sharedByEmail))];
         const hasQuestions = senders.length + offers.length > 0;
@@ -97,7 +98,7 @@ export function SharedWithMe(): JSX.Element {
           </>
         );
       }}
-    </Shown>
+    </ShownOrKept>
   );
 }
 
