@@ -13,6 +13,7 @@ from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.core.payments.offers import StorageOffer
 from cloudgrpc.core.payments.payment_states import CampayHistoryEntry
 from cloudgrpc.errors import BackupUnreadable
+from cloudgrpc.meta.accounts.models import SignUpChange
 from cloudgrpc.meta.backups import backup, journal, money_replay, revocation_replay, upgrade_backup
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.models import get_fields
@@ -97,7 +98,8 @@ def test_both_sections_of_an_earlier_journal_are_read(database, alice):
 def test_previous_release_knows_every_revocation_and_finds_its_columns(tmp_path):
     assert set(RevocationKind) == PREVIOUS_REVOCATION_KINDS
     with closing(sqlite3.connect(unpack_database(PREVIOUS_MIGRATION, tmp_path))) as previous:
-        for table in journal.KEY_COLUMNS:
+        # The previous release ignores the tables that were added after it.
+        for table in journal.KEY_COLUMNS.keys() - {SignUpChange}:
             columns = previous.execute("SELECT name FROM pragma_table_info(?)", [backup.get_table_name(table)])
             assert set() < {name for (name,) in columns} <= set(backup.get_column_names(table))
 

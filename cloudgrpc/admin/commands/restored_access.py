@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import backup_file, common
-from cloudgrpc.core.backups.revocations import RevocationKind
+from cloudgrpc.core.backups.revocations import SIGN_UP_RULE, RevocationKind
 from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import NotOffered, UsageWrong
 from cloudgrpc.languages import placeholders
@@ -94,6 +94,8 @@ def format_revocations(counts: Mapping[str, int]) -> str:
     See ReviewRestoredAccessResponse for the format of `counts`.
     """
     parts = [render.count(counts[kind], kind.replace("_", " ")) for kind in RevocationKind if kind in counts]
+    if SIGN_UP_RULE in counts:
+        parts.append("a stricter sign-up rule")
     if not parts:
         return f"{REVOCATIONS_LABEL}: none so far. This covers takedowns, accounts, links, shares, keys and passkeys."
     sentences = [f"{REVOCATIONS_LABEL}: {', '.join(parts)}."]

@@ -34,6 +34,9 @@ class RevocationKind(StrEnum):
     INVITATION = "invitation"
 
 
+# Summaries count a stricter sign-up rule under this name, alongside the kinds of revocation.
+SIGN_UP_RULE = "sign_up_rule"
+
 # The permissions that each value of `LinkOptions.access` grants.
 RIGHTS = {
     "read": {"download"},

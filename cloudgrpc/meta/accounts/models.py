@@ -411,6 +411,18 @@ class SiteSetting(Table):
     value = TextField()
 
 
+class SignUpChange(Table):
+    """The admins' last change to who can sign up. This table has at most one row. See `backups.sign_up_replay`."""
+
+    change_id = IntegerField(primary_key=True, default=1)
+    changed_at = BigIntegerField()
+    # The configuration's `SignUpRule` as JSON, which applies unless `SiteSetting` overrides it.
+    configured_rule = TextField()
+
+    class Meta:
+        table_name = "sign_up_change"
+
+
 class Acceptance(Table):
     """A record of when an account first accepted a version of the terms."""
 

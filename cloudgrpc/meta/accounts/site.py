@@ -7,10 +7,12 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 
 from cloudgrpc.core import event_kinds as kinds
+from cloudgrpc.core.accounts.sign_up_rules import RULE_FIELDS
 from cloudgrpc.core.accounts.site import FIELDS, STORED_FIELDS, hash_logo
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import overcommit
-from cloudgrpc.meta.accounts.models import SiteSetting
+from cloudgrpc.meta.accounts.models import SignUpChange, SiteSetting
+from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 
 if TYPE_CHECKING:
@@ -62,15 +64,26 @@ def change(configured: SiteSettings, values: Mapping[str, Any], reset: Sequence[
     settings.check()
     changed = [name for name in STORED_FIELDS if before.get(name) != after.get(name)]
     for name in changed:
-        _store(name, after.get(name))
+        store(name, after.get(name))
     if "logo" in changed:
-        _store(LOGO_ROW_NAME, picture or None)
+        store(LOGO_ROW_NAME, picture or None)
+    if any(name in RULE_FIELDS for name in changed):
+        configured_rule = msgspec.json.encode({name: getattr(configured, name) for name in RULE_FIELDS}).decode()
+        last_change = SignUpChange.get_or_none()
+        # A replay compares these timestamps, so they must increase even if the clock went back.
+        store_sign_up_change(max(now(), last_change.changed_at + 1 if last_change else 0), configured_rule)
     if changed:
         stored = {name: msgspec.to_builtins(getattr(settings, name)) for name in changed if name in FIELDS}
         events.record(kinds.SiteChanged(settings=stored), operator=operator)
 
 
-def _store(name: str, value: object) -> None:
+def store_sign_up_change(changed_at: int, configured_rule: str) -> None:
+    SignUpChange.delete().execute()
+    SignUpChange.create(changed_at=changed_at, configured_rule=configured_rule)
+
+
+def store(name: str, value: object) -> None:
+    """Store an override that has been validated, or remove it if `value` is None."""
     SiteSetting.delete().where(SiteSetting.name == name).execute()
     if value is not None:
         SiteSetting.create(name=name, value=msgspec.json.encode(value).decode())

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.backups.backup_format import BackupHeader, BackupTableHeading, TableRows
 from cloudgrpc.core.backups.change_log import REMOVED_PREFIX
-from cloudgrpc.meta.accounts.models import Account, AdminKey, SiteSetting
+from cloudgrpc.meta.accounts.models import Account, AdminKey, SignUpChange, SiteSetting
 from cloudgrpc.meta.backups import backup, restoring
 from cloudgrpc.meta.backups.models import Revocation
 from cloudgrpc.meta.db import rows
@@ -63,12 +63,13 @@ KEY_COLUMNS: dict[type[Table], tuple[str, ...]] = {
     IncomingReversal: ("reversal_id",),
     TransactionAlias: ("transaction_key",),
     AdminKey: ("name",),
+    SignUpChange: ("change_id",),
 }
 
 # The tables whose changes are replayed. Rows from the other tables are only used to apply those changes.
 REPLAYED_TABLES = (
     *(Payment, Voucher, Revocation, SiteSetting),
-    *(IncomingTransaction, IncomingReversal, TransactionAlias, AdminKey),
+    *(IncomingTransaction, IncomingReversal, TransactionAlias, AdminKey, SignUpChange),
 )
 
 

@@ -17,9 +17,9 @@ from cloudgrpc.core.backups.backup_format import BackupHeader
 from cloudgrpc.core.backups.revocations import earlier_expiry, intersect_link_options, stricter_permission
 from cloudgrpc.core.files.link_policy import LinkOptions
 from cloudgrpc.errors import BackupAwaited, BackupUnreadable, NotRestored
-from cloudgrpc.meta.accounts import users
+from cloudgrpc.meta.accounts import overcommit, users
 from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.backups import restoring
+from cloudgrpc.meta.backups import backup, journal, restoring, sign_up_replay
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
@@ -89,6 +89,8 @@ class LaterBackup:
 
     header: BackupHeader
     rows: dict[str, dict[str, Row]]
+    # Only the tables in `sign_up_replay.TABLES`.
+    records: journal.JournalRecords
 
 
 def get_backup_time() -> int:
@@ -158,18 +160,23 @@ def read_later_backup(file: BinaryIO) -> LaterBackup:
     """
     header = None
     by_table: dict[str, dict[str, Row]] = {table: {} for table in TERMS}
+    records = journal.JournalRecords()
+    sign_up_tables = {backup.get_table_name(table): table for table in sign_up_replay.TABLES}
     for part in restoring.read_parts(file):
         if isinstance(part, BackupHeader):
             header = part
-        elif wanted := TERMS.get(part.heading.table):
+            continue
+        if wanted := TERMS.get(part.heading.table):
             if wanted[0] not in part.heading.columns:
                 raise BackupUnreadable(reason=f"its {part.heading.table} table has no IDs")
             for values in part.rows:
                 row = {name: value for name, value in zip(part.heading.columns, values, strict=True) if name in wanted}
                 by_table[part.heading.table][str(row.pop(wanted[0]))] = row
+        if sign_up_table := sign_up_tables.get(part.heading.table):
+            records.add_rows(sign_up_table, part)
     if header is None:
         raise BackupUnreadable(reason="it doesn't specify which cluster it belongs to")
-    return LaterBackup(header, by_table)
+    return LaterBackup(header, by_table, records)
 
 
 def apply_later_backup(later: LaterBackup, operator: str) -> AccessCounts:
@@ -177,6 +184,7 @@ def apply_later_backup(later: LaterBackup, operator: str) -> AccessCounts:
 
     Raises: NotRestored once the server accepts writes, BackupAwaited, BackupUnreadable.
     """
+    overcommit.lock_quotas()
     cluster = locked(Cluster.select()).get()
     if cluster.restored_at is None:
         raise NotRestored.with_message(TOO_LATE_MESSAGE)
@@ -187,8 +195,11 @@ def apply_later_backup(later: LaterBackup, operator: str) -> AccessCounts:
     if later.header.made_at <= cluster.backup_made_at:
         raise BackupUnreadable(reason="it isn't newer than the restored backup")
     try:
+        sign_up_replay.tighten_rule(later.records)
+        account_count = _disable_changed_accounts(later)
+        account_count += sum(sign_up_replay.keep_suspension(key, later.records) for key in later.rows["account"])
         revoked = AccessCounts(
-            _disable_changed_accounts(later),
+            account_count,
             _apply_later_terms(Link, "link", later),
             _apply_later_terms(Share, "share", later),
         )

@@ -21,6 +21,7 @@ from cloudgrpc.meta.accounts.models import (
     Invitation,
     OidcLink,
     Passkey,
+    SignUpChange,
     SiteSetting,
 )
 from cloudgrpc.meta.backups import bulk_loading, change_log, legacy_rows, restore_mode
@@ -57,7 +58,9 @@ ENTRY_NUMBERS_MIGRATION = "0016_photos_and_devices"
 CHANGE_LOG_MIGRATION = "0021_lasting"
 BAD_DATA_ERRORS = (peewee.IntegrityError, peewee.DataError, peewee.ProgrammingError, OverflowError, ValueError)
 # Tables whose existing rows survive a restore.
-PRESERVED_TABLES: frozenset[type[Table]] = frozenset({ConsoleSignOut, AdminKey, RemovedNode, SiteSetting, Invitation})
+PRESERVED_TABLES: frozenset[type[Table]] = frozenset(
+    {ConsoleSignOut, AdminKey, RemovedNode, SiteSetting, SignUpChange, Invitation}
+)
 # We don't know how many entries were created after the backup. Skipping more would soon exceed the 31 bits that phone
 # apps prefer. With these values, restoring a day-old backup uses 1% of that range.
 SKIPPED_ENTRIES = 5_000_000

@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.notifications import FilesSharedAgain, LinkNeedsCheck
 from cloudgrpc.core.backups.revocations import (
+    SIGN_UP_RULE,
     RevocationKind,
     earlier_expiry,
     intersect_link_options,
@@ -30,7 +31,7 @@ from cloudgrpc.core.sharing.consent import BLOCKED, WAITING
 from cloudgrpc.errors import BackupUnreadable
 from cloudgrpc.meta.accounts import email_change, invitations, notifications, overcommit, users
 from cloudgrpc.meta.accounts.models import AccessKey, Account, AdminKey, OidcLink, Passkey, Session, SiteSetting
-from cloudgrpc.meta.backups import journal, restored_access, restoring, revocations
+from cloudgrpc.meta.backups import journal, restored_access, restoring, revocations, sign_up_replay
 from cloudgrpc.meta.backups.models import Revocation
 from cloudgrpc.meta.db import disable_timeouts, now, rows
 from cloudgrpc.meta.events import events
@@ -70,6 +71,7 @@ def replay(records: JournalRecords, *, unseen_after_at: int = 0) -> None:
     # Older revocations have been purged from the database, so we can't tell whether they were superseded.
     oldest_at = revocations.get_retention_cutoff()
     changed = Counter[str]()
+    replayed_account_ids = []
     try:
         for row in sorted(records.rows[Revocation].values(), key=_sort_key):
             kind = _read_kind(row)
@@ -78,11 +80,14 @@ def replay(records: JournalRecords, *, unseen_after_at: int = 0) -> None:
             if row["recorded_at"] > max(oldest_at, local_at):
                 has_changed = HANDLERS[kind](subject, records)
                 revocations.store(kind, subject, row["recorded_at"])
+                if kind is RevocationKind.ACCOUNT:
+                    replayed_account_ids.append(subject)
             else:
                 is_unseen = 0 < unseen_after_at < row["recorded_at"] < local_at
                 has_changed = is_unseen and kind in RESTRICT_HANDLERS and RESTRICT_HANDLERS[kind](subject, records)
             if has_changed:
                 changed[kind.value] += 1
+        changed += _restrict_sign_up(replayed_account_ids, records, unseen_after_at)
         _revoke_admin_keys(records)
     except restoring.BAD_DATA_ERRORS as error:
         raise BackupUnreadable(reason="its revocations conflict with the restored backup") from error
@@ -106,6 +111,17 @@ def count_replayed(backup_made_at: int) -> dict[str, int]:
     for event in Event.select().where(Event.kind == kinds.RevocationsReplayed.code, Event.at > backup_made_at):
         total.update(json.loads(event.details)["by_kind"])
     return dict(total)
+
+
+def _restrict_sign_up(account_ids: Sequence[str], records: JournalRecords, unseen_after_at: int) -> Counter[str]:
+    """Keep the sign-up rule and the suspensions of newer accounts, and count what that changed."""
+    changed = Counter[str]()
+    for account_id in account_ids:
+        if sign_up_replay.keep_suspension(account_id, records):
+            changed[RevocationKind.ACCOUNT.value] += 1
+    if sign_up_replay.tighten_rule(records, unseen_after_at=unseen_after_at):
+        changed[SIGN_UP_RULE] += 1
+    return changed
 
 
 def _read_kind(revocation: Row) -> RevocationKind:

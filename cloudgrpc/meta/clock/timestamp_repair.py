@@ -35,6 +35,7 @@ a limit, because a future value has only the following effect:
     AccessKey.reminded_at       makes the next reminder due
     ConsoleSignOut.ended_at     keeps its row for longer
     Revocation.recorded_at      keeps its row for longer, and its subject's next change is dated after it
+    SignUpChange.changed_at     causes the sign-up rule's next change to be dated after it
     SearchIndex.created_at      makes new files wait for the admin, like existing ones
     Certificate.issued_at, Certificate.expires_at mirror the dates in the certificate
     Clock.seen_at, Clock.lowest_at, Clock.highest_at are how gateways detect a jump
