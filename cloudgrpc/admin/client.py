@@ -280,9 +280,9 @@ class AdminClient:
         for reply in paging.iter_pages(self._gateway, self._admin.ListAllUsers, request):
             yield from reply.users
 
-    def user(self, who: str) -> pb.UserDetailsResponse:
+    def user(self, who: str, *, new_email: str = "") -> pb.UserDetailsResponse:
         """Return an account's details, given its email address or ID. Raises: UserUnknown."""
-        request = pb.UserDetailsRequest(admin_key=self._key, user_id=who)
+        request = pb.UserDetailsRequest(admin_key=self._key, user_id=who, new_email=new_email)
         return self._gateway.call(self._admin.GetUserDetails, request)
 
     def account(self, who: str) -> pb.UserInfo:
@@ -302,8 +302,17 @@ class AdminClient:
         )
         return self._gateway.call(self._admin.SetQuota, request, COUNT_TIMEOUT_S)
 
-    def set_disabled(self, who: str, disabled: bool, reason: str) -> pb.SetUserDisabledResponse:
-        request = pb.SetUserDisabledRequest(admin_key=self._key, user=who, disabled=disabled, reason=reason)
+    def set_disabled(
+        self, who: str, disabled: bool, reason: str, *, reopen: bool = False, revoke_credentials: bool = False
+    ) -> pb.SetUserDisabledResponse:
+        request = pb.SetUserDisabledRequest(
+            admin_key=self._key,
+            user=who,
+            disabled=disabled,
+            reason=reason,
+            reopen=reopen,
+            revoke_credentials=revoke_credentials,
+        )
         return self._gateway.call(self._admin.SetUserDisabled, request)
 
     # Nodes

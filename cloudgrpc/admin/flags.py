@@ -24,7 +24,7 @@ VIEWS = {
 # The `admin` subcommands under their --help headings, as (name, module in admin/commands, summary).
 _GROUPS = {
     "Accounts": (
-        ("user", "accounts", "add, rename, disable, enable or remove an account"),
+        ("user", "accounts", "add, rename, disable, enable, reopen or remove an account"),
         ("quota", "accounts", "change an account's quota"),
         ("invite", "invitations", "list, send or revoke invitations"),
         ("sign-in-link", "sign_in_links", "let a user sign in without an emailed code"),

@@ -154,6 +154,9 @@ class AccountClosedEvent(UserEvent):
 class AccountReopened(UserEvent):
     code = "account.reopened"
     words = "{email} reopened their account"
+class AccountReopenedByAdmin(UserEvent):
+    code = "account.reopened/by_operator"
+    words = "the closed account {email} was reopened"
 class AccountRemoved(UserEvent, SizeEvent):
     code = "account.removed"
     words = "the account {email} was removed"

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 83d799afb3cb139b7c608b231c31b0a7f159be1b740d88b3309acefe19e73dc5
+# sha256 of the proto: 7ab766764494e7df9e1b5ef677d035ecfda440d96f9fc52a1491a8d440958c7f

@@ -13879,11 +13879,17 @@ class SetUserDisabledRequest(_message.Message):
     USER_FIELD_NUMBER: _builtins.int
     DISABLED_FIELD_NUMBER: _builtins.int
     REASON_FIELD_NUMBER: _builtins.int
+    REOPEN_FIELD_NUMBER: _builtins.int
+    REVOKE_CREDENTIALS_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     user: _builtins.str
     disabled: _builtins.bool
     reason: _builtins.str
     """shown to the user"""
+    reopen: _builtins.bool
+    """Reopen the account if its owner has closed it, so that it isn't deleted. Such a request never enables an account."""
+    revoke_credentials: _builtins.bool
+    """Also revoke the account's sessions, access keys, passkeys and link to an identity provider."""
     def __init__(
         self,
         *,
@@ -13891,10 +13897,12 @@ class SetUserDisabledRequest(_message.Message):
         user: _builtins.str = ...,
         disabled: _builtins.bool = ...,
         reason: _builtins.str = ...,
+        reopen: _builtins.bool = ...,
+        revoke_credentials: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "disabled", b"disabled", "reason", b"reason", "user", b"user"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "disabled", b"disabled", "reason", b"reason", "reopen", b"reopen", "revoke_credentials", b"revoke_credentials", "user", b"user"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -14081,6 +14089,7 @@ class MakeSignInLinkResponse(_message.Message):
     CODE_FIELD_NUMBER: _builtins.int
     EXPIRES_AT_FIELD_NUMBER: _builtins.int
     IS_NEW_ACCOUNT_FIELD_NUMBER: _builtins.int
+    FULL_NAME_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     email: _builtins.str
     url: _builtins.str
@@ -14089,6 +14098,8 @@ class MakeSignInLinkResponse(_message.Message):
     """the link's secret; pass it to VerifyOTP as otp"""
     expires_at: _builtins.str
     is_new_account: _builtins.bool
+    full_name: _builtins.str
+    """the name on the account that the link opens"""
     @_builtins.property
     def other_urls(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """the same link for each URL in [web] other_urls"""
@@ -14103,10 +14114,11 @@ class MakeSignInLinkResponse(_message.Message):
         code: _builtins.str = ...,
         expires_at: _builtins.str = ...,
         is_new_account: _builtins.bool = ...,
+        full_name: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["code", b"code", "email", b"email", "expires_at", b"expires_at", "is_new_account", b"is_new_account", "other_urls", b"other_urls", "success", b"success", "url", b"url"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["code", b"code", "email", b"email", "expires_at", b"expires_at", "full_name", b"full_name", "is_new_account", b"is_new_account", "other_urls", b"other_urls", "success", b"success", "url", b"url"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -16559,7 +16571,7 @@ class ReviewRestoredAccessResponse(_message.Message):
         "takedown", "account", "link", "share", "album_member", "access_key", "passkey", "certificate" and "invitation". In
         addition, "linked_file" counts links that were suspended because a removed file has reappeared in them, and
         "shared_file" counts removed files and folders that have reappeared in a share. The owners of those shared items
-        are notified.
+        are notified. "sign_up_rule" is set if a stricter sign-up rule was kept.
         """
 
     def __init__(
@@ -19790,21 +19802,50 @@ class UserDetailsRequest(_message.Message):
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
     USER_ID_FIELD_NUMBER: _builtins.int
+    NEW_EMAIL_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     user_id: _builtins.str
+    """account ID or email address"""
+    new_email: _builtins.str
+    """also list what the account would receive if it moved to this address"""
     def __init__(
         self,
         *,
         admin_key: _builtins.str = ...,
         user_id: _builtins.str = ...,
+        new_email: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "user_id", b"user_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "new_email", b"new_email", "user_id", b"user_id"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___UserDetailsRequest: _TypeAlias = UserDetailsRequest  # noqa: Y015
+
+@_typing.final
+class WaitingShare(_message.Message):
+    """An item that is shared with an email address that has no account yet."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    OWNER_EMAIL_FIELD_NUMBER: _builtins.int
+    PATH_FIELD_NUMBER: _builtins.int
+    owner_email: _builtins.str
+    path: _builtins.str
+    def __init__(
+        self,
+        *,
+        owner_email: _builtins.str = ...,
+        path: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["owner_email", b"owner_email", "path", b"path"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___WaitingShare: _TypeAlias = WaitingShare  # noqa: Y015
 
 @_typing.final
 class UserDetailsResponse(_message.Message):
@@ -19825,12 +19866,20 @@ class UserDetailsResponse(_message.Message):
     DEPENDENT_ITEM_COUNT_FIELD_NUMBER: _builtins.int
     PAID_SOURCES_FIELD_NUMBER: _builtins.int
     UNREDEEMED_GIFTS_FIELD_NUMBER: _builtins.int
+    PASSKEYS_FIELD_NUMBER: _builtins.int
+    OIDC_LINK_FIELD_NUMBER: _builtins.int
+    IS_NEW_EMAIL_INVITED_FIELD_NUMBER: _builtins.int
+    WAITING_SHARES_FIELD_NUMBER: _builtins.int
+    WAITING_SHARE_COUNT_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     trash_bytes: _builtins.int
     version_bytes: _builtins.int
     folder_count: _builtins.int
     dependent_folder_count: _builtins.int
     dependent_item_count: _builtins.int
+    is_new_email_invited: _builtins.bool
+    """The remaining fields describe the request's new_email."""
+    waiting_share_count: _builtins.int
     @_builtins.property
     def user(self) -> Global___UserInfo: ...
     @_builtins.property
@@ -19859,6 +19908,16 @@ class UserDetailsResponse(_message.Message):
 
     @_builtins.property
     def unredeemed_gifts(self) -> _containers.RepeatedCompositeFieldContainer[Global___UnredeemedGift]: ...
+    @_builtins.property
+    def passkeys(self) -> _containers.RepeatedCompositeFieldContainer[Global___PasskeyInfo]: ...
+    @_builtins.property
+    def oidc_link(self) -> Global___OidcLinkInfo:
+        """absent if the account isn't linked; is_usable isn't set"""
+
+    @_builtins.property
+    def waiting_shares(self) -> _containers.RepeatedCompositeFieldContainer[Global___WaitingShare]:
+        """the oldest, up to 20"""
+
     def __init__(
         self,
         *,
@@ -19877,10 +19936,15 @@ class UserDetailsResponse(_message.Message):
         dependent_item_count: _builtins.int = ...,
         paid_sources: _abc.Iterable[Global___StorageSource] | None = ...,
         unredeemed_gifts: _abc.Iterable[Global___UnredeemedGift] | None = ...,
+        passkeys: _abc.Iterable[Global___PasskeyInfo] | None = ...,
+        oidc_link: Global___OidcLinkInfo | None = ...,
+        is_new_email_invited: _builtins.bool = ...,
+        waiting_shares: _abc.Iterable[Global___WaitingShare] | None = ...,
+        waiting_share_count: _builtins.int = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["user", b"user"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["oidc_link", b"oidc_link", "user", b"user"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["dependent_folder_count", b"dependent_folder_count", "dependent_folders", b"dependent_folders", "dependent_item_count", b"dependent_item_count", "dependent_items", b"dependent_items", "events", b"events", "files", b"files", "folder_count", b"folder_count", "paid_sources", b"paid_sources", "payments", b"payments", "sessions", b"sessions", "success", b"success", "trash_bytes", b"trash_bytes", "unredeemed_gifts", b"unredeemed_gifts", "user", b"user", "version_bytes", b"version_bytes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dependent_folder_count", b"dependent_folder_count", "dependent_folders", b"dependent_folders", "dependent_item_count", b"dependent_item_count", "dependent_items", b"dependent_items", "events", b"events", "files", b"files", "folder_count", b"folder_count", "is_new_email_invited", b"is_new_email_invited", "oidc_link", b"oidc_link", "paid_sources", b"paid_sources", "passkeys", b"passkeys", "payments", b"payments", "sessions", b"sessions", "success", b"success", "trash_bytes", b"trash_bytes", "unredeemed_gifts", b"unredeemed_gifts", "user", b"user", "version_bytes", b"version_bytes", "waiting_share_count", b"waiting_share_count", "waiting_shares", b"waiting_shares"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

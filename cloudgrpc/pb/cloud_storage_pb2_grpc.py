@@ -7692,7 +7692,7 @@ class AdminServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def SetUserDisabled(self, request, context):
-        """Disable or re-enable an account. Its files are kept.
+        """Disable, re-enable or reopen an account. Disabling keeps its files, but doesn't stop a closed account's deletion.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -2508,7 +2508,7 @@ class AdminServiceStub:
     Change an account's quota.
     """
     SetUserDisabled: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetUserDisabledRequest, _cloud_storage_pb2.SetUserDisabledResponse]
-    """Disable or re-enable an account. Its files are kept."""
+    """Disable, re-enable or reopen an account. Disabling keeps its files, but doesn't stop a closed account's deletion."""
     CreateUser: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateUserRequest, _cloud_storage_pb2.CreateUserResponse]
     """Create an account, regardless of the sign-up policy. Its owner signs in with a code."""
     MakeSignInLink: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.MakeSignInLinkRequest, _cloud_storage_pb2.MakeSignInLinkResponse]
@@ -2747,7 +2747,7 @@ class AdminServiceAsyncStub(AdminServiceStub):
     Change an account's quota.
     """
     SetUserDisabled: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetUserDisabledRequest, _cloud_storage_pb2.SetUserDisabledResponse]  # type: ignore[assignment]
-    """Disable or re-enable an account. Its files are kept."""
+    """Disable, re-enable or reopen an account. Disabling keeps its files, but doesn't stop a closed account's deletion."""
     CreateUser: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateUserRequest, _cloud_storage_pb2.CreateUserResponse]  # type: ignore[assignment]
     """Create an account, regardless of the sign-up policy. Its owner signs in with a code."""
     MakeSignInLink: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.MakeSignInLinkRequest, _cloud_storage_pb2.MakeSignInLinkResponse]  # type: ignore[assignment]
@@ -3187,7 +3187,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.SetUserDisabledRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.SetUserDisabledResponse, _abc.Awaitable[_cloud_storage_pb2.SetUserDisabledResponse]]:
-        """Disable or re-enable an account. Its files are kept."""
+        """Disable, re-enable or reopen an account. Disabling keeps its files, but doesn't stop a closed account's deletion."""
 
     @_abc_1.abstractmethod
     def CreateUser(

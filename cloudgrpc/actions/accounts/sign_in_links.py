@@ -35,6 +35,8 @@ class IssuedSignInLink:
     code: str
     expires_at: int
     is_new_account: bool
+    # The name on the account, which an existing account keeps.
+    full_name: str
 
 
 class SignInLinks:
@@ -59,4 +61,6 @@ class SignInLinks:
         store = partial(sign_in_links.create, operator=admin.name, peer=CURRENT_PEER.get())
         stored = await self._db.run(store, email, name, self._digest(code), self._policy)
         urls = [rules.build_url(page, email, code) for page in self._pages]
-        return IssuedSignInLink(email, urls, rules.format_code(code), stored.expires_at, stored.is_new_account)
+        return IssuedSignInLink(
+            email, urls, rules.format_code(code), stored.expires_at, stored.is_new_account, stored.full_name
+        )

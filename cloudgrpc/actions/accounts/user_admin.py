@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -12,11 +12,13 @@ from cloudgrpc.core import field_errors
 from cloudgrpc.core.accounts.otp import check_email
 from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.errors import InvalidField, ListTooLong
-from cloudgrpc.meta.accounts import account_admin, overcommit, shared_quotas, users
+from cloudgrpc.meta.accounts import account_admin, email_change, overcommit, shared_quotas, users
 from cloudgrpc.text.invisible_characters import is_one_line
 
 if TYPE_CHECKING:
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
+    from cloudgrpc.meta.accounts.account_admin import StatusChange
+    from cloudgrpc.meta.accounts.email_change import WaitingItems
     from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
     from cloudgrpc.meta.accounts.users import UserDetails, UserSummary
     from cloudgrpc.meta.db import Database
@@ -34,6 +36,8 @@ MAX_QUOTA = 1 << 50
 MAX_RECENT_FILES = 100
 MAX_RECENT_PAYMENTS = 20
 MAX_RECENT_EVENTS = 50
+
+MAX_WAITING_SHARES = 20
 
 
 @dataclass(frozen=True)
@@ -123,18 +127,19 @@ class UserAdmin:
             for account_id in await self._db.read(shared_quotas.list_outdated, self._policy):
                 await self._db.run(shared_quotas.update_quota, account_id, self._policy)
 
-    async def disable(self, user: str, reason: str, admin: AdminIdentity) -> UserSummary:
-        """Sign out the account's sessions and block further sign-ins. Raises: InvalidField, UserUnknown."""
-        text = reason.strip()
-        if len(text) > MAX_REASON_LENGTH or not is_one_line(text):
+    async def change_status(self, user: str, change: StatusChange, admin: AdminIdentity) -> UserSummary:
+        """Disable, enable or reopen an account. Raises: InvalidField, UserUnknown."""
+        reason = change.reason.strip() if change.is_disabled else ""
+        if len(reason) > MAX_REASON_LENGTH or not is_one_line(reason):
             raise InvalidField(field="reason", reason=field_errors.BadOptionalText(maximum=MAX_REASON_LENGTH))
-        account_id = await self._db.run(account_admin.disable, user, text, admin.name, CURRENT_PEER.get())
+        checked = replace(change, reason=reason)
+        account_id = await self._db.run(account_admin.change_status, user, checked, admin.name, CURRENT_PEER.get())
         return await self._db.read(users.get_user, account_id)
 
-    async def enable(self, user: str, admin: AdminIdentity) -> UserSummary:
-        """Let the account's owner sign in again. Raises: UserUnknown."""
-        account_id = await self._db.run(account_admin.enable, user, admin.name, CURRENT_PEER.get())
-        return await self._db.read(users.get_user, account_id)
+    async def find_waiting_items(self, account_id: str, email: str) -> WaitingItems:
+        """Return what an account would receive by moving to an email address. Raises: InvalidField."""
+        address = check_email(email, "new_email")
+        return await self._db.read(email_change.find_waiting_items, account_id, address, MAX_WAITING_SHARES)
 
     async def create(
         self, email: str, full_name: str, quota_bytes: int | None, admin: AdminIdentity, *, notify: bool

@@ -7,9 +7,9 @@ import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.commands import common, folder_offers, sign_in_links
+from cloudgrpc.admin.commands import account_status, common, folder_offers, sign_in_links
+from cloudgrpc.admin.views.user_text import format_user, format_view_command
 from cloudgrpc.core.units import format_size
-from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.languages import placeholders
 from cloudgrpc.terminal import dependents, render, terminal
@@ -111,7 +111,7 @@ def _build_user_parser() -> CommandParser:
     prog = f"cloudgrpc admin {USER}"
     parser = CommandParser(
         prog,
-        "Create, rename, disable, enable or remove an account.",
+        "Create, rename, disable, enable, reopen or remove an account.",
         f"""
         {prog} add alice@example.org "Alice Ndi" --quota 5GB
         {prog} disable alice@example.org --reason "unpaid bill"
@@ -124,10 +124,18 @@ def _build_user_parser() -> CommandParser:
         "Sign an account out everywhere and block sign-in. Its shares and links won't work while it's disabled."
     )
     disable = _add_action(actions, "disable", description, f'{prog} disable alice@example.org --reason "unpaid bill"')
-    disable.set_defaults(handler=_disable)
+    disable.set_defaults(handler=account_status.disable)
     disable.add_argument("--reason", metavar="TEXT", default="", help="reason to show the user")
     enable = _add_action(actions, "enable", "Enable a disabled account.", f"{prog} enable alice@example.org")
-    enable.set_defaults(handler=_enable)
+    enable.set_defaults(handler=account_status.enable)
+    enable.add_argument(
+        "--revoke",
+        action="store_true",
+        help="revoke its access keys, apps, passkeys and single sign-on; use this if someone took over the account",
+    )
+    description = "Reopen a closed account so that it isn't deleted. A disabled account stays disabled."
+    reopen = _add_action(actions, "reopen", description, f"{prog} reopen alice@example.org")
+    reopen.set_defaults(handler=account_status.reopen)
     description = (
         "Create an account, even if the server is closed to new users. The owner can then sign in with a code."
     )
@@ -189,7 +197,7 @@ def _set_quota(client: AdminClient, args: argparse.Namespace) -> None:
     print(_format_quota_total(reply.promised_bytes, reply))
     if reply.user.storage_used > new_quota:
         print(READ_ONLY_WARNING)
-    print(f"View the account with: {_format_view_command(reply.user)}")
+    print(f"View the account with: {format_view_command(reply.user)}")
 
 
 def format_quota_preview(user: pb.UserInfo, quota: int, status: pb.SystemStatusResponse) -> list[str]:
@@ -197,7 +205,7 @@ def format_quota_preview(user: pb.UserInfo, quota: int, status: pb.SystemStatusR
     paid = f"This account has paid for {format_size(user.paid_bytes)}, which is part of its quota."
     return [
         *([paid] if user.paid_bytes else []),
-        f"{_format_user(user)}: {format_size(user.storage_allocated)} -> {format_size(quota)}, {_format_usage(user)}",
+        f"{format_user(user)}: {format_size(user.storage_allocated)} -> {format_size(quota)}, {_format_usage(user)}",
         _format_quota_total(status.promised_bytes + increase, status),
         *([WILL_BE_READ_ONLY] if user.storage_used > quota else []),
         *_describe_cut(user, quota),
@@ -223,53 +231,11 @@ def _format_quota_total(promised: int, pool: pb.SetQuotaResponse | pb.SystemStat
     return message if promised <= limit else f"{message} That's over the limit. Add a storage node."
 
 
-def _disable(client: AdminClient, args: argparse.Namespace) -> None:
-    """Disable an account after confirmation. If it's already disabled, only the reason can be changed."""
-    terminal.check_can_ask(args)
-    details = client.user(args.who)
-    before = details.user
-    if before.disabled_at and args.reason in {"", before.disabled_reason}:
-        common.print_status(f"{_format_user(before)} was already disabled on {render.local_time(before.disabled_at)}.")
-        return
-    for line in folder_offers.describe_dependents(details):
-        print(line)
-    if not common.confirm_unless_yes(args, disable_preview(before), "Disable this account?"):
-        return
-    user = client.set_disabled(before.user_id, True, args.reason).user
-    common.print_status(f"Disabled {user.email} and signed them out everywhere. Their files have been kept.")
-    common.print_status(f"Re-enable the account with: {format_command('admin user enable', user.email)}")
-
-
-def disable_preview(user: pb.UserInfo) -> list[str]:
-    return [
-        f"{_format_user(user)}: {format_size(user.storage_used)} in {render.count(user.file_count, 'file')}",
-        (
-            f"Disabling this account will sign out {render.count(user.sessions, 'session')} and block sign-in. Its "
-            "files will be kept."
-        ),
-    ]
-
-
-def _enable(client: AdminClient, args: argparse.Namespace) -> None:
-    terminal.check_can_ask(args)
-    before = client.account(args.who)
-    if not before.disabled_at:
-        common.print_status(f"{_format_user(before)} isn't disabled.")
-        return
-    reason = f": {before.disabled_reason}" if before.disabled_reason else ""
-    lines = [f"{_format_user(before)}: disabled since {render.local_time(before.disabled_at)}{reason}"]
-    if not common.confirm_unless_yes(args, lines, "Re-enable this account?"):
-        return
-    user = client.set_disabled(before.user_id, False, "").user
-    common.print_status(f"{user.email} can sign in again.")
-    print(f"View the account with: {_format_view_command(user)}")
-
-
 def _create(client: AdminClient, args: argparse.Namespace) -> None:
     name = " ".join(args.name)
     if common.confirm_unless_yes(args, [f"{args.email} ({name})"], "Create this account?"):
         user = client.create_user(args.email, name, args.quota, notify=not args.no_mail)
-        common.print_status(f"Created {_format_user(user)} with {format_size(user.storage_allocated)} of storage.")
+        common.print_status(f"Created {format_user(user)} with {format_size(user.storage_allocated)} of storage.")
         if client.site().has_no_codes:
             common.print_status(placeholders.fill(sign_in_links.NO_EMAIL_HINT, {}))
 
@@ -278,25 +244,37 @@ def _rename(client: AdminClient, args: argparse.Namespace) -> None:
     if not args.name and not args.email:
         raise UsageWrong(reason="specify --name, --email or both")
     terminal.check_can_ask(args)
-    before = client.account(args.who)
-    lines = [f"{_format_user(before)} -> {args.email or before.email} ({args.name or before.name})"]
+    details = client.user(args.who, new_email=args.email)
+    before = details.user
+    lines = [f"{format_user(before)} -> {args.email or before.email} ({args.name or before.name})"]
     warnings = []
     if args.email:
         warnings.append(
             f"The owner of {args.email} will get all of this account's files. All sessions will be signed out, and "
             "both addresses will be notified by email."
         )
+        warnings += _describe_waiting_items(details, args.email)
     if common.confirm_unless_yes(args, lines, "Update this account?", warnings=warnings):
         common.print_status(
-            f"The account is now {_format_user(client.rename_user(before.user_id, args.name, args.email))}."
+            f"The account is now {format_user(client.rename_user(before.user_id, args.name, args.email))}."
         )
+
+
+def _describe_waiting_items(details: pb.UserDetailsResponse, email: str) -> list[str]:
+    """List what the account would take from an address, which may be a sign that it's someone else's."""
+    lines = ["  An invitation to sign up"] if details.is_new_email_invited else []
+    lines += [f"  {share.path}, shared by {share.owner_email}" for share in details.waiting_shares]
+    if unlisted := details.waiting_share_count - len(details.waiting_shares):
+        lines.append(f"  and {render.count(unlisted, 'other share')}")
+    heading = f"Check that {email} is the right address. This account will take over what is waiting there:"
+    return [heading, *lines] if lines else []
 
 
 def _remove(client: AdminClient, args: argparse.Namespace) -> None:
     terminal.check_can_ask(args)
     details = client.user(args.who)
     user = details.user
-    summary = f"{_format_user(user)}: {_format_usage(user)}, {render.count(user.file_count, 'file')}"
+    summary = f"{format_user(user)}: {_format_usage(user)}, {render.count(user.file_count, 'file')}"
     if args.yes:
         lost = dependents.format_lines(details)
         common.print_warnings(
@@ -329,16 +307,8 @@ def _describe_purchases(details: pb.UserDetailsResponse) -> list[str]:
     return ["These purchases won't be refunded automatically:", *lines] if lines else []
 
 
-def _format_user(user: pb.UserInfo) -> str:
-    return f"{user.email} ({user.name})" if user.name else user.email
-
-
 def _format_usage(user: pb.UserInfo) -> str:
     reserved = (
         f" and {format_size(user.reserved_bytes)} reserved for uploads in progress" if user.reserved_bytes else ""
     )
     return f"{format_size(user.storage_used)} used{reserved}"
-
-
-def _format_view_command(user: pb.UserInfo) -> str:
-    return render.printable(format_command("admin --user", user.email))

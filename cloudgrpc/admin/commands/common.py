@@ -61,6 +61,11 @@ def print_status(line: str) -> None:
     print(render.printable(line))
 
 
+def print_statuses(lines: Sequence[str]) -> None:
+    for line in lines:
+        print_status(line)
+
+
 def watch(get_progress: Callable[[], str], what: str) -> None:
     """Poll a background task in the cluster and show its progress until it finishes.
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common
+from cloudgrpc.admin.views.user_text import describe_closing
 from cloudgrpc.core.units import format_size
 from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import UsageWrong
@@ -70,6 +71,7 @@ def _run(client: AdminClient, args: argparse.Namespace) -> None:
     if not args.folder and not args.withdraw:
         details = client.user(args.who)
         print(*describe_dependents(details) or ["No one else uses this account's files or links."], sep="\n")
+        common.print_statuses(describe_closing(details.user))
         return
     if not args.folder or bool(args.editor) == args.withdraw:
         raise UsageWrong(reason="specify FOLDER, followed by either EDITOR or --withdraw")
@@ -80,10 +82,12 @@ def _run(client: AdminClient, args: argparse.Namespace) -> None:
         return
     terminal.check_can_ask(args)
     preview = [f"If {args.editor} accepts, they will own {path}, with its shares and public links."]
-    if common.confirm_unless_yes(args, [], "Offer this folder?", warnings=preview):
+    closing = describe_closing(client.account(args.who))
+    if common.confirm_unless_yes(args, closing, "Offer this folder?", warnings=preview):
         offer = client.offer_folder(args.who, path, args.editor)
         common.print_status(
             f"Offered {path} ({format_size(offer.size_bytes)}) to {offer.recipient_email}. They can accept it under "
             f"Shared in the web app until {render.local_time(offer.expires_at)}."
         )
         common.print_status(f"Don't remove {offer.owner_email} before then, or the folder will be deleted.")
+        common.print_statuses(closing)

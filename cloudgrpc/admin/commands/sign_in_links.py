@@ -8,11 +8,13 @@ from typing import TYPE_CHECKING
 from cloudgrpc.admin.commands import common
 from cloudgrpc.terminal import qr_code, render
 from cloudgrpc.terminal.parser import CommandParser
+from cloudgrpc.text.collation import fold
 
 if TYPE_CHECKING:
     import argparse
 
     from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 PROG = "cloudgrpc admin sign-in-link"
 NO_EMAIL_HINT = (
@@ -40,6 +42,7 @@ def build_parser(_subcommand: str) -> CommandParser:
 
 def _create(client: AdminClient, args: argparse.Namespace) -> None:
     link = client.make_sign_in_link(args.who, args.name)
+    common.print_warnings(_describe_name_mismatch(link, args.name))
     if args.json:
         render.print_json(
             {
@@ -49,14 +52,31 @@ def _create(client: AdminClient, args: argparse.Namespace) -> None:
                 "code": link.code,
                 "expires_at": link.expires_at,
                 "is_new_account": link.is_new_account,
+                "name": link.full_name,
             }
         )
         return
+    account = f"{link.email} ({link.full_name})" if link.full_name else link.email
     if link.is_new_account:
-        print(f"Created the account {link.email}.")
+        common.print_status(f"Created the account {account}.")
     if link.url:
         print("To sign in, scan this QR code or open a link below.")
         print(qr_code.render_for_terminal(link.url, has_colors=sys.stdout.isatty()))
         print(link.url, *link.other_urls, sep="\n")
     print(f"If asked for a code, enter: {link.code}")
-    print(f"It can be used once and expires on {render.local_time(link.expires_at)}. Only share it with {link.email}.")
+    print(f"It can be used once and expires on {render.local_time(link.expires_at)}.")
+    # This comes last because the QR code pushes earlier lines off a small screen.
+    opened = f"the new account {account}" if link.is_new_account else f"the existing account {account} and its files"
+    common.print_status(f"This link opens {opened}. Only share it with that person.")
+
+
+def _describe_name_mismatch(link: pb.MakeSignInLinkResponse, typed_name: str) -> list[str]:
+    """Return a warning if the admin seems to have meant someone other than the account's owner."""
+    name = " ".join(typed_name.split())
+    if link.is_new_account or not name or fold(name) == fold(link.full_name):
+        return []
+    warning = (
+        f"Warning: {link.email} already belongs to {link.full_name or 'an existing user'}, so no account was created "
+        f"for {name}. If they're different people, don't share this link. Create one with another address or username."
+    )
+    return [warning]

@@ -10,9 +10,10 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.commands import accounts, nodes, payments
+from cloudgrpc.admin.commands import account_status, accounts, nodes, payments
 from cloudgrpc.admin.views.node_text import OFFLINE
 from cloudgrpc.core.payments.payment_states import PaymentState
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import NodeNotEmpty
 from cloudgrpc.terminal import receipt
 
@@ -105,9 +106,7 @@ def build_user_menu(who: str, client: AdminClient) -> Step:
     user = client.account(who)
     options: dict[str, Callable[[], Step]] = {"Change quota": partial(_ask_quota, client, user)}
     if user.disabled_at:
-        options["Enable"] = lambda: _confirm(
-            [user.email, "Re-enable this account?"], lambda: client.set_disabled(user.user_id, False, "").message
-        )
+        options["Enable"] = partial(_enable, client, user)
     else:
         options["Disable"] = lambda: InputStep(["Reason (shown to the user):"], partial(_disable, client, user))
     return ChoiceStep([user.email], options)
@@ -127,8 +126,16 @@ def _ask_quota(client: AdminClient, user: pb.UserInfo, *errors: str) -> Step:
     return InputStep([user.email, *errors, "New quota, such as 2GB, +500MB or -1GB:"], preview)
 
 
+def _enable(client: AdminClient, user: pb.UserInfo) -> Step:
+    lines = [user.email]
+    if credentials := account_status.list_credentials(client, client.user(user.user_id)):
+        command = format_command("admin user enable", user.email, "--revoke")
+        lines += [account_status.CREDENTIALS_RETURN, *credentials, f"To revoke them, run this instead: {command}"]
+    return _confirm([*lines, "Re-enable this account?"], lambda: client.set_disabled(user.user_id, False, "").message)
+
+
 def _disable(client: AdminClient, user: pb.UserInfo, reason: str) -> Step:
-    lines = [*accounts.disable_preview(user), "Disable this account?"]
+    lines = [*account_status.format_disable_preview(user), "Disable this account?"]
     return _confirm(lines, lambda: client.set_disabled(user.user_id, True, reason).message)
 
 

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.views import charts
 from cloudgrpc.core.units import format_percent, format_size
+from cloudgrpc.deployment import format_command
 from cloudgrpc.terminal.render import count, local_time, printable
 
 if TYPE_CHECKING:
@@ -19,6 +20,27 @@ RIGHT_ALIGNED = ["Used", "Files", "Signed in"]
 
 # Width of the quota usage bar.
 BAR_WIDTH = 5
+
+
+def format_user(user: pb.UserInfo) -> str:
+    return f"{user.email} ({user.name})" if user.name else user.email
+
+
+def format_view_command(user: pb.UserInfo) -> str:
+    return printable(format_command("admin --user", user.email))
+
+
+def describe_closing(user: pb.UserInfo) -> list[str]:
+    """Return the lines that say when a closed account will be deleted and how to stop that. An open one has none."""
+    if not user.closes_at:
+        return []
+    return [
+        (
+            f"{user.email} closed this account. Its files will be permanently deleted on {local_time(user.closes_at)}, "
+            "and they can't reopen it while it's disabled."
+        ),
+        f"To keep the files, run: {format_command('admin user reopen', user.email)}",
+    ]
 
 
 def get_titles(bar: int = BAR_WIDTH) -> list[str]:

@@ -814,6 +814,26 @@ class EmailChangedNotification(Notification):
     email: str
 
 
+class AccountClosedNotification(Notification):
+    code = "account_closed"
+    words = "Unless the account is reopened, its files will be permanently deleted on {closes_at:day}."
+    subject = "Your account was closed"
+    closing = (
+        "To keep your files, sign in and reopen your account before then. If you can't sign in, or you didn't close "
+        "the account, contact the admin immediately."
+    )
+    closes_at: int
+
+
+class AccountReopenedNotification(Notification):
+    code = "account_reopened"
+    words = "{email}"
+    page = "/account"
+    subject = "An admin reopened your account"
+    closing = "Your files won't be deleted. To delete them, close the account again or contact the admin."
+    email: str
+
+
 class AccountRemovedNotification(Notification):
     code = "removed"
     words = "{email}"

@@ -1,7 +1,8 @@
-"""Let admins create, rename, disable and remove accounts, and set quotas. Each change records an event."""
+"""Let admins create, rename, disable, reopen and remove accounts, and set quotas. Each change records an event."""
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
@@ -39,6 +40,17 @@ from cloudgrpc.meta.payments.models import Payment
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import PeerInfo
     from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
+
+
+@dataclass(frozen=True)
+class StatusChange:
+    """An admin's decision about who can use an account."""
+
+    is_disabled: bool
+    reason: str = ""
+    # Whether to cancel the owner's closing of the account. A disabled account then stays disabled.
+    reopens: bool = False
+    revokes_credentials: bool = False
 
 
 def create(
@@ -93,9 +105,7 @@ def rename(user: str, full_name: str, email: str, operator: str, peer: PeerInfo)
     if email not in {"", account.email}:
         email_change.check_available(email)
         Session.delete().where(Session.account == account.account_id).execute()
-        access_keys.revoke_all(account.account_id, **cause)
-        passkeys.remove(account.account_id, **cause)
-        oidc_links.remove(account.account_id, **cause)
+        _revoke_credentials(account, cause)
         email_change.move(account, email, **cause)
     return str(account.account_id)
 
@@ -162,11 +172,26 @@ def set_quota(
     return str(account.account_id)
 
 
+def change_status(user: str, change: StatusChange, operator: str, peer: PeerInfo) -> str:
+    """Apply all parts of a change together, and return the account's ID. Raises: UserUnknown."""
+    account = _lock_account(user)
+    cause = _make_audit_fields(operator, peer)
+    if change.revokes_credentials:
+        _revoke_credentials(account, cause)
+    if change.reopens:
+        closed_accounts.reopen_as_admin(account, **cause)
+    if change.is_disabled:
+        disable(account.account_id, change.reason, operator, peer)
+    elif not change.reopens:
+        enable(account.account_id, operator, peer)
+    return str(account.account_id)
+
+
 def disable(user: str, reason: str, operator: str, peer: PeerInfo) -> str:
     """Disable an account, signing out its sessions and rejecting all sign-ins. Return the account's ID.
 
-    The files are kept, and the account's shares and links work again once it's re-enabled. If the account is already
-    disabled, only the reason is updated.
+    The account's credentials, shares and links work again once it's re-enabled. Its files are kept, but a closed
+    account is still deleted on its date. If the account is already disabled, only the reason is updated.
 
     Raises: UserUnknown.
     """
@@ -201,6 +226,18 @@ def enable(user: str, operator: str, peer: PeerInfo) -> str:
             kinds.AccountEnabled(email=account.email), account_id=account.account_id, peer=peer, operator=operator
         )
     return str(account.account_id)
+
+
+def _revoke_credentials(account: Account, cause: events.EventCause) -> None:
+    """Revoke every way into a locked account, so that its owner needs a new code or sign-in link."""
+    is_open = (Session.account == account.account_id) & (Session.expires_at > 0)
+    revocations.record_sessions(is_open)
+    Session.delete().where(is_open).execute()
+    access_keys.revoke_all(account.account_id, **cause)
+    passkeys.remove(account.account_id, **cause)
+    oidc_links.remove(account.account_id, **cause)
+    accounts.revoke_sign_in_link(account.account_id)
+    accounts.revoke_proofs(account.email)
 
 
 def _make_audit_fields(operator: str, peer: PeerInfo) -> events.EventCause:

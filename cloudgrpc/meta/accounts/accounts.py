@@ -319,6 +319,14 @@ def revoke_sign_in_link(account_id: str) -> None:
     OperatorLink.delete().where(OperatorLink.account == account_id).execute()
 
 
+def revoke_proofs(email: str) -> None:
+    """Delete an address's unused proofs and codes. They name no account, so they would open its next one."""
+    Proof.delete().where(Proof.email == email).execute()
+    for subject in (email, anonymous_limits.make_known_device_key(email)):
+        _delete_code(subject)
+        rate_limits.reset(resend_limit_name(subject))
+
+
 def _find_sent_code(subject: str) -> SentCode | None:
     row = _lock_code(subject)
     return SentCode(row.digest, row.expires_at, row.attempts, row.seed) if row else None

@@ -7,16 +7,18 @@ from typing import TYPE_CHECKING, Any, Unpack
 from peewee import ModelSelect, fn
 
 from cloudgrpc.core import event_kinds as kinds
+from cloudgrpc.core.accounts.notifications import AccountClosedNotification, AccountReopenedNotification
 from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.core.payments.offers import TRANSFER
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import quota, sessions
-from cloudgrpc.meta.accounts.accounts import use_proof
+from cloudgrpc.meta.accounts import notifications, quota, sessions
+from cloudgrpc.meta.accounts.accounts import revoke_proofs, use_proof
 from cloudgrpc.meta.accounts.models import (
     AccessKey,
     Account,
     ListedNotice,
     Mailbox,
+    Notice,
     OidcLink,
     OperatorLink,
     Passkey,
@@ -48,7 +50,7 @@ if TYPE_CHECKING:
 
 
 def close(caller: Caller, proof: str, grace_us: int, peer: PeerInfo) -> int:
-    """Close the account, sign out its other sessions, and return when its files will be deleted.
+    """Close the account, sign out its other sessions, email its owner, and return when its files will be deleted.
 
     Closing an account that's already closed has no effect.
 
@@ -66,16 +68,32 @@ def close(caller: Caller, proof: str, grace_us: int, peer: PeerInfo) -> int:
     revocations.record(RevocationKind.ACCOUNT, caller.account_id)
     closed = kinds.AccountClosedEvent(email=caller.email, closes_at=closes_at)
     events.record(closed, account_id=caller.account_id, peer=peer)
+    notifications.add(caller.email, AccountClosedNotification(closes_at=closes_at))
     return closes_at
 
 
 def reopen(caller: Caller, peer: PeerInfo) -> bool:
     """Reopen a closed account. Return False if it was not closed."""
-    is_closed = (Account.account_id == caller.account_id) & Account.closes_at.is_null(False) & _HAS_ROOT_FOLDER
+    if not _cancel_closing(caller.account_id, caller.email):
+        return False
+    events.record(kinds.AccountReopened(email=caller.email), account_id=caller.account_id, peer=peer)
+    return True
+
+
+def reopen_as_admin(account: Account, **cause: Unpack[events.EventCause]) -> None:
+    """Reopen a locked account if it's closed, and tell its owner, who expects the files to be deleted."""
+    if _cancel_closing(account.account_id, account.email):
+        events.record(kinds.AccountReopenedByAdmin(email=account.email), account_id=account.account_id, **cause)
+        notifications.add(account.email, AccountReopenedNotification(email=account.email))
+
+
+def _cancel_closing(account_id: str, email: str) -> bool:
+    """Stop an account's deletion, and any unsent email that announces it. Return False if it wasn't closed."""
+    is_closed = (Account.account_id == account_id) & Account.closes_at.is_null(False) & _HAS_ROOT_FOLDER
     if not Account.update(closes_at=None).where(is_closed).execute():
         return False
-    revocations.record(RevocationKind.ACCOUNT, caller.account_id)
-    events.record(kinds.AccountReopened(email=caller.email), account_id=caller.account_id, peer=peer)
+    revocations.record(RevocationKind.ACCOUNT, account_id)
+    Notice.delete().where(Notice.email == email, Notice.kind == AccountClosedNotification.code).execute()
     return True
 
 
@@ -113,8 +131,9 @@ def erase(account: Account, **cause: Unpack[events.EventCause]) -> None:
     transactions.erase_payers(account_id)
     revocations.record(RevocationKind.ACCOUNT, account_id)
     quota.clear(account_id)
-    # Shares belong to an address, and someone else may get this one.
+    # Shares and proofs belong to an address, and someone else may get this one.
     Share.delete().where(Share.email == account.email).execute()
+    revoke_proofs(account.email)
     share_names.release_all(account.email)
     contacts.delete_for_account(account.email)
     past_transfers.erase_locations(account_id)

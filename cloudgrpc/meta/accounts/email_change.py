@@ -5,6 +5,7 @@ Payments and events keep the address that was in use at the time.
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Unpack
 
 from cloudgrpc.core import event_kinds as kinds
@@ -13,19 +14,46 @@ from cloudgrpc.core.accounts.site import DOMAIN
 from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.errors import EmailTaken, SessionEnded
 from cloudgrpc.meta.accounts import invitations, mailboxes, notifications, overcommit, sessions, site
-from cloudgrpc.meta.accounts.accounts import check_enabled, revoke_sign_in_link, use_proof
+from cloudgrpc.meta.accounts.accounts import check_enabled, revoke_proofs, revoke_sign_in_link, use_proof
 from cloudgrpc.meta.accounts.models import Account, Notice
 from cloudgrpc.meta.backups import revocations
-from cloudgrpc.meta.db import locked, now
+from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import authors
+from cloudgrpc.meta.files import authors, tree
 from cloudgrpc.meta.sharing import contacts, share_names, share_tombstones, typed_addresses
-from cloudgrpc.meta.sharing.models import Share
+from cloudgrpc.meta.sharing.models import Share, is_unexpired
 
 if TYPE_CHECKING:
     from cloudgrpc.core.accounts.site import SiteSettings
     from cloudgrpc.core.nodes.peers import PeerInfo
     from cloudgrpc.meta.accounts.accounts import Caller
+
+
+@dataclass(frozen=True)
+class WaitingShare:
+    owner_email: str
+    path: str
+
+
+@dataclass(frozen=True)
+class WaitingItems:
+    """What is waiting for the owner of an unused email address. An account that moves there takes it all."""
+
+    is_invited: bool
+    # The oldest of the `share_count` shares.
+    shares: list[WaitingShare]
+    share_count: int
+
+
+def find_waiting_items(account_id: str, email: str, limit: int) -> WaitingItems:
+    """Return what `move` would take over, with up to `limit` shares. An address that's in use has nothing."""
+    if Account.select().where(Account.email == email).exists():
+        return WaitingItems(is_invited=False, shares=[], share_count=0)
+    is_waiting = (Share.email == email) & (Share.account != account_id) & is_unexpired(Share.until_at, now())
+    query = Share.select(Account.email, Share.entry).join(Account).where(is_waiting)
+    oldest = rows(query.order_by(Share.created_at, Share.share_id).limit(limit))
+    shares = [WaitingShare(owner_email, tree.get_owner_path(entry_id)) for owner_email, entry_id in oldest]
+    return WaitingItems(invitations.is_invited(email), shares, query.count())
 
 
 def change_own_email(
@@ -74,6 +102,8 @@ def move(account: Account, email: str, **cause: Unpack[events.EventCause]) -> No
     Account.update(email=email).where(Account.account_id == account.account_id).execute()
     revocations.record(RevocationKind.ACCOUNT, account.account_id)
     revoke_sign_in_link(account.account_id)
+    revoke_proofs(before)
+    revoke_proofs(email)
     _move_shares(account, email)
     share_names.change_email(account.account_id, before, email)
     share_tombstones.change_email(account.account_id, before, email)

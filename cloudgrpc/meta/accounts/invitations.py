@@ -40,7 +40,7 @@ def check_can_sign_up(email: str, configured: SiteSettings) -> None:
 
     Raises: NotInvited.
     """
-    if not site.get_current(configured).can_sign_up(email, is_invited=_is_invited(email)):
+    if not site.get_current(configured).can_sign_up(email, is_invited=is_invited(email)):
         raise NotInvited(email=email)
 
 
@@ -58,7 +58,7 @@ def invite(emails: Sequence[str], configured: SiteSettings, operator: str, *, no
         raise JoiningClosed
     invited = [email for email in emails if not Account.select().where(Account.email == email).exists()]
     for email in invited:
-        if not _is_invited(email):
+        if not is_invited(email):
             Invitation.create(email=email, created_at=now(), created_by=operator)
             events.record(kinds.UserInvited(email=email), operator=operator)
         if notify:
@@ -113,7 +113,7 @@ def discard(email: str) -> bool:
     return bool(Invitation.delete().where(Invitation.email == email).execute())
 
 
-def _is_invited(email: str) -> bool:
+def is_invited(email: str) -> bool:
     return bool(Invitation.select().where(Invitation.email == email).exists())
 
 

@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 class StoredSignInLink:
     expires_at: int
     is_new_account: bool
+    full_name: str
 
 
 def create(
@@ -47,7 +48,7 @@ def create(
     # A new account doesn't have an owner to alert yet.
     if not is_new_account:
         notifications.add(email, NewSignInLinkNotification(at=moment))
-    return StoredSignInLink(moment + VALID_US, is_new_account)
+    return StoredSignInLink(moment + VALID_US, is_new_account, account.full_name)
 
 
 def redeem(email: str, digest: str, proof_digest: str, peer: PeerInfo) -> None:

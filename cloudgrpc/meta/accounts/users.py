@@ -9,7 +9,7 @@ from peewee import SQL, ModelSelect, fn
 
 from cloudgrpc.core.accounts.sign_in_links import expand_user_name
 from cloudgrpc.errors import UserUnknown
-from cloudgrpc.meta.accounts import sessions
+from cloudgrpc.meta.accounts import oidc_links, passkeys, sessions
 from cloudgrpc.meta.accounts.models import Account, Session
 from cloudgrpc.meta.db import now, prefer_indexes, rows
 from cloudgrpc.meta.events import event_lists
@@ -23,6 +23,8 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from cloudgrpc.core.payments.paid_storage import QuotaParts
+    from cloudgrpc.meta.accounts.oidc_links import ListedOidcLink
+    from cloudgrpc.meta.accounts.passkeys import ListedPasskey
     from cloudgrpc.meta.accounts.sessions import ActiveSession
     from cloudgrpc.meta.events.event_lists import EventRecord
     from cloudgrpc.meta.files.descriptions import File
@@ -74,6 +76,8 @@ class UserDetails:
     # The purchases that provide storage now or later.
     paid_sources: list[QuotaSource]
     unredeemed_gifts: list[UnredeemedGift]
+    passkeys: list[ListedPasskey]
+    oidc_link: ListedOidcLink | None
 
 
 @dataclass(frozen=True)
@@ -163,6 +167,8 @@ def get_details(user: str, max_files: int, max_payments: int, max_events: int) -
         usage=storage_use.get_breakdown(AccountOwner(account_id, account.email, account.root_id)),
         paid_sources=[source for source in plans.list_sources(account_id) if source.payment_id],
         unredeemed_gifts=gifts.list_unredeemed(account_id),
+        passkeys=passkeys.list_all(account_id),
+        oidc_link=oidc_links.find(account_id),
     )
 
 

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc import __version__
 from cloudgrpc.api.grpc.admin import event_serializers
-from cloudgrpc.api.grpc.services import payment_serializers, serializers
+from cloudgrpc.api.grpc.services import credential_serializers, payment_serializers, serializers
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.deployment import SERVER_ROLES, SETUP_ROLES, detect_installation
@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.monitoring.speeds import SpeedMonitor, TransferSpeed
     from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
     from cloudgrpc.core.monitoring.task_errors import TaskErrors
+    from cloudgrpc.meta.accounts.email_change import WaitingItems
     from cloudgrpc.meta.accounts.sessions import ActiveSession
     from cloudgrpc.meta.accounts.users import UserDetails, UserSummary
 
@@ -215,7 +216,16 @@ def serialize_user_details(details: UserDetails) -> pb.UserDetailsResponse:
             )
             for gift in details.unredeemed_gifts
         ],
+        passkeys=map(credential_serializers.serialize_passkey, details.passkeys),
+        oidc_link=credential_serializers.serialize_oidc_link(details.oidc_link) if details.oidc_link else None,
     )
+
+
+def add_waiting_items(reply: pb.UserDetailsResponse, waiting: WaitingItems) -> None:
+    reply.is_new_email_invited = waiting.is_invited
+    reply.waiting_share_count = waiting.share_count
+    for share in waiting.shares:
+        reply.waiting_shares.add(owner_email=share.owner_email, path=share.path)
 
 
 def _serialize_chunk_counts(status: ClusterStatus) -> pb.ChunkCounts:

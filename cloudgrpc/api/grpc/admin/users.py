@@ -9,6 +9,7 @@ from cloudgrpc.api.grpc.admin import admin_serializers as views
 from cloudgrpc.api.grpc.services.folder_transfers import add_dependents, serialize_folder_offer
 from cloudgrpc.core.units import format_rfc3339, format_size
 from cloudgrpc.errors import ListTooLong
+from cloudgrpc.meta.accounts.account_admin import StatusChange
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -39,6 +40,9 @@ class AdminUsers:
     async def GetUserDetails(self, request: pb.UserDetailsRequest, _admin: AdminIdentity) -> pb.UserDetailsResponse:
         reply = views.serialize_user_details(await self.user_admin.get_details(request.user_id))
         add_dependents(reply, await self.folder_transfers.list_dependent_folders(reply.user.user_id, is_for_admin=True))
+        if request.new_email:
+            waiting = await self.user_admin.find_waiting_items(reply.user.user_id, request.new_email)
+            views.add_waiting_items(reply, waiting)
         return reply
 
     async def SetQuota(self, request: pb.SetQuotaRequest, admin: AdminIdentity) -> pb.SetQuotaResponse:
@@ -60,12 +64,14 @@ class AdminUsers:
     async def SetUserDisabled(
         self, request: pb.SetUserDisabledRequest, admin: AdminIdentity
     ) -> pb.SetUserDisabledResponse:
-        if request.disabled:
-            user = views.serialize_user_info(await self.user_admin.disable(request.user, request.reason, admin))
+        change = StatusChange(request.disabled, request.reason, request.reopen, request.revoke_credentials)
+        user = views.serialize_user_info(await self.user_admin.change_status(request.user, change, admin))
+        if user.disabled_at:
             message = f"{user.email} has been signed out everywhere and can no longer sign in."
         else:
-            user = views.serialize_user_info(await self.user_admin.enable(request.user, admin))
             message = f"{user.email} can now sign in."
+        if user.closes_at:
+            message += f" The account is closed, and its files will be deleted on {user.closes_at}."
         return pb.SetUserDisabledResponse(success=True, message=message, user=user)
 
     async def CreateUser(self, request: pb.CreateUserRequest, admin: AdminIdentity) -> pb.CreateUserResponse:
@@ -89,6 +95,7 @@ class AdminUsers:
             code=link.code,
             expires_at=format_rfc3339(link.expires_at),
             is_new_account=link.is_new_account,
+            full_name=link.full_name,
         )
 
     async def RenameUser(self, request: pb.RenameUserRequest, admin: AdminIdentity) -> pb.RenameUserResponse:

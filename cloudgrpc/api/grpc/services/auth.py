@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc import languages
 from cloudgrpc.api.grpc.services.access_keys import AccessKeyRpcs
+from cloudgrpc.api.grpc.services.credential_serializers import serialize_passkey
 from cloudgrpc.api.grpc.services.oidc import OidcRpcs
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.units import format_day, format_rfc3339, parse_timestamp_us
@@ -124,17 +125,7 @@ class AuthService(AccessKeyRpcs, OidcRpcs):
 
     async def ListPasskeys(self, _request: pb.ListPasskeysRequest, caller: Caller) -> pb.ListPasskeysResponse:
         rows, options = await self._passkeys.list(caller)
-        passkeys = (
-            pb.PasskeyInfo(
-                passkey_id=row.passkey_id,
-                host=row.host,
-                client=row.client,
-                created_at=format_rfc3339(row.created_at),
-                last_used_at=format_rfc3339(row.last_used_at),
-            )
-            for row in rows
-        )
-        return pb.ListPasskeysResponse(success=True, passkeys=passkeys, options=options)
+        return pb.ListPasskeysResponse(success=True, passkeys=map(serialize_passkey, rows), options=options)
 
     async def AddPasskey(self, request: pb.AddPasskeyRequest, caller: Caller) -> pb.AddPasskeyResponse:
         await self._passkeys.add(caller, request.passkey)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.units import format_rfc3339
+from cloudgrpc.api.grpc.services.credential_serializers import serialize_oidc_link
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
@@ -34,15 +34,7 @@ class OidcRpcs:
         link, is_usable = await self._oidc.get_link(caller)
         if link is None:
             return pb.GetOidcLinkResponse(success=True)
-        info = pb.OidcLinkInfo(
-            issuer=link.issuer,
-            subject=link.subject,
-            email=link.email,
-            created_at=format_rfc3339(link.created_at),
-            last_used_at=format_rfc3339(link.last_used_at),
-            is_usable=is_usable,
-        )
-        return pb.GetOidcLinkResponse(success=True, link=info)
+        return pb.GetOidcLinkResponse(success=True, link=serialize_oidc_link(link, is_usable=is_usable))
 
     async def AddOidcLink(self, request: pb.AddOidcLinkRequest, caller: Caller) -> pb.AddOidcLinkResponse:
         if request.confirm_current and not request.oidc_token:

@@ -22,6 +22,7 @@ const EVENTS: Record<keyof AccountEvents, Message> = {
   "account.renamed": msg("Name changed"),
   "account.renamed/by_operator": msg("Name changed"),
   "account.reopened": msg("Account reopened"),
+  "account.reopened/by_operator": msg("Account reopened"),
   "entry.changed": msg("Modification date or permissions changed for {path}"),
   "entry.copied": msg("{source} copied to {path}"),
   "entry.moved": msg("{source} moved to {path}"),

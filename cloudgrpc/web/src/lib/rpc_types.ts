@@ -2449,6 +2449,7 @@ export interface NodeInfo {
 
 export interface UserDetailsRequest {
   userId?: string;
+  newEmail?: string;
 }
 
 export interface UserDetailsResponse {
@@ -2467,11 +2468,21 @@ export interface UserDetailsResponse {
   dependentItemCount?: number;
   paidSources?: StorageSource[];
   unredeemedGifts?: UnredeemedGift[];
+  passkeys?: PasskeyInfo[];
+  oidcLink?: OidcLinkInfo;
+  isNewEmailInvited?: boolean;
+  waitingShares?: WaitingShare[];
+  waitingShareCount?: number;
 }
 
 export interface UnredeemedGift {
   purchase?: PaymentRecord;
   hasCode?: boolean;
+}
+
+export interface WaitingShare {
+  ownerEmail?: string;
+  path?: string;
 }
 
 export interface ListPaymentsRequest {
@@ -2943,6 +2954,8 @@ export interface SetUserDisabledRequest {
   user?: string;
   disabled?: boolean;
   reason?: string;
+  reopen?: boolean;
+  revokeCredentials?: boolean;
 }
 
 export interface SetUserDisabledResponse {
@@ -2976,6 +2989,7 @@ export interface MakeSignInLinkResponse {
   code?: string;
   expiresAt?: string;
   isNewAccount?: boolean;
+  fullName?: string;
 }
 
 export interface BeginImportRequest {
@@ -4528,6 +4542,7 @@ export interface Events {
   "account.moved": { email: string; before: string };
   "account.closed": { email: string; closes_at: number };
   "account.reopened": { email: string };
+  "account.reopened/by_operator": { email: string };
   "account.removed": { email: string; bytes: number };
   "quota.changed": { email: string; before_bytes: number; after_bytes: number };
   "user.disabled": { email: string; reason: string; sessions_ended: number };
@@ -4992,6 +5007,7 @@ export interface AccountEvents {
   "account.moved": { email: string; before: string };
   "account.closed": { email: string; closes_at: number };
   "account.reopened": { email: string };
+  "account.reopened/by_operator": { email: string };
   "account.removed": { email: string; bytes: number };
   "quota.changed": { email: string; before_bytes: number; after_bytes: number };
   "user.disabled": { email: string; reason: string; sessions_ended: number };

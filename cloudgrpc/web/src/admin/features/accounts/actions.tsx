@@ -9,12 +9,13 @@ import type { UserDetailsResponse, UserInfo } from "../../../lib/rpc_types.ts";
 import { call, num } from "../../lib/api.ts";
 import { cluster, useLive } from "../../lib/live_updates.ts";
 import { errorText, formatUsage } from "../../lib/texts.ts";
-import { Check, Field, ReasonField, TextArea } from "../../ui/fields.tsx";
+import { Check, Field, TextArea } from "../../ui/fields.tsx";
 import { CustomTextFields, readCustomTexts } from "../../ui/custom_texts.tsx";
 import { confirmAction } from "../../ui/confirmations.tsx";
-import { type Dependencies, DependencyWarning } from "./dependent_folders.tsx";
+import { DependencyWarning } from "./dependent_folders.tsx";
 import { PurchasesWarning } from "./purchases.tsx";
 import { parseQuota } from "./quota.ts";
+import { ListWarning } from "./warnings.tsx";
 
 function NotifyCheckbox({ isOn = true }: { isOn?: boolean }): JSX.Element {
   const site = useLive(() => call("GetSite", {})).data;
@@ -113,9 +114,32 @@ export function renameUser(user: UserInfo): Promise<unknown> {
     ],
     fields: <NameFields user={user} />,
     button: t("Rename"),
-    submit: ({ email, fullName }) =>
-      call("RenameUser", { user: user.userId, fullName, newEmail: email === user.email ? "" : email }),
+    submit: async ({ email, fullName }) => {
+      const newEmail = email === user.email ? "" : email;
+      const rename = () => call("RenameUser", { user: user.userId, fullName, newEmail });
+      const waiting = newEmail ? listWaitingItems(await call("GetUserDetails", { userId: user.userId, newEmail })) : [];
+      if (!waiting.length) return rename();
+      return () =>
+        confirmAction({
+          title: t("Is {email} the right address?", { email }),
+          warning: <ListWarning title={t("This account will take over what is waiting there:")} lines={waiting} />,
+          lines: [userSummary(user)],
+          button: t("Change address"),
+          submit: rename,
+        });
+    },
   });
+}
+
+/** Describe what an account would take from a new address, which may be a sign that it's someone else's. */
+function listWaitingItems(details: UserDetailsResponse): string[] {
+  const { isNewEmailInvited, waitingShares = [], waitingShareCount = 0 } = details;
+  const unlisted = waitingShareCount - waitingShares.length;
+  return [
+    ...isNewEmailInvited ? [t("An invitation to sign up")] : [],
+    ...waitingShares.map(({ path = "", ownerEmail = "" }) => t("{path}, shared by {ownerEmail}", { path, ownerEmail })),
+    ...unlisted ? [t(plural("{n} other item", "{n} other items"), { n: unlisted })] : [],
+  ];
 }
 
 /** Edit the free part of a quota. The gateway adds the paid part, so a purchase can't be overwritten. */
@@ -179,31 +203,6 @@ function QuotaField({ user }: { user?: UserInfo }): JSX.Element {
   );
 }
 
-export function disableUser(user: UserInfo, dependencies: Dependencies): Promise<unknown> {
-  const advice = t("They'll lose access while the account is disabled.");
-  return confirmAction({
-    title: t("Disable this account?"),
-    warning: <DependencyWarning of={dependencies} advice={advice} />,
-    lines: [
-      userSummary(user),
-      t("The user will be signed out everywhere and won't be able to sign in. Their files will be kept."),
-    ],
-    fields: <ReasonField />,
-    button: t("Disable"),
-    isLoss: true,
-    submit: ({ reason }) => call("SetUserDisabled", { user: user.userId, disabled: true, reason }),
-  });
-}
-
-export function enableUser(user: UserInfo): Promise<unknown> {
-  return confirmAction({
-    title: t("Re-enable this account?"),
-    lines: [userSummary(user), user.disabledReason],
-    button: t("Enable"),
-    submit: () => call("SetUserDisabled", { user: user.userId, disabled: false }),
-  });
-}
-
 export function removeUser(user: UserInfo, details: UserDetailsResponse): Promise<unknown> {
   const advice = t("To keep their work, transfer or export it first.");
   return confirmAction({
@@ -238,7 +237,7 @@ export function removeUser(user: UserInfo, details: UserDetailsResponse): Promis
   });
 }
 
-function userSummary(user: UserInfo): string {
+export function userSummary(user: UserInfo): string {
   return `${user.email} · ${formatUsage(user.storageUsed, user.storageAllocated)}`;
 }
 

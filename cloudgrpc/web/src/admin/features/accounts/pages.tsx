@@ -21,8 +21,6 @@ import {
   announce,
   changeQuota,
   createUser,
-  disableUser,
-  enableUser,
   inviteUsers,
   removeUser,
   renameUser,
@@ -30,6 +28,7 @@ import {
 } from "./actions.tsx";
 import { DependentFolders } from "./dependent_folders.tsx";
 import { createSignInLink } from "./sign_in_links.tsx";
+import { disableUser, enableUser, reopenUser } from "./status_actions.tsx";
 import { WaitingPeople } from "./waiting_people.tsx";
 
 const MAX_RECENT_FILES = 10;
@@ -142,8 +141,9 @@ function Person({ user = {}, ...details }: UserDetailsResponse): JSX.Element {
       {!user.disabledAt && <ActionButton needs="own" name={t("Sign-in link")} run={() => createSignInLink(user)} />}
       <ActionButton name={t("Rename")} run={() => renameUser(user)} />
       {user.disabledAt
-        ? <ActionButton name={t("Enable")} run={() => enableUser(user)} />
+        ? <ActionButton name={t("Enable")} run={() => enableUser(user, details)} />
         : <ActionButton name={t("Disable")} run={() => disableUser(user, details)} />}
+      {user.closesAt && <ActionButton name={t("Reopen account")} run={() => reopenUser(user)} />}
       <ActionButton class="bad" name={t("Delete")} run={() => removeUser(user, details)} />
     </>
   );

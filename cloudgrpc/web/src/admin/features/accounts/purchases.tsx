@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { day, planLength, size } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
 import type { UserDetailsResponse } from "../../../lib/rpc_types.ts";
-import { Icon } from "../../../ui/parts.tsx";
+import { ListWarning } from "./warnings.tsx";
 
 export function PurchasesWarning({ of }: { of: UserDetailsResponse }): JSX.Element | null {
   const { paidSources = [], unredeemedGifts = [] } = of;
@@ -21,14 +21,5 @@ export function PurchasesWarning({ of }: { of: UserDetailsResponse }): JSX.Eleme
       )
     ),
   ];
-  if (!lines.length) return null;
-  return (
-    <div class="note warn">
-      <Icon name="warning" />
-      <div class="stack near">
-        <b>{t("These purchases won't be refunded automatically:")}</b>
-        <ul>{lines.map((line, index) => <li key={index}>{line}</li>)}</ul>
-      </div>
-    </div>
-  );
+  return <ListWarning title={t("These purchases won't be refunded automatically:")} lines={lines} />;
 }
