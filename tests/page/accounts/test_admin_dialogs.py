@@ -56,6 +56,7 @@ def test_taken_over_account_is_disabled_reopened_and_enabled_without_its_keys(se
 
     tab.press("Enable")
     expect(dialog).to_contain_text("Access key: stolen")
+    expect(dialog).not_to_contain_text("permanently deleted")
     dialog.get_by_label("Revoke them all").check()
     tab.answer("Enable")
     assert server.rows(state) == [(True, True)]

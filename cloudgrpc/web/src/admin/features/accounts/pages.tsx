@@ -141,7 +141,7 @@ function Person({ user = {}, ...details }: UserDetailsResponse): JSX.Element {
       {!user.disabledAt && <ActionButton needs="own" name={t("Sign-in link")} run={() => createSignInLink(user)} />}
       <ActionButton name={t("Rename")} run={() => renameUser(user)} />
       {user.disabledAt
-        ? <ActionButton name={t("Enable")} run={() => enableUser(user, details)} />
+        ? <ActionButton name={t("Enable")} run={() => enableUser(user.userId)} />
         : <ActionButton name={t("Disable")} run={() => disableUser(user, details)} />}
       {user.closesAt && <ActionButton name={t("Reopen account")} run={() => reopenUser(user)} />}
       <ActionButton class="bad" name={t("Delete")} run={() => removeUser(user, details)} />

@@ -42,8 +42,13 @@ export function disableUser(user: UserInfo, dependencies: Dependencies): Promise
   });
 }
 
-export async function enableUser(user: UserInfo, details: UserDetailsResponse): Promise<unknown> {
-  const { keys = [] } = await call("ListUserKeys", { user: user.userId });
+export async function enableUser(userId?: string): Promise<unknown> {
+  // The page's copy of the details may be from before the account was disabled or reopened.
+  const [details, { keys = [] }] = await Promise.all([
+    call("GetUserDetails", { userId }),
+    call("ListUserKeys", { user: userId }),
+  ]);
+  const { user = {} } = details;
   const credentials = listCredentials(keys, details);
   return confirmAction({
     title: t("Re-enable this account?"),
