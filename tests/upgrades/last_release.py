@@ -460,6 +460,7 @@ def run_scenario(server):
     office.use_backup_key()
     office.change_address()
     office.change_access_and_pay()
+    server.run("admin site set --blocked-domains spam.example --yes")
     lost_files = _roll_back(server, office)
 
     server.upgrade()
