@@ -24,6 +24,7 @@ export function OfflinePage(): JSX.Element {
       <div class="head">
         <h1 class="title">{t("Available offline")}</h1>
       </div>
+      <HomeScreenHint />
       {items.value.length
         ? (
           <>
@@ -36,7 +37,6 @@ export function OfflinePage(): JSX.Element {
             <p>{describeRequirement() || t("Choose “Available offline” in the menu of a file, folder or album.")}</p>
           </Empty>
         )}
-      <HomeScreenHint />
     </>
   );
 }

@@ -1,6 +1,6 @@
 import { deepStrictEqual as equal, ok } from "node:assert";
 import { isOnline } from "../../lib/api.ts";
-import { isDeviceFull, OFFLINE_CACHE } from "../../lib/offline_cache.ts";
+import { getOfflineKey, isDeviceFull, OFFLINE_CACHE } from "../../lib/offline_cache.ts";
 import { readOfflineContent } from "../../lib/offline_ranges.ts";
 import { browserTest, replaceGlobals } from "../../lib/testing/browser.ts";
 import { errorResponse, type FakeGateway, loseConnection, type SentRequest } from "../../lib/testing/fake_gateway.ts";
@@ -169,6 +169,18 @@ keptFolderTest("ranges of two versions with the same number and size are never j
   await syncItem(TARGET.id);
   await syncItem(TARGET.id);
   ok(await readCopy("film") === restored);
+});
+
+keptFolderTest("large copy that 0.9.0 stored whole still opens, and isn't downloaded again", async (folder) => {
+  const film = makeContent(6 * MB);
+  folder.save("film.bin", film);
+  const copy = await planItem(TARGET);
+  await (await caches.open(OFFLINE_CACHE)).put(getOfflineKey(copy.files[1].parts[0].url), new Response(film));
+  await changeItems(() => [{ ...TARGET, userId: "alice", copy }]);
+  folder.save("exam.txt", "second");
+  await syncItem(TARGET.id);
+  ok(await readCopy("film") === film);
+  equal([folder.sentBytes, listMarked()], ["second".length, ["class", "exam", "film"]]);
 });
 
 const FAILURES = {
