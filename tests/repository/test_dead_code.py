@@ -17,6 +17,7 @@ CALLED_BY_NAME = {
     "cmd2": "do_*",
     "fsspec": "DriveFileSystem created modified cp_file mv cat_file pipe_file _fetch_range",
     "gRPC": "intercept_service",
+    "html.parser": "handle_starttag handle_endtag unknown_decl",
     "mypy": "plugin get_method_hook get_function_hook",
     "Textual": "on_* action_* _fatal_error",
     "urllib3": "_new_conn",
