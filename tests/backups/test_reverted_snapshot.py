@@ -9,6 +9,7 @@ import pytest
 from backups.test_timelines import SETTINGS, boot_from
 from cloudgrpc.actions.backups.listing_guard import NODES_TIMEOUT_S
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients.admin_cli import admin
 from support.clients.android import USER_AGENT
 from support.clients.app_client import NAMESPACES, SyncAppClient
 from support.clients.dav_client import DavClient
@@ -134,3 +135,16 @@ def test_snapshot_does_not_revive_signed_out_device(make_cluster):
     with rejected("UNAUTHENTICATED"):
         stolen.names()
     assert laptop.names() == ["old"]
+
+
+def test_snapshot_keeps_sign_up_closed_and_newer_user_disabled(make_cluster):
+    cluster, _, _ = start_server(make_cluster)
+    with take_snapshot(cluster) as snapshot:
+        spammer = cluster.enroll("spammer@example.org")
+        admin(cluster, "user", "disable", spammer.email, "--yes")
+        admin(cluster, "site", "set", "--join", "closed", "--yes")
+        cluster.run_round("change log")
+        boot_from(cluster, snapshot)
+    cluster.wait(lambda: cluster.rows("SELECT 1 FROM event WHERE kind = 'restore.revoked'"), what="the replay")
+    assert cluster.rows("SELECT value FROM site_setting WHERE name = 'join'") == [('"closed"',)]
+    assert cluster.rows("SELECT email FROM account WHERE disabled_at IS NOT NULL") == [(spammer.email,)]
