@@ -60,17 +60,14 @@ def test_name_that_only_ends_in_a_device_name_is_unchanged(name: str) -> None:
 
 @given(st.lists(NAMES, max_size=12))
 def test_names_in_folder_are_unique_ignoring_case(names: list[str]) -> None:
-    folder = FolderNames()
-    stored = [folder.add(name).casefold() for name in names]
+    stored = [name.casefold() for name in FolderNames().add_all(names)]
     assert len(set(stored)) == len(stored)
 
 
 def test_duplicate_names_are_numbered() -> None:
-    folder = FolderNames()
-    assert [folder.add(name) for name in ("a.txt", "a.txt", "A.TXT", "a:b", "a_b")] == [
-        "a.txt",
-        "a (2).txt",
-        "A (3).TXT",
-        "a_b",
-        "a_b (2)",
-    ]
+    assert FolderNames().add_all(["a.txt", "a.txt", "A.TXT"]) == ["a.txt", "a (2).txt", "A (3).TXT"]
+
+
+def test_renamed_entry_never_takes_a_valid_name() -> None:
+    names = ["a:b", "a_b", "c", "c", "c (2)"]
+    assert FolderNames().add_all(names) == ["a_b (2)", "a_b", "c", "c (3)", "c (2)"]

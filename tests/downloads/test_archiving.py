@@ -5,6 +5,8 @@ others.
 from __future__ import annotations
 
 import asyncio
+from pathlib import Path
+from tempfile import gettempdir
 from typing import TYPE_CHECKING
 
 import pytest
@@ -13,6 +15,7 @@ from cloudgrpc.actions.transfers.archiving import ArchiveSource
 from cloudgrpc.actions.transfers.small_uploads import SmallFile
 from cloudgrpc.core.nodes.peers import CURRENT_PEER, PeerInfo
 from cloudgrpc.meta.files import changes, files
+from cloudgrpc.meta.transfers.archive_listing import MEMBERS_PER_PAGE
 from support.metadata.meta_database import upload_request
 from support.metadata.transfers import Gateway, three_nodes
 
@@ -28,7 +31,7 @@ class Drive:
 
     def __init__(self, database: Meta) -> None:
         self.gateway = Gateway(database, three_nodes(database))
-        self.archiving = ArchiveSource(database.database)
+        self.archiving = ArchiveSource(database.database, self.gateway.budget, Path(gettempdir()))
         self.asked: list[str] = []
         self.at_once = self.max_at_once = 0
         for store in self.gateway.stores.values():
@@ -89,5 +92,27 @@ def test_archives_from_one_address_take_turns_without_blocking_other_addresses(d
         await asyncio.gather(*(drive.archive(alice, host) for host in ["greedy"] * 20 + ["other"]))
         assert drive.max_at_once == 1
         assert drive.asked[0] == "other"
+
+    asyncio.run(work())
+
+
+@pytest.mark.parametrize("is_budget_full", [False, True])
+def test_archive_listing_uses_memory_budget_or_else_disk(database: Meta, alice: Caller, is_budget_full: bool) -> None:
+    async def work() -> None:
+        drive = Drive(database)
+        contents = await drive.fill(alice, 2)
+        contents |= {f"{number}/": b"" for number in range(MEMBERS_PER_PAGE)}
+        for number in range(MEMBERS_PER_PAGE):
+            database.mkdir(alice, str(number))
+        pool = drive.gateway.budget.arriving
+        taken_by_others = pool.capacity if is_budget_full else 0
+        await pool.take(taken_by_others)
+        selected = await drive.archiving.select(alice, [""])
+        archived = {}
+        async for member, content in drive.archiving.iter_contents(alice, selected, drive.gateway.downloads):
+            archived[member.path] = content
+            assert (pool.taken == taken_by_others) == is_budget_full
+        assert archived == contents
+        assert pool.taken == taken_by_others
 
     asyncio.run(work())

@@ -2,18 +2,14 @@
 
 from __future__ import annotations
 
-import io
 import threading
-import zipfile
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
 from itertools import count
 from typing import TYPE_CHECKING
 
 import pytest
 
 from cloudgrpc import Drive
-from cloudgrpc.actions.transfers import archiving
 from cloudgrpc.client.places import ROOT_PLACE, Places, WorkingFolder
 from cloudgrpc.client.transfers import sync
 from cloudgrpc.client.transfers.excludes import ExcludePatterns
@@ -25,9 +21,7 @@ from cloudgrpc.client.transfers.transfer import UNWATCHED
 from cloudgrpc.errors import FolderBusy
 from cloudgrpc.meta.webdav.read_operations import ENTRIES_PER_PAGE
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.clients.cookie_client import CookieClient
 from support.clients.dav_client import DavClient
-from support.clients.file_transfers import MIB, content
 from support.clients.grpc_user import small_file
 
 if TYPE_CHECKING:
@@ -105,18 +99,6 @@ def test_listing_fails_when_renames_keep_interrupting_it(user: GrpcUser, places:
 
     with pytest.raises(FolderBusy):
         disturb()
-
-
-def test_zip_download_includes_file_renamed_during_download(user: GrpcUser) -> None:
-    folder = user.mkdir("f")
-    user.upload("b", content(48 * MIB), folder=folder)  # larger than the connection's buffers
-    file_ids = fill(user, archiving.PAGE, folder)
-    with closing(CookieClient(user).get("/zip", params={"id": folder}, stream=True)) as response:
-        start = response.raw.read(MIB)
-        user.move(file_ids[-1], folder, "a")
-        names = zipfile.ZipFile(io.BytesIO(start + response.raw.read())).namelist()
-    assert len(names) == 2 + len(file_ids)
-    assert "f/a" in names
 
 
 def test_sync_finds_file_moved_into_already_listed_folder(user: GrpcUser, places: Places) -> None:

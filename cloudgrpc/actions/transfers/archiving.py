@@ -1,70 +1,54 @@
-"""List and read files and folders so they can be downloaded as one archive. Small files are read in batches."""
+"""Read files and folders so they can be downloaded as one archive. Small files are read in batches.
+
+The whole archive is listed first, so each file has the path that it had when the download started. Its content and the
+user's access to it are looked up when its turn comes.
+"""
 
 from __future__ import annotations
 
 import asyncio
-from contextlib import asynccontextmanager, suppress
-from dataclasses import dataclass
+from collections import deque
+from contextlib import ExitStack, asynccontextmanager, nullcontext, suppress
+from itertools import accumulate
 from typing import TYPE_CHECKING
 from weakref import WeakValueDictionary
 
-from cloudgrpc.core.files.archive_names import FolderNames
-from cloudgrpc.core.files.paged_lists import ListingPassTracker
+from cloudgrpc.actions.transfers.spool import MIN_RESERVE_BYTES, open_spool
 from cloudgrpc.core.nodes.peers import CURRENT_PEER
-from cloudgrpc.errors import ArchiveTooLarge, ContentTakenDown, Missing, PositionStays
+from cloudgrpc.errors import ContentTakenDown, Missing, PositionStays
 from cloudgrpc.meta.accounts import site_time_zone
-from cloudgrpc.meta.files import files, folder_lists, tree
-from cloudgrpc.meta.files.descriptions import File, Folder
 from cloudgrpc.meta.links.visits import VisitorPrincipal
-from cloudgrpc.meta.photos import sidecar_files
-from cloudgrpc.meta.transfers import access
+from cloudgrpc.meta.transfers import access, archive_listing
+from cloudgrpc.meta.transfers.archive_listing import ArchiveMember
 from cloudgrpc.network.rpc import BATCH_FILES, PIECE_BYTES, SMALL_FILE_BYTES
+from cloudgrpc.system.fair_semaphore import FairSemaphore
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncGenerator, AsyncIterator, Sequence
+    from collections.abc import AsyncGenerator, AsyncIterator, Iterator, Sequence
+    from pathlib import Path
 
+    from cloudgrpc.actions.transfers.budget import MemoryBudget
     from cloudgrpc.actions.transfers.downloads import Downloads, OpenDownload
     from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.files.descriptions import File, Folder
     from cloudgrpc.meta.files.tree import Principal
 
     # None means that the link hides photo locations, but the location can't be removed from this file.
     Content = bytes | OpenDownload | None
 
-# Limited because an archive's compressed table of contents stays in memory until the archive is complete.
-MAX_ENTRIES = 100_000
-
-# The number of photo sidecar files allowed on top of that: one per entry.
-MAX_SIDECARS = MAX_ENTRIES
-
 SELECT_BATCH_SIZE = 100
-PAGE = 250
 
-
-@dataclass(frozen=True)
-class ArchiveMember:
-    """A file or folder in an archive.
-
-    `folder_id` is the folder whose listing contained the entry, or "" if the entry was selected directly.
-    """
-
-    # Folder paths end with a slash.
-    path: str
-    entry: File | Folder
-    folder_id: str
-
-    @property
-    def size_bytes(self) -> int:
-        return self.entry.size_bytes if isinstance(self.entry, File) else 0
-
-    @property
-    def is_small(self) -> bool:
-        return self.size_bytes <= SMALL_FILE_BYTES
+# Archives with more members are listed one at a time, because each occupies a database reader and tens of megabytes.
+MAX_QUICK_LISTING_MEMBERS = 2000
 
 
 class ArchiveSource:
-    def __init__(self, database: Database) -> None:
+    def __init__(self, database: Database, budget: MemoryBudget, spool_folder: Path) -> None:
         self._db = database
+        self._budget = budget
+        self._spool_folder = spool_folder
         self._turns: WeakValueDictionary[tuple[object, ...], asyncio.Lock] = WeakValueDictionary()
+        self._large_listings = FairSemaphore(capacity=1, per_account=1)
 
     async def get_utc_offset_s(self) -> int:
         """Return the UTC offset of the site's configured time zone, which archives use for local timestamps."""
@@ -75,9 +59,10 @@ class ArchiveSource:
         entries: list[File | Folder] = []
         for start in range(0, len(entry_ids), SELECT_BATCH_SIZE):
             async with self._take_turn(principal):
-                entries += await self._db.read(_find_entries, principal, entry_ids[start : start + SELECT_BATCH_SIZE])
+                batch = entry_ids[start : start + SELECT_BATCH_SIZE]
+                entries += await self._db.read(archive_listing.find_entries, principal, batch)
         async with self._take_turn(principal):
-            await self._db.read(_check_size, entries)
+            await self._db.read(archive_listing.check_size, entries)
         return entries
 
     async def iter_contents(
@@ -85,21 +70,40 @@ class ArchiveSource:
     ) -> AsyncGenerator[tuple[ArchiveMember, Content]]:
         """Yield the entries and everything inside them, with each folder before its contents.
 
-        The user's access is checked after every lookup, so the archive never contains a name or version that was
-        created after they lost access.
+        A file is left out if it has been deleted, taken down or moved to where the user can't read it. The user's
+        access is checked after every lookup, so the archive never contains a name or version that was created after
+        they lost access.
 
-        Raises: Missing, and the same errors as `access.check_person`.
+        Raises: Missing if nothing that was selected can be read any more, and the errors of `access.check_person`.
         """
-        async for batch in _batch_members(self._iter_members(principal, selected)):
-            small = await self._read_small(principal, batch, downloads)
-            for member in batch:
-                if isinstance(member.entry, Folder):
-                    yield member, b""
-                elif member.entry.file_id in small:
-                    file, content = small.pop(member.entry.file_id)
-                    yield ArchiveMember(member.path, file, member.folder_id), content
-                elif opened := await self._open(principal, member, member.entry.file_id, downloads):
-                    yield opened
+        selected_ids = deque(map(archive_listing.get_entry_id, selected))
+        with ExitStack() as stack:
+            async for batch in _batch_members(await self._list_members(principal, selected, stack)):
+                small = await self._read_small(principal, batch, downloads)
+                for member in batch:
+                    if member.is_folder:
+                        yield member, b""
+                    elif member.entry_id in small:
+                        file, content = small.pop(member.entry_id)
+                        yield ArchiveMember.from_entry(member.path, file), content
+                    elif opened := await self._open(principal, member, downloads, selected_ids):
+                        yield opened
+
+    async def _list_members(
+        self, principal: Principal, selected: Sequence[File | Folder], stack: ExitStack
+    ) -> AsyncIterator[ArchiveMember]:
+        """List the archive, and keep the listing until `stack` closes: in memory if the budget allows, else on disk."""
+        async with self._take_turn(principal):
+            is_large = await self._db.read(archive_listing.has_more_members_than, selected, MAX_QUICK_LISTING_MEMBERS)
+            with await self._large_listings.take() if is_large else nullcontext():
+                pages = await self._db.read(archive_listing.list_pages, principal, selected)
+                lengths = [len(page) for page in pages]
+                if share := self._budget.arriving.try_take(sum(lengths)):
+                    stack.enter_context(share)
+                    return _unpack_pages(iter(pages))
+                spool = stack.enter_context(open_spool(self._spool_folder, MIN_RESERVE_BYTES))
+                await spool.write(*pages)
+                return _unpack_pages(map(spool.read_at, accumulate(lengths, initial=0), lengths))
 
     @asynccontextmanager
     async def _take_turn(self, principal: Principal) -> AsyncIterator[None]:
@@ -119,9 +123,9 @@ class ArchiveSource:
         self, principal: Principal, batch: Sequence[ArchiveMember], downloads: Downloads
     ) -> dict[str, tuple[File, bytes]]:
         """Return a batch's small files, keyed by ID. Any file that's left out must be opened individually."""
-        file_ids = [member.entry.file_id for member in batch if isinstance(member.entry, File) and member.is_small]
+        file_ids = [member.entry_id for member in batch if not member.is_folder]
         downloaded: list[tuple[File, bytes]] = []
-        if batch[0].is_small:
+        if _is_small(batch[0]):
             async with self._take_turn(principal):
                 with suppress(Missing):
                     downloaded = await downloads.read_batch(principal, file_ids) if file_ids else []
@@ -129,88 +133,40 @@ class ArchiveSource:
         return {file.file_id: (file, content) for file, content in downloaded}
 
     async def _open(
-        self, principal: Principal, member: ArchiveMember, file_id: str, downloads: Downloads
+        self, principal: Principal, member: ArchiveMember, downloads: Downloads, selected_ids: deque[str]
     ) -> tuple[ArchiveMember, Content] | None:
-        """Open a file in the archive. Return None if it was deleted after being listed, or has been taken down."""
+        """Open a file in the archive. Return None if it has to be left out."""
         async with self._take_turn(principal):
             try:
-                opened = await downloads.open(principal, file_id)
+                opened = await downloads.open(principal, member.entry_id)
             except PositionStays:
                 opened = None
             except ContentTakenDown:
                 return None
             except Missing:
-                if await self._is_deleted(principal, member):
+                # If the share has ended or the whole selection was deleted, the archive must not look complete.
+                if await self._is_any_readable(principal, selected_ids):
                     return None
                 raise
             await self._db.quick_read(access.check_person, principal)
-        entry = opened.file if opened else member.entry
-        return ArchiveMember(member.path, entry, member.folder_id), opened
+        return ArchiveMember.from_entry(member.path, opened.file) if opened else member, opened
 
-    async def _is_deleted(self, principal: Principal, member: ArchiveMember) -> bool:
-        """Return True if a missing member was deleted, or False if the user lost access to it."""
-        try:
-            await self._db.read(tree.resolve_folder, principal, member.folder_id)
-        except Missing:
-            return False
-        return bool(member.folder_id)
+    async def _is_any_readable(self, principal: Principal, entry_ids: deque[str]) -> bool:
+        """Return whether the user can read any of these entries. Unreadable ones are removed from the queue."""
+        while entry_ids and not await self._db.read(archive_listing.is_readable, principal, entry_ids[0]):
+            entry_ids.popleft()
+        return bool(entry_ids)
 
-    async def _iter_members(
-        self, principal: Principal, selected: Sequence[File | Folder]
-    ) -> AsyncIterator[ArchiveMember]:
-        names = FolderNames()
-        for entry in selected:
-            async for member in self._walk(principal, entry, "", "", names):
-                yield member
 
-    async def _walk(
-        self, principal: Principal, entry: File | Folder, folder_id: str, path: str, names: FolderNames
-    ) -> AsyncIterator[ArchiveMember]:
-        """Yield an entry and all its descendants, with their paths in the archive.
+async def _unpack_pages(pages: Iterator[bytes | memoryview]) -> AsyncIterator[ArchiveMember]:
+    # A page may be on disk. Using a thread also lets other requests run during a long series of empty folders.
+    while page := await asyncio.to_thread(next, pages, b""):
+        for member in archive_listing.unpack_page(page):
+            yield member
 
-        `folder_id` and `path` refer to the entry's parent. `names` contains the names already used in that parent.
-        """
-        if isinstance(entry, File):
-            yield ArchiveMember(path + names.add(entry.name), entry, folder_id)
-            return
-        # The root folder has no name, so its contents go at the top level of the archive.
-        if entry.name:
-            path = f"{path}{names.add(entry.name)}/"
-            names = FolderNames()
-            yield ArchiveMember(path, entry, folder_id)
-        async for child in self._iter_children(principal, entry):
-            async for member in self._walk(principal, child, entry.folder_id, path, names):
-                yield member
 
-    async def _iter_children(self, principal: Principal, folder: Folder) -> AsyncIterator[File | Folder]:
-        """Yield each entry in a folder exactly once.
-
-        An entry that's renamed between two pages can be missed, so after a rename the folder is listed again to find
-        it.
-        """
-        passes = ListingPassTracker(folder.name or "/")
-        after = None
-        renames = 0
-        while True:
-            async with self._take_turn(principal):
-                page = await self._db.read(
-                    folder_lists.list_page,
-                    principal,
-                    folder.folder_id,
-                    with_trash=False,
-                    after=after,
-                    limit=PAGE,
-                    with_digests=False,
-                    with_side_files=_can_see_sidecars(principal),
-                )
-            children: list[File | Folder] = [*page.folders, *page.files]
-            for child in children:
-                if passes.is_new(child.file_id if isinstance(child, File) else child.folder_id):
-                    yield child
-            renames = renames if after else page.rename_count
-            after = page.last
-            if after is None and passes.is_complete(renames, page.rename_count):
-                return
+def _is_small(member: ArchiveMember) -> bool:
+    return member.size_bytes <= SMALL_FILE_BYTES
 
 
 async def _batch_members(members: AsyncIterator[ArchiveMember]) -> AsyncIterator[list[ArchiveMember]]:
@@ -221,35 +177,15 @@ async def _batch_members(members: AsyncIterator[ArchiveMember]) -> AsyncIterator
     batch = list[ArchiveMember]()
     batch_bytes = 0
     async for member in members:
-        fits_batch = member.is_small and len(batch) < BATCH_FILES and batch_bytes + member.size_bytes <= PIECE_BYTES
+        fits_batch = _is_small(member) and len(batch) < BATCH_FILES and batch_bytes + member.size_bytes <= PIECE_BYTES
         if batch and not fits_batch:
             yield batch
             batch = []
             batch_bytes = 0
-        if member.is_small:
+        if _is_small(member):
             batch.append(member)
             batch_bytes += member.size_bytes
         else:
             yield [member]
     if batch:
         yield batch
-
-
-def _find_entries(principal: Principal, entry_ids: Sequence[str]) -> list[File | Folder]:
-    entries = [files.resolve(principal, entry_id, []).entry for entry_id in entry_ids]
-    if _can_see_sidecars(principal):
-        return entries
-    sidecar_ids = sidecar_files.find_ids([entry for entry in entries if isinstance(entry, File)])
-    return [entry for entry in entries if isinstance(entry, Folder) or entry.file_id not in sidecar_ids]
-
-
-def _can_see_sidecars(principal: Principal) -> bool:
-    return not (isinstance(principal, VisitorPrincipal) and principal.hide_position)
-
-
-def _check_size(selected: Sequence[File | Folder]) -> None:
-    """Check that these entries and their contents fit in one archive. Raises: ArchiveTooLarge."""
-    folder_ids = [entry.folder_id for entry in selected if isinstance(entry, Folder)]
-    excess = len(selected) + tree.count_descendants(folder_ids, MAX_ENTRIES + MAX_SIDECARS) - MAX_ENTRIES
-    if excess > MAX_SIDECARS or (excess > 0 and excess > sidecar_files.count_below(folder_ids)):
-        raise ArchiveTooLarge(most=MAX_ENTRIES)

@@ -22,7 +22,6 @@ from cloudgrpc.core.files.attributes import stays_inside
 from cloudgrpc.core.files.zip_format import UNIX, WINDOWS, ZipEntry, ZipWriter
 from cloudgrpc.errors import InvalidField
 from cloudgrpc.languages import TranslatableText
-from cloudgrpc.meta.files.descriptions import File
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -35,8 +34,9 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.transfers.downloads import Downloads
     from cloudgrpc.api.http.http_calls import HttpRequestRunner
     from cloudgrpc.api.http.streamed_response import BodyWriter
-    from cloudgrpc.meta.files.descriptions import Folder
+    from cloudgrpc.meta.files.descriptions import File, Folder
     from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.meta.transfers.archive_listing import ArchiveMember
 
 MAX_FORM_BYTES = 1 << 20
 
@@ -117,13 +117,11 @@ class ZipDownloadRoute:
             async for member, content in members:
                 if content is None:
                     note = f"{locale.tr(OMITTED_FILE_MESSAGE)}\n"
-                    await output.add(
-                        archive.add_entry(_to_zip_entry(f"{member.path}.txt", member.entry), note.encode())
-                    )
+                    await output.add(archive.add_entry(_to_zip_entry(f"{member.path}.txt", member), note.encode()))
                 elif isinstance(content, bytes):
-                    await output.add(archive.add_entry(_to_zip_entry(member.path, member.entry), content))
+                    await output.add(archive.add_entry(_to_zip_entry(member.path, member), content))
                 else:
-                    await output.add(archive.begin(_to_zip_entry(member.path, member.entry), content.length))
+                    await output.add(archive.begin(_to_zip_entry(member.path, member), content.length))
                     await self._downloads.send(
                         content, lambda piece: output.add(archive.add(piece)), write.delivered_bytes
                     )
@@ -166,26 +164,26 @@ async def _read_form(request: Request) -> dict[str, list[str]]:
     return parse_qs(text, keep_blank_values=True)
 
 
-def _to_zip_entry(path: str, entry: File | Folder) -> ZipEntry:
-    modified_ns = entry.attributes.modified_ns
-    is_file = isinstance(entry, File)
+def _to_zip_entry(path: str, entry: ArchiveMember) -> ZipEntry:
+    modified_ns = entry.modified_ns
+    is_file = not entry.is_folder
     seconds = entry.modified_at // 1_000_000 if modified_ns is None else modified_ns // 1_000_000_000
     # Marking an entry as created on Windows leaves out its mode and symlink target, because Windows has neither. unzip
     # then applies the umask to it.
-    if entry.attributes.is_foreign:
+    if entry.is_foreign:
         # Someone else chose this entry's mode or symlink target, so leave both out.
         return ZipEntry(path, seconds, WINDOWS, WINDOWS_FILE if is_file else WINDOWS_FOLDER)
     return ZipEntry(path, seconds, UNIX, _get_unix_mode(path, entry) << 16 | (0 if is_file else WINDOWS_FOLDER))
 
 
-def _get_unix_mode(path: str, entry: File | Folder) -> int:
+def _get_unix_mode(path: str, entry: ArchiveMember) -> int:
     """Return an entry's Unix file type and permission bits.
 
     A symlink that points outside its top-level folder becomes a regular text file.
     """
-    mode = entry.attributes.mode
-    target = entry.attributes.link_target
+    mode = entry.mode
+    target = entry.link_target
     if target:
         return stat.S_IFLNK | 0o777 if stays_inside(target, max(0, path.count("/") - 1)) else stat.S_IFREG | FILE_MODE
-    file_type, default_mode = (stat.S_IFREG, FILE_MODE) if isinstance(entry, File) else (stat.S_IFDIR, FOLDER_MODE)
+    file_type, default_mode = (stat.S_IFDIR, FOLDER_MODE) if entry.is_folder else (stat.S_IFREG, FILE_MODE)
     return file_type | (default_mode if mode is None else mode)

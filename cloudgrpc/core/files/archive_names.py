@@ -7,8 +7,12 @@ trailing dots and spaces, rejects some characters and names, and treats A.txt an
 from __future__ import annotations
 
 import re
+from typing import TYPE_CHECKING
 
 from cloudgrpc.core.files.paths import find_free_name, name_key
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
 
 INVALID_CHARACTERS = re.compile(r'[\\:*?"<>|\x00-\x1f]|[. ]\Z')
 DEVICE_NAME = re.compile(r"\A(CON|PRN|AUX|NUL|COM[0-9]|LPT[0-9])(?=\.|\Z)", re.IGNORECASE)
@@ -25,8 +29,22 @@ class FolderNames:
     def __init__(self) -> None:
         self._taken: set[str] = set()
 
-    def add(self, name: str) -> str:
-        """Return the name to store an entry under. Duplicate names are numbered."""
+    def add_all(self, names: Sequence[str]) -> list[str]:
+        """Return the names to store entries under. Duplicate names are numbered.
+
+        Valid names are reserved first, so an entry that has to be renamed never takes another entry's name.
+        """
+        is_reserved = [self._reserve(name) for name in names]
+        return [name if is_kept else self._rename(name) for name, is_kept in zip(names, is_reserved, strict=True)]
+
+    def _reserve(self, name: str) -> bool:
+        key = _key(name)
+        if key in self._taken or make_portable(name) != name:
+            return False
+        self._taken.add(key)
+        return True
+
+    def _rename(self, name: str) -> str:
         chosen = make_portable(name)
         if _key(chosen) in self._taken:
             chosen = find_free_name(chosen, lambda candidate: _key(candidate) in self._taken)

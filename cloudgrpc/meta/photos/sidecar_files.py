@@ -7,7 +7,7 @@ files, whoever they came from.
 from __future__ import annotations
 
 from collections import Counter
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Protocol
 
 from cloudgrpc.core.photos.sidecar_files import has_sidecar_name
 from cloudgrpc.core.photos.takeout import MAX_BYTES
@@ -23,15 +23,22 @@ if TYPE_CHECKING:
 
     from peewee import ModelSelect
 
-    from cloudgrpc.meta.files.descriptions import File
+
+class NamedFile(Protocol):
+    @property
+    def file_id(self) -> str: ...
+    @property
+    def name(self) -> str: ...
+    @property
+    def size_bytes(self) -> int: ...
 
 
-def find_ids(files: Sequence[File]) -> set[str]:
+def find_ids(files: Sequence[NamedFile]) -> set[str]:
     """Return the IDs of the sidecar files in `files`."""
     return _find_sidecar_ids({file.file_id: file.name for file in files})
 
 
-def find_hidden_ids(files: Sequence[File]) -> set[str]:
+def find_hidden_ids(files: Sequence[NamedFile]) -> set[str]:
     """Return the IDs of the sidecar files that a list leaves out: the owner's own, unless they're too large to read."""
     readable = [file for file in files if not (file.name.endswith(".json") and file.size_bytes > MAX_BYTES)]
     return set(_list_owned_ids(sorted(find_ids(readable))))

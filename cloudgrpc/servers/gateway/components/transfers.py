@@ -96,7 +96,7 @@ class TransferComponents:
             nodes=nodes,
             others=database_components.other_timelines,
         )
-        self.archives = ArchiveSource(database)
+        self.archives = ArchiveSource(database, shared.memory_budget, config.data_folder)
         self.checksums = ContentChecksums(
             context, self.downloads, shared.jobs, Throttle(config.upkeep.scrub_mib_s, shared.get_transfer_load)
         )
