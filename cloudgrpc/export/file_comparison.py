@@ -35,6 +35,14 @@ def is_exported_as_link(target: ExportTarget, task: ExportTask) -> bool:
     return is_transferable_link(link_target, depth=task.path.count("/") - 1)
 
 
+def is_verifiable(task: ExportTask, keys: ContentKeys) -> bool:
+    """Return whether the file has a digest to check a copy against. One that a client only claimed may be wrong."""
+    try:
+        return bool(keys.digest(task.account_id, task.entry)) and not task.entry.claimed_by
+    except (KeyDamaged, MasterKeyMissing):
+        return False
+
+
 def has_same_content(target: ExportTarget, path: str, task: ExportTask, keys: ContentKeys) -> bool:
     """Read the entry at `path` and return whether its content matches the task's file."""
     try:

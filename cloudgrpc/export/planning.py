@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers.disk_names import list_names
 from cloudgrpc.core.files.exported_account import SUFFIX
-from cloudgrpc.export.file_comparison import change_token, has_same_content
+from cloudgrpc.export.file_comparison import change_token, has_same_content, is_verifiable
 from cloudgrpc.export.target import PARTIAL
 from cloudgrpc.meta.export.snapshot import ExportAction, ExportTask
 from cloudgrpc.terminal.language import current_locale, tr
@@ -46,6 +46,14 @@ class ExportPlan:
     renamed: int = 0
     obsolete: int = 0
 
+    # The number of unchanged files that were read again, and the paths of those that turned out to be damaged.
+    rechecked: int = 0
+    damaged: list[str] = field(default_factory=list)
+
+    # What an export never includes.
+    previous_versions: int = 0
+    trashed_files: int = 0
+
     # Folders that an earlier run wrote for email addresses that are no longer on the server.
     former_accounts: list[str] = field(default_factory=list)
 
@@ -70,6 +78,9 @@ class ExportPlanner:
             self._plan.folders[owner] = folders[owner]
             self._plan_account(owner, folders[owner])
         self._progress.end()
+        self._plan.previous_versions = self._snapshot.count_previous_versions()
+        trashed = self._snapshot.count_trashed_files()
+        self._plan.trashed_files = sum(trashed.get(owner.account_id, 0) for owner in owners)
 
         existing = set(list_names(self._target.root))
         exported = {name for name in existing if "@" in name and name + SUFFIX in existing}
@@ -134,11 +145,12 @@ class ExportPlanner:
         plan.files += 1
         plan.size_bytes += file.size_bytes
         indexed = self._index.find(file.version_id)
-        if state and indexed and (indexed.path, indexed.stamp) == (task.path, change_token(file, state)):
-            return
-
         former_path = ""
-        if state and has_same_content(self._target, task.path, task, self._keys):
+        if state and indexed and (indexed.path, indexed.stamp) == (task.path, change_token(file, state)):
+            if not self._recheck_finds_damage(task):
+                return
+            plan.damaged.append(task.path)
+        elif state and has_same_content(self._target, task.path, task, self._keys):
             former_path = task.path
             self._show_progress()
         elif indexed and indexed.path != task.path and self._target.stat_entry(indexed.path):
@@ -154,6 +166,15 @@ class ExportPlanner:
             plan.bytes_to_write += file.size_bytes
             rest_of_block = -file.size_bytes % self._target.block_bytes
             plan.needed_bytes += file.size_bytes + rest_of_block + OVERHEAD_BYTES
+
+    def _recheck_finds_damage(self, task: ExportTask) -> bool:
+        """Read a file that looks unchanged, if it's that file's turn."""
+        is_due = self._index.is_due_for_verification(task.entry.version_id, task.account_id)
+        if not (is_due and is_verifiable(task, self._keys)):
+            return False
+        self._plan.rechecked += 1
+        self._show_progress()
+        return not has_same_content(self._target, task.path, task, self._keys)
 
     def _add_obsolete(self, path: str) -> None:
         self._snapshot.add_obsolete(os.fsencode(path))

@@ -37,6 +37,11 @@ def format_plan(plan: ExportPlan, folder: Path, moment: int) -> Iterator[str]:
     if plan.renamed:
         count = current_locale().number(plan.renamed)
         yield tr("  Renamed for compatibility with this disk: {count}", count=count)
+    if plan.rechecked:
+        yield tr("  Checked for damage: {count}", count=current_locale().number(plan.rechecked))
+    for path in plan.damaged:
+        yield tr("  Damaged, so it will be written again: {path}", path=path)
+    yield from _describe_omissions(plan)
     for name in plan.former_accounts:
         yield tr(
             "The account {name} is no longer on the server. Its exported files will be kept until you delete them.",
@@ -124,9 +129,17 @@ def describe_other_timelines(timelines: list[TimelineDifference], email: str | N
     return warnings
 
 
-def format_outcome(outcome: ExportResult, folder: Path, moment: int, nodes_missing: list[str]) -> Iterator[str]:
+def format_outcome(
+    plan: ExportPlan, outcome: ExportResult, folder: Path, moment: int, nodes_missing: list[str]
+) -> Iterator[str]:
     written = _format_count_and_size(outcome.written_files, outcome.written_bytes)
     yield tr("Files written and verified: {written}", written=written)
+    if plan.damaged:
+        yield trn(
+            "Warning: {n} file from an earlier export was damaged. The disk may be failing.",
+            "Warning: {n} files from earlier exports were damaged. The disk may be failing.",
+            len(plan.damaged),
+        )
     if outcome.earlier:
         earlier = folder / outcome.earlier
         yield tr("Replaced and deleted files are in {earlier}.", earlier=earlier)
@@ -157,13 +170,17 @@ def format_outcome(outcome: ExportResult, folder: Path, moment: int, nodes_missi
             "The export may be missing some changes. Run it again with all the disks and the latest recovery code or "
             "recovery kit."
         )
-    if not outcome.failures:
-        return
-    for failure in outcome.failures:
+    yield from _describe_omissions(plan)
+    if outcome.failures:
+        yield from _format_failures(outcome.failures)
+
+
+def _format_failures(failures: list[ExportFailure]) -> Iterator[str]:
+    for failure in failures:
         yield f"  {failure.path} ({_describe_failure(failure)})"
         if failure.salvaged:
             yield tr("    Readable parts saved to: {path}", path=failure.salvaged)
-    count = current_locale().number(len(outcome.failures))
+    count = current_locale().number(len(failures))
     yield tr(
         "Files that couldn't be exported: {count}. If a disk or remote node was missing, connect it and run the "
         "export again.",
@@ -183,6 +200,10 @@ def to_json(
         "size_bytes": plan.size_bytes,
         "files_to_write": plan.files_to_write,
         "renamed": plan.renamed,
+        "rechecked": plan.rechecked,
+        "damaged": plan.damaged,
+        "previous_versions": plan.previous_versions,
+        "trashed_files": plan.trashed_files,
         "needed_bytes": plan.needed_bytes,
         "free_bytes": plan.free_bytes,
         "fits": plan.fits,
@@ -198,6 +219,15 @@ def to_json(
         "complete": outcome is not None and outcome.is_complete,
         **(asdict(outcome) if outcome else {}),
     }
+
+
+def _describe_omissions(plan: ExportPlan) -> Iterator[str]:
+    if plan.previous_versions or plan.trashed_files:
+        yield tr(
+            "An export leaves out previous versions ({versions}) and files in the trash ({trashed}).",
+            versions=current_locale().number(plan.previous_versions),
+            trashed=current_locale().number(plan.trashed_files),
+        )
 
 
 def _format_count_and_size(count: int, size_bytes: int) -> str:

@@ -115,12 +115,13 @@ def _export(source: ExportSource, folder: Path, args: argparse.Namespace) -> Exp
                 try:
                     outcome = task_runner.apply(plan, snapshot, target, index, writer)
                     index.set_snapshot_time(timestamp)
+                    index.record_run(owner.account_id for owner in owners)
                 except (OSError, LocalFile) as error:
                     raise ExportFailed(reason=report.describe_disk_error(error, folder)) from error
             outcome.is_outdated = bool(source.gaps)
             outcome.restore_point = args.restore_point
             outcome.other_timelines = list(timeline_warnings)
-            _print_lines(args, report.format_outcome(outcome, folder, timestamp, source.nodes_missing))
+            _print_lines(args, report.format_outcome(plan, outcome, folder, timestamp, source.nodes_missing))
     if args.json:
         render.print_json(report.to_json(plan, outcome, timestamp, warnings, source))
     if not plan.fits:

@@ -19,8 +19,8 @@ import threading
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.export import schedule
 from cloudgrpc.client.transfers.disk_names import DiskFolder
+from cloudgrpc.core.files import exported_account
 from cloudgrpc.core.files.paths import MAX_NAME_BYTES, find_free_name
 from cloudgrpc.errors import FolderInUse
 from cloudgrpc.export import mounts
@@ -31,11 +31,11 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
-STATE_FOLDER = schedule.STATE_FOLDER
+STATE_FOLDER = exported_account.STATE_FOLDER
 INDEX = f"{STATE_FOLDER}/index.sqlite3"
 PARTIAL = f"{STATE_FOLDER}/partial"
-EARLIER = schedule.EARLIER_FOLDER
-INCOMPLETE = schedule.INCOMPLETE_FOLDER
+EARLIER = exported_account.EARLIER_FOLDER
+INCOMPLETE = exported_account.INCOMPLETE_FOLDER
 
 FOLDER_FLAGS = os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW
 

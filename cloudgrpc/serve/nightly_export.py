@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.export import schedule
+from cloudgrpc.core.files import exported_account
 from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import ServeFailed
 from cloudgrpc.serve.disks import check_writable, is_forbidden, report_forbidden
@@ -55,7 +56,7 @@ def accept_disk(folder: Path, used_folders: Iterable[str]) -> None:
     """
     check_writable(folder if folder.exists() else folder.parent)
     folder.mkdir(mode=0o700, exist_ok=True)
-    (folder / schedule.STATE_FOLDER).mkdir(mode=0o700, exist_ok=True)
+    (folder / exported_account.STATE_FOLDER).mkdir(mode=0o700, exist_ok=True)
     devices = disks.find_physical_devices(disks.find_mount(folder))
     if any(devices & disks.find_physical_devices(disks.find_mount(Path(used))) for used in used_folders):
         report(
@@ -97,7 +98,7 @@ class NightlyExport:
             self._start(Path(record.folder))
 
     def _start(self, folder: Path) -> None:
-        if not os.path.isdir(folder / schedule.STATE_FOLDER):  # noqa: PTH112 - never raises
+        if not os.path.isdir(folder / exported_account.STATE_FOLDER):  # noqa: PTH112 - never raises
             report(
                 tr(
                     "Warning: skipping the nightly export because the disk at {folder} is missing.\n"

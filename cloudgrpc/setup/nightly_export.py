@@ -17,6 +17,7 @@ from dotenv import dotenv_values
 
 from cloudgrpc.actions.export import schedule
 from cloudgrpc.config import env_file
+from cloudgrpc.core.files import exported_account
 from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import SetupFailed
 from cloudgrpc.setup import disks, fstab, local_nodes, machine, node
@@ -213,7 +214,7 @@ def _read_folder(dotenv: str) -> str | None:
 
 
 def _has_export(folder: Path) -> bool:
-    return os.path.isdir(folder / schedule.STATE_FOLDER)  # noqa: PTH112 - never raises
+    return os.path.isdir(folder / exported_account.STATE_FOLDER)  # noqa: PTH112 - never raises
 
 
 def _choose_owner(*, is_new: bool) -> pwd.struct_passwd:

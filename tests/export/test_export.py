@@ -278,3 +278,33 @@ def test_every_export_call_needs_proof_of_server_secrets(user, proof):
     ):
         with rejected("PERMISSION_DENIED", "export_needs_secrets"):
             call()
+
+
+def test_export_and_storage_usage_count_versions_and_trash_that_are_left_out(anna, out):
+    for data in (b"1", b"2", b"3"):
+        anna.upload("draft", data)
+    folder = anna.mkdir("old")
+    for name in "abc":
+        anna.upload(name, b"x", folder=folder)
+    anna.delete(folder)
+    anna.delete(anna.upload("erased", b"x").file_id, permanent=True)
+    other = new_user(anna.cluster)
+    other.delete(other.upload("not hers", b"x").file_id)
+    result = anna.cluster.run(*export_args(anna.cluster, out), "--user", anna.email)
+    assert result.stdout.splitlines()[-1].endswith("previous versions (2) and files in the trash (3).")
+    usage = anna.cluster.storage.GetStorageUsage(pb.StorageUsageRequest(session_token=anna.token))
+    assert (usage.previous_versions, usage.trashed_files) == (2, 3)
+
+
+def test_repeated_export_rewrites_a_copy_that_went_bad(user, out):
+    user.upload_small(*(small_file(str(number), b"good") for number in range(30)))
+    export_user(user, out)
+    for path in (out / user.email).iterdir():
+        state = path.stat()
+        path.write_bytes(b"g00d")
+        os.utime(path, ns=(state.st_atime_ns, state.st_mtime_ns))
+    results = [export_user(user, out) for _ in range(2)]
+    assert [(result["rechecked"], result["written_files"]) for result in results] == [(1, 1), (1, 1)]
+    repaired = {f"{user.email}/{name}" for name, data in tree(out / user.email).items() if data == b"good"}
+    assert repaired == {path for result in results for path in result["damaged"]}
+    assert len(repaired) == 2

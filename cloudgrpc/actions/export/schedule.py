@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.core.files.exported_account import EARLIER_FOLDER, INCOMPLETE_FOLDER, STATE_FOLDER
 from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, ExportOverdue
 from cloudgrpc.system import clock
 from cloudgrpc.trust import private_files
@@ -20,10 +21,6 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 RECORD_FILE = "nightly-export.json"
-# The subfolder that contains an export's index. It also identifies a folder as an export.
-STATE_FOLDER = ".cloudgrpc-export"
-EARLIER_FOLDER = "earlier"
-INCOMPLETE_FOLDER = "incomplete"
 
 # Long enough that a disk that's only plugged in once a week doesn't trigger a warning.
 OVERDUE_US = 8 * DAY_US

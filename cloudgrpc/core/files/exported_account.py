@@ -11,6 +11,11 @@ import msgspec
 FORMAT = 1
 SUFFIX = ".json"
 
+# The subfolder that contains an export's index. It also identifies a folder as an export.
+STATE_FOLDER = ".cloudgrpc-export"
+EARLIER_FOLDER = "earlier"
+INCOMPLETE_FOLDER = "incomplete"
+
 
 class ExportedAlbum(msgspec.Struct):
     """An album, with the paths of its files and folders in the album's order."""

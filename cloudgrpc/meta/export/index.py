@@ -1,7 +1,8 @@
 """Track the version of each file in an export folder, so that the next run doesn't have to read the file.
 
 Like git's index, this is only a cache. Files that aren't in the index are compared by digest, so a lost or damaged
-index only costs time.
+index only costs time. A disk can damage a file without changing its size or time, so indexed files take turns being
+read too.
 """
 
 from __future__ import annotations
@@ -24,6 +25,12 @@ SCHEMA = """
     CREATE TABLE last_run (id INTEGER PRIMARY KEY, moment INTEGER);
 """
 
+# An index from an earlier release lacks this table. Runs are counted by account, because `--user` exports only one.
+RUN_COUNT_SCHEMA = "CREATE TABLE IF NOT EXISTS run_count (account_id TEXT PRIMARY KEY, runs INTEGER)"
+
+# Every file is verified once in this many runs, which is monthly for a nightly export.
+RUNS_PER_VERIFICATION = 30
+
 
 class IndexedFile(NamedTuple):
     """A verified file. `stamp` changes when the file's size or time changes, in the drive or on disk."""
@@ -39,12 +46,28 @@ class ExportIndex:
     def __init__(self, path: Path) -> None:
         self._path = path
         self._db = _open_intact(path)
+        # The number of runs before this one, by account ID.
+        self._run_counts: dict[str, int] = {}
 
     def find(self, version_id: str) -> IndexedFile | None:
         if self._db is None:
             return None
         row = self._db.execute("SELECT * FROM file WHERE version_id = ?", [version_id]).fetchone()
         return IndexedFile(*row) if row else None
+
+    def is_due_for_verification(self, version_id: str, account_id: str) -> bool:
+        """Return whether it's this file's turn to be read."""
+        if self._db is None:
+            return False
+        if account_id not in self._run_counts:
+            self._run_counts[account_id] = self._count_runs(account_id)
+        row = self._db.execute("SELECT rowid FROM file WHERE version_id = ?", [version_id]).fetchone()
+        return row is not None and (row[0] - self._run_counts[account_id]) % RUNS_PER_VERIFICATION == 0
+
+    def record_run(self, account_ids: Iterable[str]) -> None:
+        counts = [(account_id, self._count_runs(account_id) + 1) for account_id in account_ids]
+        self._write(RUN_COUNT_SCHEMA, [()])
+        self._write("INSERT OR REPLACE INTO run_count VALUES (?, ?)", counts)
 
     def moment(self) -> int:
         """Return the point in time that the last completed run exported, or 0 if it's unknown."""
@@ -63,6 +86,12 @@ class ExportIndex:
     def close(self) -> None:
         if self._db is not None:
             self._db.close()
+
+    def _count_runs(self, account_id: str) -> int:
+        if self._db is None or not self._db.execute("SELECT 1 FROM sqlite_master WHERE name = 'run_count'").fetchone():
+            return 0
+        row = self._db.execute("SELECT runs FROM run_count WHERE account_id = ?", [account_id]).fetchone()
+        return int(row[0]) if row else 0
 
     def _write(self, statement: str, rows: Iterable[tuple[str | int, ...]]) -> None:
         """Run a statement for each row, in one transaction. Raises: LocalFile."""

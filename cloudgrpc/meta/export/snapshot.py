@@ -31,7 +31,10 @@ S = TypeVar("S", bound="ExportSnapshot")
 # The first column of each table is indexed. Columns that are missing from an older backup are null.
 COLUMNS = {
     "account": "account_id, email, full_name, root_id, wrapped_key, hides_screenshots",
-    "entry": "parent_id, entry_id, account_id, name, version_id, created_at, modified_at, modified_ns, is_hidden",
+    "entry": (
+        "parent_id, entry_id, account_id, name, version_id, created_at, modified_at, modified_ns, is_hidden, "
+        "trashed_at, purged_at"
+    ),
     "version": (
         "version_id, entry_id, size_bytes, digest, wrapped_key, claimed_by, created_at, modified_ns, mode, link_target"
     ),
@@ -242,6 +245,21 @@ class ExportSnapshot:
         original_name = None if task.path.endswith(f"/{entry.name}") else entry.name
         values = (task.account_id, entry.entry_id, entry.version_id, relative_path, original_name)
         self._db.execute("INSERT INTO place VALUES (?, ?, ?, ?, ?)", values)
+
+    def count_previous_versions(self) -> int:
+        """Count the previous versions of the exported files. Call this after all export paths have been recorded."""
+        query = """SELECT COUNT(*) FROM version
+            WHERE entry_id IN (SELECT entry_id FROM place) AND version_id NOT IN (SELECT version_id FROM place)"""
+        return int(self._db.execute(query).fetchone()[0])
+
+    def count_trashed_files(self) -> dict[str, int]:
+        """Count the files in each account's trash, including those inside folders, by account ID."""
+        query = """WITH RECURSIVE trashed (account_id, entry_id, version_id) AS (
+                SELECT account_id, entry_id, version_id FROM entry WHERE trashed_at IS NOT NULL AND purged_at IS NULL
+                UNION SELECT trashed.account_id, entry.entry_id, entry.version_id
+                FROM trashed JOIN entry ON entry.parent_id = trashed.entry_id)
+            SELECT account_id, COUNT(version_id) FROM trashed GROUP BY account_id"""
+        return dict(self._db.execute(query))
 
     def add_task(self, action: ExportAction, task: ExportTask) -> None:
         values = (action.value, task.path, task.account_id, task.entry.row, task.former_path)

@@ -88,7 +88,7 @@ class TimelineSnapshot(ExportSnapshot):
 
     columns: ClassVar = {
         "account": f"{COLUMNS['account']}, disabled_at, disabled_reason",
-        "entry": f"{COLUMNS['entry']}, is_foreign, trashed_at, purged_at",
+        "entry": f"{COLUMNS['entry']}, is_foreign",
         "version": f"{COLUMNS['version']}, mime_type, made_by, is_foreign, is_hidden_on_arrival",
         "extent": COLUMNS["extent"],
         "chunk": COLUMNS["chunk"],
