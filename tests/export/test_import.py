@@ -170,3 +170,28 @@ def test_import_rejects_unknown_email_or_folder_in_french(user, tmp_path):
 
     assert "Le compte personne@example.org n’existe pas" in refusal(tmp_path, "personne@example.org")
     assert "Fichier ou dossier introuvable" in refusal(tmp_path / "absent", user.email)
+
+
+def test_import_compares_content_unless_told_to_trust_times(user, tmp_path):
+    disk = write(tmp_path / "Old", {"vault": b"monday"})
+    run_import(user, disk)
+    write(disk, {"vault": b"friday"})
+    trusting = admin(user.cluster, "import", disk, "--to", user.email, "--yes", "--trust-times")
+    assert "Matched by size and time only: 1." in trusting.splitlines()[-1]
+    assert read_tree(user) == {"Old/vault": b"monday"}
+    results = [run_import(user, disk) for _ in range(2)]
+    assert [(result["files_copied"], result["not_compared"]) for result in results] == [(1, []), (0, [])]
+    assert read_tree(user) == {"Old/vault": b"monday", "Old/vault (2)": b"friday"}
+
+
+def test_import_names_every_skipped_folder_and_keeps_own_files_next_to_an_export(user, tmp_path):
+    exported = [".cloudgrpc-export/index", "earlier/x/a", "b@example.org/a", "b@example.org/c/d", "b@example.org.json"]
+    own = {"USB/will.pdf": b"will", "USB/me@work/cv": b"cv", "earlier/letter": b"letter"}
+    bins = [f"{number}/$RECYCLE.BIN" for number in range(6)]
+    skipped = [*(f"USB/{path}" for path in exported), *(f"{path}/x" for path in bins)]
+    disk = write(tmp_path / "Old", own | dict.fromkeys(skipped, b"123"))
+    output = admin(user.cluster, "import", disk, "--to", user.email, "--yes").replace("\N{NO-BREAK SPACE}", " ")
+    assert read_tree(user) == {f"Old/{path}": data for path, data in own.items()}
+    assert "USB/b@example.org: 2 files (6 B)" in output
+    assert all(f"{path}: 1 file (3 B)" in output for path in bins)
+    assert output.splitlines()[-1].startswith("Files skipped: 11 (33 B).")

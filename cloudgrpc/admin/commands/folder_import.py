@@ -8,10 +8,11 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.folder_import import file_upload, planning, report, source, space
+from cloudgrpc.admin.folder_import import file_upload, report, skipped, source, space
 from cloudgrpc.admin.folder_import.imported_metadata import MetadataImporter
 from cloudgrpc.client.outages import OutageWaiter
 from cloudgrpc.client.patient_session import RetryingSession
+from cloudgrpc.client.transfers import merge_plan
 from cloudgrpc.core.accounts import server_proof
 from cloudgrpc.core.files.import_rules import make_valid_name
 from cloudgrpc.errors import CloudError, Exit, QuotaExceeded, ServerSecretsNeeded, UserUnknown
@@ -44,6 +45,11 @@ def build_parser(_subcommand: str) -> CommandParser:
     parser.set_defaults(handler=_run)
     parser.add_argument("folder", metavar="FOLDER", type=Path, help=tr("folder to copy; it won't be changed"))
     parser.add_argument("--to", metavar="ADDRESS", required=True, help=tr("account's email address"))
+    parser.add_argument(
+        "--trust-times",
+        action="store_true",
+        help=tr("for a failing disk: skip files whose size and time match the server's, without reading them"),
+    )
     add_ask_nothing(parser)
     parser.add_argument("--dry-run", action="store_true", help=tr("only show what would be copied"))
     parser.add_argument("--json", action="store_true", help=tr("print as JSON"))
@@ -77,18 +83,25 @@ def _import(client: AdminClient, args: argparse.Namespace) -> int:
         _print_lines(args, [tr("Reading {folder}…", folder=folder)])
         # Every file in an export came from a drive, so don't skip any as leftover system files.
         tree = source.scan(folder, source.ImportExcludes(own_folders, keeps_leftovers=exported is not None))
-        plan = planning.build_plan(session, tree, original_names)
+        skipped_items = skipped.measure(tree)
+        progress = terminal.ProgressLine()
+        comparer = merge_plan.FileComparer(
+            trusts_times=args.trust_times,
+            on_read=lambda count: progress.update(tr("Files compared: {count}", count=count)),
+        )
+        plan = merge_plan.build_plan(session, tree, original_names, comparer)
+        progress.end()
         free = space.measure(client, session, plan)
-        _print_lines(args, report.describe_plan(plan, free, email, exported))
+        _print_lines(args, report.describe_plan(plan, skipped_items, free, email, exported))
 
         result = file_upload.ImportResult(tree.failures)
         if free.fits and not args.dry_run and (args.yes or terminal.confirm_change(tr("Continue?"))):
             result = file_upload.copy(session, plan)
             if exported:
                 result.failures += MetadataImporter(session, plan).restore(exported)
-            _print_lines(args, report.describe_result(plan, result))
+            _print_lines(args, report.describe_result(plan, skipped_items, result))
     if args.json:
-        render.print_json(report.as_json(plan, free, email, result))
+        render.print_json(report.as_json(plan, skipped_items, free, email, result))
     if not free.fits:
         return QuotaExceeded.exit_code
     return Exit.FAILED if result.failures else Exit.OK

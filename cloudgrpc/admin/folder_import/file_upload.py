@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.folder_import.source import check_inside
 from cloudgrpc.client.transfers.folder_upload import TreeUpload
-from cloudgrpc.client.transfers.local_tree import LocalTree
 from cloudgrpc.client.transfers.transfer import Transfers
 from cloudgrpc.terminal.progress_bar import show_progress
 
@@ -17,10 +16,10 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
     from pathlib import Path
 
-    from cloudgrpc.admin.folder_import.planning import ImportPlan
     from cloudgrpc.client.session import Session
     from cloudgrpc.client.transfers.file_source import Source
     from cloudgrpc.client.transfers.local_tree import LocalEntry
+    from cloudgrpc.client.transfers.merge_plan import MergePlan
     from cloudgrpc.errors import CloudError
 
 
@@ -33,23 +32,20 @@ class ImportResult:
     equal: list[list[Path]] = field(default_factory=list)
 
 
-def copy(session: Session, plan: ImportPlan) -> ImportResult:
+def copy(session: Session, plan: MergePlan) -> ImportResult:
     transfers = Transfers(session, prepare=partial(_prepare, plan))
     with show_progress(plan.top.name, plan.missing_bytes, len(plan.missing)) as meter:
         upload = TreeUpload(session, transfers, meter, transfers.unfinished())
-        outcome = upload.run(LocalTree(plan.tree.folders, plan.missing, failures=plan.tree.failures))
+        outcome = upload.run(plan.get_missing_tree())
     return ImportResult(
         outcome.failures, outcome.files, outcome.size, _find_duplicates(plan.present | upload.checksums)
     )
 
 
-def _prepare(plan: ImportPlan, source: Source) -> None:
+def _prepare(plan: MergePlan, source: Source) -> None:
     if not source.attributes.link_target:
         check_inside(plan.top.path, source.path, source.state)
-    source.name = plan.get_target_name(source.path)
-    # Fail rather than add a version to an intact file: the owner may have uploaded one with this name since the plan
-    # was made.
-    source.expected_version = plan.unreadable_versions.get(source.path, 0)
+    plan.prepare(source)
 
 
 def _find_duplicates(checksums: Mapping[LocalEntry, str]) -> list[list[Path]]:

@@ -12,13 +12,13 @@ from cloudgrpc.errors import CloudError
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.admin.folder_import.planning import ImportPlan
     from cloudgrpc.client.session import Session
+    from cloudgrpc.client.transfers.merge_plan import MergePlan
     from cloudgrpc.core.files.exported_account import ExportedAccount, ExportedAlbum, ExportedCaption
 
 
 class MetadataImporter:
-    def __init__(self, session: Session, plan: ImportPlan) -> None:
+    def __init__(self, session: Session, plan: MergePlan) -> None:
         self._session = session
         self._gateway = session.gateway
         self._token = session.token

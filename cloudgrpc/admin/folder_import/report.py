@@ -5,22 +5,25 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
-from cloudgrpc.terminal.language import size_words, tr, translate, translate_advice
+from cloudgrpc.terminal.language import size_words, tr, translate, translate_advice, trn
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
     from pathlib import Path
 
     from cloudgrpc.admin.folder_import.file_upload import ImportResult
-    from cloudgrpc.admin.folder_import.planning import ImportPlan
+    from cloudgrpc.admin.folder_import.skipped import SkippedItem
     from cloudgrpc.admin.folder_import.space import ImportSpace
+    from cloudgrpc.client.transfers.merge_plan import MergePlan
     from cloudgrpc.core.files.exported_account import ExportedAccount
 
-# Maximum number of examples per list. Failures are always listed in full.
+# Maximum number of examples per list. Failures and skipped folders are always listed in full.
 MAX_EXAMPLES = 5
 
 
-def describe_plan(plan: ImportPlan, space: ImportSpace, email: str, exported: ExportedAccount | None) -> Iterator[str]:
+def describe_plan(
+    plan: MergePlan, skipped: Sequence[SkippedItem], space: ImportSpace, email: str, exported: ExportedAccount | None
+) -> Iterator[str]:
     top = plan.top
     size = size_words(plan.missing_bytes)
     yield tr(
@@ -32,9 +35,19 @@ def describe_plan(plan: ImportPlan, space: ImportSpace, email: str, exported: Ex
     yield tr("Files to copy: {total} ({size})", total=len(plan.missing), size=size)
     if plan.present:
         yield tr("Files already on the server: {count}", count=len(plan.present))
+    yield from _format_examples(
+        tr("Matched by size and time only, without reading them:"),
+        [_format_path(plan, file.path) for file in plan.assumed],
+    )
     if exported:
         yield tr("This folder is an export, so its albums, favourites and dates will be imported too.")
-    yield from _format_examples(tr("Skipped system files:"), [_format_path(plan, path) for path in plan.tree.excluded])
+    folders = {item.path: item for item in skipped if item.is_folder}
+    if folders:
+        yield tr("Skipped folders that belong to a system, a server or its export: {count}", count=len(folders))
+        yield from (f"  {_describe_skipped_folder(plan, folder)}" for folder in folders.values())
+    yield from _format_examples(
+        tr("Skipped system files:"), [_format_path(plan, path) for path in plan.tree.excluded if path not in folders]
+    )
     yield from _format_examples(
         tr("Skipped special files, incomplete downloads and links that point outside the folder:"),
         [_format_path(plan, path) for path in plan.tree.left_out],
@@ -56,7 +69,7 @@ def describe_plan(plan: ImportPlan, space: ImportSpace, email: str, exported: Ex
     yield _describe_space(space, email)
 
 
-def describe_result(plan: ImportPlan, result: ImportResult) -> Iterator[str]:
+def describe_result(plan: MergePlan, skipped: Sequence[SkippedItem], result: ImportResult) -> Iterator[str]:
     size = size_words(result.size_bytes)
     yield tr(
         "Files copied: {file_count} of {total} ({size})",
@@ -68,6 +81,14 @@ def describe_result(plan: ImportPlan, result: ImportResult) -> Iterator[str]:
         tr("Duplicate files found (the owner can clean them up on the Storage page):"),
         [" = ".join(_format_path(plan, path) for path in group[:MAX_EXAMPLES]) for group in result.equal],
     )
+    if skipped or plan.assumed or plan.renamed:
+        yield tr(
+            "Files skipped: {skipped} ({size}). Matched by size and time only: {assumed}. Items renamed: {renamed}.",
+            skipped=sum(item.file_count for item in skipped),
+            size=size_words(sum(item.size_bytes for item in skipped)),
+            assumed=len(plan.assumed),
+            renamed=len(plan.renamed),
+        )
     if result.failures:
         yield tr("NOT imported:")
         yield from (f"  {translate(failure)}" for failure in result.failures)
@@ -75,7 +96,9 @@ def describe_result(plan: ImportPlan, result: ImportResult) -> Iterator[str]:
         yield tr("Don't delete the source folder. Run the same command again to retry the missing files.")
 
 
-def as_json(plan: ImportPlan, space: ImportSpace, email: str, result: ImportResult) -> dict[str, object]:
+def as_json(
+    plan: MergePlan, skipped: Sequence[SkippedItem], space: ImportSpace, email: str, result: ImportResult
+) -> dict[str, object]:
     return {
         "user": email,
         "folder": plan.top.drive_path,
@@ -87,6 +110,14 @@ def as_json(plan: ImportPlan, space: ImportSpace, email: str, result: ImportResu
         "nodes_free_bytes": space.nodes_free_bytes,
         "fits_with_all_copies": space.fits and space.needed_bytes <= space.replicable_bytes,
         "skipped": sorted(_format_path(plan, path) for path in [*plan.tree.excluded, *plan.tree.left_out]),
+        "skipped_folders": [
+            {"path": _format_path(plan, item.path), "files": item.file_count, "bytes": item.size_bytes}
+            for item in skipped
+            if item.is_folder
+        ],
+        "files_skipped": sum(item.file_count for item in skipped),
+        "bytes_skipped": sum(item.size_bytes for item in skipped),
+        "not_compared": [_format_path(plan, file.path) for file in plan.assumed],
         "renamed": {_format_path(plan, path): name for path, name in plan.renamed.items()},
         "shared_folders": plan.shared,
         "files_copied": result.file_count,
@@ -94,6 +125,13 @@ def as_json(plan: ImportPlan, space: ImportSpace, email: str, result: ImportResu
         "equal": [[_format_path(plan, path) for path in group] for group in result.equal],
         "failures": [{"code": failure.code, "message": _escape(str(failure))} for failure in result.failures],
     }
+
+
+def _describe_skipped_folder(plan: MergePlan, folder: SkippedItem) -> str:
+    path = _format_path(plan, folder.path)
+    size = size_words(folder.size_bytes)
+    totals = trn("{path}: {n} file ({size})", "{path}: {n} files ({size})", folder.file_count, path=path, size=size)
+    return tr("{totals}, and items that couldn't be read", totals=totals) if folder.is_partial else totals
 
 
 def _describe_space(space: ImportSpace, email: str) -> str:
@@ -125,7 +163,7 @@ def _format_examples(title: str, lines: Sequence[str]) -> Iterator[str]:
         yield tr("  … (use --json for the full list)")
 
 
-def _format_path(plan: ImportPlan, path: Path) -> str:
+def _format_path(plan: MergePlan, path: Path) -> str:
     return _escape(str(path.relative_to(plan.top.path)))
 
 

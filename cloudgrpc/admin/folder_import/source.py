@@ -13,7 +13,7 @@ from cloudgrpc.client.transfers.excludes import ExcludePatterns
 from cloudgrpc.client.transfers.local_files import local_fault
 from cloudgrpc.client.transfers.local_tree import LocalFolder, LocalTree
 from cloudgrpc.core.files import exported_account
-from cloudgrpc.core.files.exported_account import ExportedAccount
+from cloudgrpc.core.files.exported_account import EARLIER_FOLDER, INCOMPLETE_FOLDER, STATE_FOLDER, ExportedAccount
 from cloudgrpc.core.files.import_rules import is_system_file
 from cloudgrpc.errors import LocalFile, SystemUnsupported, UsageWrong
 from cloudgrpc.terminal.language import tr
@@ -22,12 +22,11 @@ if TYPE_CHECKING:
     from collections.abc import Collection
     from pathlib import Path, PurePath
 
-EXPORT_INDEX = ".cloudgrpc-export"
 NODE_PREFIX = "node_storage_"
 
 
 class ImportExcludes(ExcludePatterns):
-    """Excludes system files, and the server's own folders, which contain its secrets and other people's files."""
+    """Excludes system files, and the server's own folders and exports, which have secrets and other people's files."""
 
     def __init__(self, own_folders: Collection[Path], *, keeps_leftovers: bool) -> None:
         super().__init__()
@@ -35,7 +34,9 @@ class ImportExcludes(ExcludePatterns):
         self._keeps_leftovers = keeps_leftovers
 
     def matches(self, path: PurePath, top: PurePath, *, is_folder: bool) -> bool:  # noqa: ARG002 - as in Excludes
-        if is_folder and (path in self._own_folders or _is_node_folder(path) or _is_full_export(path)):
+        if is_folder and (path in self._own_folders or _is_node_folder(path)):
+            return True
+        if _is_written_by_full_export(path):
             return True
         return is_system_file(path.name) and not self._keeps_leftovers
 
@@ -112,4 +113,15 @@ def _is_node_folder(folder: PurePath) -> bool:
 
 
 def _is_full_export(folder: PurePath) -> bool:
-    return os.path.lexists(folder / EXPORT_INDEX)
+    return os.path.lexists(folder / STATE_FOLDER)
+
+
+def _is_written_by_full_export(path: PurePath) -> bool:
+    """Return whether a whole server's export wrote this item. People may keep their own files next to those."""
+    if path.name in {STATE_FOLDER, EARLIER_FOLDER, INCOMPLETE_FOLDER}:
+        return _is_full_export(path.parent)
+    if "@" not in path.name or not _is_full_export(path.parent):
+        return False
+    # Each account has a folder named after its email address, and a JSON file next to that.
+    account_folder = str(path).removesuffix(exported_account.SUFFIX)
+    return os.path.lexists(account_folder) and os.path.lexists(account_folder + exported_account.SUFFIX)

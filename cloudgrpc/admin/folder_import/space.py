@@ -11,8 +11,8 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
     from cloudgrpc.admin.client import AdminClient
-    from cloudgrpc.admin.folder_import.planning import ImportPlan
     from cloudgrpc.client.session import Session
+    from cloudgrpc.client.transfers.merge_plan import MergePlan
 
 
 @dataclass(frozen=True)
@@ -32,7 +32,7 @@ class ImportSpace:
         return self.needed_bytes <= min(self.quota_free_bytes, self.nodes_free_bytes)
 
 
-def measure(client: AdminClient, session: Session, plan: ImportPlan) -> ImportSpace:
+def measure(client: AdminClient, session: Session, plan: MergePlan) -> ImportSpace:
     storage = session.call(session.gateway.storage.GetStorageInfo, pb.StorageInfoRequest(session_token=session.token))
     # Uploads from an interrupted import have already reserved their quota and stored some chunks.
     folder_ids = {folder.folder_id for folder in plan.tree.folders}
