@@ -379,3 +379,42 @@ def test_download_never_follows_symlink_or_overwrites_folder(alice: ShellUser, u
     assert {path.name: path.read_bytes() for path in elsewhere.iterdir()} == {"precious": b"precious"}
     assert (target / "linked.txt").read_bytes() == b"linked"
     assert not (target / "linked.txt").is_symlink(), "a link is replaced itself"
+
+
+def test_upload_counts_replaced_and_skipped_files_or_keeps_both(alice: ShellUser, user: GrpcUser) -> None:
+    cards = user.mkdir("cards")
+    os.mkfifo(alice.write("DCIM/same.jpg", b"same").with_name("pipe"))
+
+    def upload(photo: bytes, *flags: str) -> str:
+        alice.write("DCIM/1.jpg", photo)
+        return alice.output("upload", "-r", "DCIM", "--to", "/cards", *flags).decode()
+
+    assert upload(b"card 1").endswith("; 1 skipped\n")
+    assert "; 1 skipped; 1 replaced (use --keep-both" in upload(b"card 2")
+    assert json.loads(upload(b"card 3", "--json"))["replaced"] == 1
+    results = [json.loads(upload(photo, "--json", "--keep-both")) for photo in (b"card 4", b"card 5", b"card 4")]
+    counts = [[result[key] for key in ("files", "same", "renamed", "replaced", "skipped")] for result in results]
+    assert counts == [[1, 1, 1, 0, 1], [1, 1, 1, 0, 1], [0, 2, 0, 0, 1]]
+    folder = user.resolve("/DCIM", cards).folder.folder_id
+    alice.write("1.jpg", b"single")
+    alice.shell("upload", "--keep-both", "1.jpg", "--to", "/cards/DCIM")
+    assert {file.filename: user.download(file.file_id) for file in user.ls(folder).files} == {
+        "same.jpg": b"same",
+        "1.jpg": b"card 3",
+        "1 (2).jpg": b"card 4",
+        "1 (3).jpg": b"card 5",
+        "1 (4).jpg": b"single",
+    }
+
+
+def test_download_asks_or_warns_if_destination_is_also_a_drive_folder(alice: ShellUser, user: GrpcUser) -> None:
+    for name in ("Videos", "Docs"):
+        user.upload("file", name.encode(), folder=user.mkdir(name))
+    assert "Warning: Docs exists in your drive" in alice.shell("download", "-r", "Videos", "Docs")
+    assert (alice.folder / "Docs/Videos/file").exists()
+    assert "Warning" not in alice.shell("download", "-r", "Videos", ".")
+    terminal = alice.terminal("download", "-r", "Videos", "Docs")
+    terminal.expect_exact("Your choice")
+    terminal.sendline("")
+    assert terminal.wait_for_exit() == Exit.OK
+    assert (alice.folder / "Docs/file").read_bytes() == b"Docs"

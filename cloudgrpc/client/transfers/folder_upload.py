@@ -63,6 +63,8 @@ class TreeUpload:
         self._pool = WorkerPool(transfers)
         # Checksums of the files that were sent.
         self.checksums: dict[LocalEntry, str] = {}
+        # The files that replaced different content, and so became a file's newest version.
+        self.replacements: list[LocalEntry] = []
         # The files already on the server in each folder, keyed by `name_key`.
         self._existing_files: dict[LocalFolder, dict[str, pb.FileEntry]] = {}
 
@@ -150,7 +152,7 @@ class TreeUpload:
         """Upload a file unless the server already has it, and return whether it was transferred."""
         is_kept = self._keep_existing(file)
         if not is_kept:
-            self.checksums[file] = self._send(file).checksum
+            self._record_upload(file, self._send(file))
         self._meter.file_done()
         return not is_kept
 
@@ -180,16 +182,26 @@ class TreeUpload:
         batch = [(file.path, file.folder.folder_id or "") for file in missing]
         for file, outcome in zip(missing, self._transfers.upload_together(batch, self._meter), strict=True):
             if isinstance(outcome, Uploaded):
-                self.checksums[file] = outcome.checksum
+                self._record_upload(file, outcome)
             outcomes[file] = True if isinstance(outcome, Uploaded) else outcome
         for done in outcomes.values():
             if isinstance(done, bool):
                 self._meter.file_done()
         return [outcomes[file] for file in files]
 
+    def _record_upload(self, file: LocalEntry, uploaded: Uploaded) -> None:
+        self.checksums[file] = uploaded.checksum
+        existing = self._get_existing(file)
+        is_repair = existing is not None and existing.checksum == uploaded.checksum
+        if uploaded.version > 1 and not is_repair:
+            self.replacements.append(file)
+
+    def _get_existing(self, file: LocalEntry) -> pb.FileEntry | None:
+        return self._existing_files.get(file.folder, {}).get(name_key(file.path.name))
+
     def _keep_existing(self, file: LocalEntry) -> bool:
         """If the remote file already matches, update its modification time and mode and return True."""
-        existing = self._existing_files.get(file.folder, {}).get(name_key(file.path.name))
+        existing = self._get_existing(file)
         if existing is None or is_unreadable(existing):
             return False
         # If the user named a symlink explicitly, use the file that it points to.

@@ -64,6 +64,7 @@ def _build_upload_parser() -> CommandParser:
         """
         Upload files and folders to your drive, preserving timestamps and permissions. If a
         file with the same name has different content, the upload becomes its latest version.
+        Only a limited number of versions are kept, so use --keep-both for unrelated files.
         When you upload a folder, relative symlinks that point inside it are preserved, and
         anything listed in its .cloudgrpcignore file is skipped.
 
@@ -80,6 +81,7 @@ def _build_upload_parser() -> CommandParser:
         upload a.pdf b.pdf c.pdf --to /papers
         upload *.pdf /papers
         upload -r ~/photos /backup         creates /backup/photos with its contents
+        upload -r --keep-both DCIM /photos keeps photos from other cards with the same names
         upload --resume film.mkv           uploads only the missing parts
         upload -r --resume ~/photos /backup
         """,
@@ -92,6 +94,11 @@ def _build_upload_parser() -> CommandParser:
     parser.add_argument("--resume", action="store_true", help="resume interrupted uploads")
     parser.add_argument(
         "--force", action="store_true", help="upload files even if your drive already has the same content"
+    )
+    parser.add_argument(
+        "--keep-both",
+        action="store_true",
+        help="keep existing files and upload different ones under a new name, such as 'a (2).jpg'",
     )
     parser.add_argument("--name", metavar="NAME", help="file name to use in your drive when PATH is - (default: stdin)")
     parser.add_argument("--json", action="store_true", help="print the result as JSON")
@@ -108,9 +115,9 @@ def _build_download_parser() -> CommandParser:
         "download",
         """
         Download files, or folders with -r. If you give several arguments without -o, the
-        last one is the OUTPUT. A file is only saved, or an existing one replaced, after its
-        checksum has been verified. To resume an interrupted download, run the same command
-        again.
+        last one is the OUTPUT. If it's also a folder in your drive, you'll be asked to choose;
+        in scripts, use -o. A file is only saved, or an existing one replaced, after its checksum
+        has been verified. To resume an interrupted download, run the same command again.
 
         If a local file with the same name has different content, you'll be asked what to do.
         In a script, the file is replaced and a message is printed.
@@ -267,7 +274,14 @@ class TransferCommands:
         from cloudgrpc.shell.transfers.uploading import UploadCommand, UploadOptions
 
         options = UploadOptions(
-            args.recursive, args.resume, args.if_version, args.force, args.name, self._is_typed(), args.json
+            args.recursive,
+            args.resume,
+            args.if_version,
+            args.force,
+            args.keep_both,
+            args.name,
+            self._is_typed(),
+            args.json,
         )
         UploadCommand(self._session(), self._places(), options, _build_common_options(args)).upload(args.paths, args.to)
 

@@ -26,6 +26,7 @@ from cloudgrpc.core.files.attributes import FileAttributes
 from cloudgrpc.errors import InvalidField, Missing, UsageWrong
 from cloudgrpc.shell.transfers.download_conflicts import DownloadConflictResolver, ExistingFilePolicy
 from cloudgrpc.shell.transfers.outcomes import (
+    describe_count,
     describe_excluded,
     describe_existing,
     describe_missing,
@@ -111,21 +112,32 @@ class DownloadCommand:
         return (words[:-1], words[-1]) if len(words) > 1 and not self._is_last_a_source(words) else (words, ".")
 
     def _is_last_a_source(self, words: Sequence[str]) -> bool:
-        """Return whether the last argument is another file to download, rather than the output.
+        """Return whether the last argument is another item to download, rather than the output.
 
-        This is only possible if the file exists both locally and in the drive, in which case the user is asked. In a
-        script, the last argument is always the output.
+        If it could be either, the user is asked. In a script, the last argument is always the output.
         """
         last = words[-1]
-        if last in {STDOUT, *words[:-1]} or not can_ask() or not Path(last).is_file():
+        # ".", ".." and "/" are folders in every drive, but as the last argument they always mean the output.
+        if last in {STDOUT, *words[:-1]} or Path(last).name in {"", ".."}:
             return False
         try:
-            if self._places.find(last).is_folder:
-                return False
-        except (Missing, InvalidField):
+            is_folder = self._places.find(last).is_folder
+        except (Missing, InvalidField, UsageWrong):
             return False
-        title = f"{last} exists both on this computer and in your drive."
-        choice = choose(title, ["Download it too", f"Save the download as {last}"])
+        # After several sources, the output would be a folder, even if it's named like a file.
+        could_be_either = self._options.is_recursive or (not is_folder and len(words) > 2)
+        if not is_folder and can_ask() and Path(last).is_file():
+            title = f"{last} exists both on this computer and in your drive."
+            choice = choose(title, ["Download it too", f"Save the download as {last}"])
+        elif could_be_either and can_ask():
+            choice = choose(f"{last} exists in your drive.", ["Download it too", f"Save the download in {last}"])
+        else:
+            if could_be_either:
+                print_note(
+                    f"Warning: {last} exists in your drive, but it won't be downloaded, because the last argument is "
+                    "the destination. Use -o to name the destination."
+                )
+            return False
         if choice is None:
             raise KeyboardInterrupt
         return choice == 0
@@ -237,13 +249,14 @@ class DownloadCommand:
         equal, differing = self._compare(tree)
         tree.files = self._resolve_conflicts(tree, differing)
         skipped = len(differing) - len(tree.files)
+        replaced = sum(os.path.lexists(entry.path) for entry in tree.files)
         for entry in () if self._keeps_existing else equal:
             restore(entry.path, entry.attributes)
         started = time.monotonic()
         with show_progress("Downloading", tree.size, len(tree.files)) as meter:
             outcome = TreeDownload(self._transfers, meter).run(tree)
         suffix = describe_existing(len(equal) + outcome.there, "here") + describe_excluded(len(tree.excluded))
-        suffix += f"; {skipped:,} skipped" if skipped else ""
+        suffix += describe_count(skipped, "skipped") + describe_count(replaced, "replaced")
         result = describe_totals(outcome, time.monotonic() - started)
         print(f"Downloaded {result} to {render.printable(str(target))}{suffix}")
         missing = len(tree.files) - outcome.files - outcome.there + len(tree.failures)

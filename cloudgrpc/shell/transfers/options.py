@@ -12,9 +12,10 @@ from cloudgrpc.client.transfers.transfer import Transfers
 from cloudgrpc.shell.transfers.outcomes import warn_file_grew, warn_versions_dropped
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
 
     from cloudgrpc.client.session import Session
+    from cloudgrpc.client.transfers.file_source import OnGrown, Source
 
 
 class TransferOptions(Struct, frozen=True):
@@ -23,14 +24,22 @@ class TransferOptions(Struct, frozen=True):
     pattern_files: Sequence[str] = ()
     flush: bool = False
 
-    def transfers(self, session: Session, *, deduplicate: bool = True) -> Transfers:
+    def transfers(
+        self,
+        session: Session,
+        *,
+        deduplicate: bool = True,
+        on_grown: OnGrown = warn_file_grew,
+        prepare: Callable[[Source], None] = lambda _: None,
+    ) -> Transfers:
         return Transfers(
             session,
             limit_bytes_s=self.limit_bytes_s,
-            on_grown=warn_file_grew,
+            on_grown=on_grown,
             on_versions_dropped=warn_versions_dropped,
             flush=self.flush,
             deduplicate=deduplicate,
+            prepare=prepare,
         )
 
     def load_excludes(self) -> ExcludePatterns:

@@ -63,7 +63,12 @@ def describe_existing(count: int, where: str) -> str:
 
 
 def describe_excluded(count: int) -> str:
-    return f"; {count:,} excluded" if count else ""
+    return describe_count(count, "excluded")
+
+
+def describe_count(count: int, label: str) -> str:
+    """Return a part of a summary line, such as "; 3 skipped", or "" if the count is zero."""
+    return f"; {count:,} {label}" if count else ""
 
 
 def describe_missing(count: int) -> str:

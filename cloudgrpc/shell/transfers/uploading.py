@@ -18,25 +18,26 @@ from cloudgrpc.client.transfers.file_source import LONG_BYTES, Source, read_piec
 from cloudgrpc.client.transfers.folder_upload import TreeUpload, existing_file
 from cloudgrpc.client.transfers.local_files import check_local_name
 from cloudgrpc.client.transfers.local_tree import left_out_words, plan
+from cloudgrpc.client.transfers.merge_plan import FileComparer, MergePlan, build_plan
 from cloudgrpc.client.transfers.parallel import Outcome
 from cloudgrpc.core.files.paths import check_name
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import UsageWrong, VersionMoved
 from cloudgrpc.shell.transfers.outcomes import (
-    describe_excluded,
     describe_existing,
     describe_missing,
     describe_totals,
     describe_transfer,
     print_note,
     raise_failures,
-    warn_file_grew,
 )
 from cloudgrpc.shell.transfers.resume_hints import explain_how_to_resume, format_command, format_resume_hint
 from cloudgrpc.shell.transfers.upload_arguments import STDIN, UploadArguments
+from cloudgrpc.shell.transfers.upload_counts import UploadCounts
 from cloudgrpc.system import console
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.progress_bar import show_progress
+from cloudgrpc.terminal.terminal import ProgressLine
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -58,6 +59,8 @@ class UploadOptions:
     expected_version: int | None = None
     # Whether to upload content even if the drive already has it.
     is_forced: bool = False
+    # Whether to number a file whose name is taken, instead of replacing the file that has it.
+    keeps_both: bool = False
     # The filename for data read from stdin.
     name: str | None = None
     # Whether the command came from the shell's prompt or a script, rather than from the program's arguments.
@@ -74,7 +77,12 @@ class UploadCommand:
         self._options = options
         self._transfer_options = transfer_options
         self._excludes = transfer_options.load_excludes()
-        self._transfers = transfer_options.transfers(session, deduplicate=not options.is_forced)
+        self._counts = UploadCounts()
+        # Only set with --keep-both.
+        self._merge: MergePlan | None = None
+        self._transfers = transfer_options.transfers(
+            session, deduplicate=not options.is_forced, on_grown=self._counts.record_growth, prepare=self._prepare
+        )
 
     def upload(self, words: Sequence[str], to: str | None) -> None:
         """Upload files and folders. If a file fails, continue with the remaining files.
@@ -95,13 +103,15 @@ class UploadCommand:
             raise UsageWrong(reason="--if-version only works with a single file")
         if not target.is_folder and not is_single:
             raise UsageWrong(reason=f"{target.path} is a file, so it can only be replaced by a single file")
+        if self._options.keeps_both:
+            self._check_keep_both(paths, target)
         # If we had to ask what the last argument means, put the answer in the resume command as --to.
         command = (
             self._build_resume_command(paths, target.path)
             if parser.has_asked
             else self._build_resume_command(words, to)
         )
-        if not is_single or self._excludes.matches_argument(local[0], is_folder=False):
+        if not is_single or self._options.keeps_both or self._excludes.matches_argument(local[0], is_folder=False):
             with explain_how_to_resume(self._transfers, command, RESUME_FLAG, is_resumable=True):
                 self._upload_many(local, target)
             return
@@ -110,6 +120,17 @@ class UploadCommand:
             self._open_source(paths[0], target) as source,
         ):
             self._upload_one(source, target)
+
+    def _check_keep_both(self, paths: Sequence[str], target: RemotePlace) -> None:
+        """Raises: UsageWrong."""
+        if self._options.is_forced or self._options.expected_version is not None or STDIN in paths:
+            raise UsageWrong(reason="--keep-both can't be combined with --force, --if-version or - (standard input)")
+        if not target.is_folder:
+            raise UsageWrong(reason=f"{target.path} is a file, but --keep-both needs a folder to upload into")
+
+    def _prepare(self, source: Source) -> None:
+        if self._merge:
+            self._merge.prepare(source)
 
     def _check_stdin(self, paths: Sequence[str]) -> None:
         """Validate the use of "-" and --name. Raises: UsageWrong.
@@ -130,7 +151,7 @@ class UploadCommand:
     def _open_source(self, arg: str, target: RemotePlace) -> Iterator[Source]:
         """Open a local file for upload. For "-", first copy stdin to a temporary file to find its size."""
         if arg != STDIN:
-            with source_of(Path(arg), warn_file_grew) as source:
+            with source_of(Path(arg), self._counts.record_growth) as source:
                 yield source
             return
         name = STDIN_NAME if self._options.name is None else check_name(self._options.name, "--name")
@@ -170,6 +191,7 @@ class UploadCommand:
         self._warn_if_not_resumed(is_any=uploaded.kept_bytes > 0)
         version = f", version {uploaded.version}" if uploaded.version > 1 else ""
         message = f"Uploaded {display_path} ({stats}){version}, ID {uploaded.file_id}"
+        self._counts.replaced = int(uploaded.version > 1)
         outcome = Outcome(files=1, size=uploaded.size)
         self._print_result(message, path, outcome, file_id=uploaded.file_id, version=uploaded.version)
 
@@ -189,6 +211,7 @@ class UploadCommand:
                 "bytes": outcome.size,
                 "folders": outcome.folders,
                 "same": outcome.there,
+                **self._counts.to_json(),
                 "failures": [str(failure) for failure in outcome.failures],
             }
         )
@@ -260,19 +283,43 @@ class UploadCommand:
                     f"The folder {folder.path} will be uploaded as {folder.drive_path}. To upload only its contents, "
                     f"run: {sync_command}"
                 )
+        self._counts.skipped = len(tree.left_out)
+        self._counts.excluded = len(tree.excluded)
+        self._merge = self._plan_merge(tree) if self._options.keeps_both else None
+        to_send = self._merge.get_missing_tree() if self._merge else tree
         is_resuming = self._options.is_resuming
         unfinished = self._transfers.unfinished() if is_resuming else {}
         started = time.monotonic()
-        with show_progress("Uploading", tree.size, len(tree.files)) as meter:
-            upload = TreeUpload(
-                self._session, self._transfers, meter, unfinished, is_skipping=not self._options.is_forced
-            )
-            outcome = upload.run(tree)
+        with show_progress("Uploading", to_send.size, len(to_send.files)) as meter:
+            is_skipping = not (self._options.is_forced or self._merge)
+            upload = TreeUpload(self._session, self._transfers, meter, unfinished, is_skipping=is_skipping)
+            outcome = upload.run(to_send)
+        if self._merge:
+            outcome.there += len(self._merge.present)
+        else:
+            self._counts.replaced = len(upload.replacements)
         self._warn_if_not_resumed(is_any=bool(unfinished or outcome.there))
         self._print_outcome(tree, outcome, target, time.monotonic() - started)
 
+    def _plan_merge(self, tree: LocalTree) -> MergePlan:
+        """Choose a free name for each file that would replace a different one, and print those names."""
+        progress = ProgressLine()
+        comparer = FileComparer(on_read=lambda count: progress.update(f"Files compared: {count:,}"))
+        merge = build_plan(self._session, tree, {}, comparer)
+        progress.end()
+        # Upload an unreadable file anyway, so that it's reported as a failure.
+        for file in merge.assumed:
+            del merge.present[file]
+            merge.missing.append(file)
+        present_paths = {file.path for file in merge.present}
+        for path, name in merge.renamed.items():
+            if path not in present_paths:
+                self._counts.renamed += 1
+                print_note(f"{path} will be uploaded as {name}")
+        return merge
+
     def _print_outcome(self, tree: LocalTree, outcome: Outcome, target: RemotePlace, seconds: float) -> None:
-        skipped = describe_existing(outcome.there, "there") + describe_excluded(len(tree.excluded))
+        skipped = describe_existing(outcome.there, "there") + self._counts.describe()
         summary = f"Uploaded {describe_totals(outcome, seconds)} to {render.printable(target.path)}{skipped}"
         self._print_result(summary, target.path, outcome)
         missing = len(tree.files) - outcome.files - outcome.there + len(tree.failures)
@@ -292,6 +339,8 @@ class UploadCommand:
             options.append(f"--name={self._options.name}")
         if self._options.is_forced:
             options.append("--force")
+        if self._options.keeps_both:
+            options.append("--keep-both")
         if self._options.is_json:
             options.append("--json")
         options += self._transfer_options.words()
