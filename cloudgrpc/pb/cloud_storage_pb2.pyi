@@ -3390,6 +3390,7 @@ class ResolvePathRequest(_message.Message):
     WITH_MEMBERS_FIELD_NUMBER: _builtins.int
     LISTING_FIELD_NUMBER: _builtins.int
     WITH_DATA_FINGERPRINT_FIELD_NUMBER: _builtins.int
+    SIDECARS_OF_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     path: _builtins.str
     """starts with /; "/" or "" refers to the starting point itself"""
@@ -3409,6 +3410,10 @@ class ResolvePathRequest(_message.Message):
         this field are ignored.
         """
 
+    @_builtins.property
+    def sidecars_of(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """also return the sidecar files of these photos, wherever they are; up to 200 IDs"""
+
     def __init__(
         self,
         *,
@@ -3419,14 +3424,43 @@ class ResolvePathRequest(_message.Message):
         with_members: _builtins.bool = ...,
         listing: Global___ListFilesRequest | None = ...,
         with_data_fingerprint: _builtins.bool = ...,
+        sidecars_of: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["listing", b"listing"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "listing", b"listing", "loosely", b"loosely", "path", b"path", "session_token", b"session_token", "with_data_fingerprint", b"with_data_fingerprint", "with_members", b"with_members"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "listing", b"listing", "loosely", b"loosely", "path", b"path", "session_token", b"session_token", "sidecars_of", b"sidecars_of", "with_data_fingerprint", b"with_data_fingerprint", "with_members", b"with_members"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___ResolvePathRequest: _TypeAlias = ResolvePathRequest  # noqa: Y015
+
+@_typing.final
+class SidecarFile(_message.Message):
+    """A JSON or XMP file that describes a photo, and that without_side_files omits from a listing."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    FILE_FIELD_NUMBER: _builtins.int
+    PHOTO_IDS_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def file(self) -> Global___FileEntry: ...
+    @_builtins.property
+    def photo_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """every photo that it may describe, including those that weren't asked about"""
+
+    def __init__(
+        self,
+        *,
+        file: Global___FileEntry | None = ...,
+        photo_ids: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["file", b"file"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["file", b"file", "photo_ids", b"photo_ids"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___SidecarFile: _TypeAlias = SidecarFile  # noqa: Y015
 
 @_typing.final
 class ResolvePathResponse(_message.Message):
@@ -3443,6 +3477,7 @@ class ResolvePathResponse(_message.Message):
     LISTING_FIELD_NUMBER: _builtins.int
     AUDIENCE_FIELD_NUMBER: _builtins.int
     DATA_FINGERPRINT_FIELD_NUMBER: _builtins.int
+    SIDECARS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     path: _builtins.str
     """relative to the caller's root folder or to the shared file or folder, e.g. /photos/2026"""
@@ -3469,6 +3504,10 @@ class ResolvePathResponse(_message.Message):
     def audience(self) -> Global___Audience:
         """who else can read it, as counts only; omitted if no one can"""
 
+    @_builtins.property
+    def sidecars(self) -> _containers.RepeatedCompositeFieldContainer[Global___SidecarFile]:
+        """only set if requested"""
+
     def __init__(
         self,
         *,
@@ -3483,10 +3522,11 @@ class ResolvePathResponse(_message.Message):
         listing: Global___ListFilesResponse | None = ...,
         audience: Global___Audience | None = ...,
         data_fingerprint: _builtins.str = ...,
+        sidecars: _abc.Iterable[Global___SidecarFile] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["audience", b"audience", "entry", b"entry", "file", b"file", "folder", b"folder", "listing", b"listing"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["audience", b"audience", "data_fingerprint", b"data_fingerprint", "entry", b"entry", "file", b"file", "folder", b"folder", "has_members", b"has_members", "listing", b"listing", "owner_email", b"owner_email", "path", b"path", "permission", b"permission", "share_token", b"share_token", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["audience", b"audience", "data_fingerprint", b"data_fingerprint", "entry", b"entry", "file", b"file", "folder", b"folder", "has_members", b"has_members", "listing", b"listing", "owner_email", b"owner_email", "path", b"path", "permission", b"permission", "share_token", b"share_token", "sidecars", b"sidecars", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType_entry: _TypeAlias = _typing.Literal["file", "folder"]  # noqa: Y015
     _WhichOneofArgType_entry: _TypeAlias = _typing.Literal["entry", b"entry"]  # noqa: Y015
@@ -10156,6 +10196,8 @@ class StorageUsageResponse(_message.Message):
     TRASH_BYTES_FIELD_NUMBER: _builtins.int
     VERSION_BYTES_FIELD_NUMBER: _builtins.int
     RESERVED_BYTES_FIELD_NUMBER: _builtins.int
+    TRASHED_FILES_FIELD_NUMBER: _builtins.int
+    PREVIOUS_VERSIONS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     total_files: _builtins.int
     total_folders: _builtins.int
@@ -10167,6 +10209,10 @@ class StorageUsageResponse(_message.Message):
     """previous versions of files that aren't in the trash"""
     reserved_bytes: _builtins.int
     """reserved for unfinished uploads"""
+    trashed_files: _builtins.int
+    """the number of files in the trash, including those inside folders"""
+    previous_versions: _builtins.int
+    """the number of previous versions"""
     @_builtins.property
     def usage_by_type(self) -> _containers.ScalarMap[_builtins.str, _builtins.int]: ...
     def __init__(
@@ -10180,10 +10226,12 @@ class StorageUsageResponse(_message.Message):
         trash_bytes: _builtins.int = ...,
         version_bytes: _builtins.int = ...,
         reserved_bytes: _builtins.int = ...,
+        trashed_files: _builtins.int = ...,
+        previous_versions: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["live_bytes", b"live_bytes", "reserved_bytes", b"reserved_bytes", "success", b"success", "total_files", b"total_files", "total_folders", b"total_folders", "trash_bytes", b"trash_bytes", "usage_by_type", b"usage_by_type", "version_bytes", b"version_bytes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["live_bytes", b"live_bytes", "previous_versions", b"previous_versions", "reserved_bytes", b"reserved_bytes", "success", b"success", "total_files", b"total_files", "total_folders", b"total_folders", "trash_bytes", b"trash_bytes", "trashed_files", b"trashed_files", "usage_by_type", b"usage_by_type", "version_bytes", b"version_bytes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

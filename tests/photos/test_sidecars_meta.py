@@ -10,7 +10,7 @@ from cloudgrpc.meta.files import changes, copying, file_search, folder_lists, tr
 from cloudgrpc.meta.files.changes import MoveTarget
 from cloudgrpc.meta.files.copying import CopyTarget
 from cloudgrpc.meta.links import links, visits
-from cloudgrpc.meta.photos import photo_dates, sidecar_files, sidecar_matching
+from cloudgrpc.meta.photos import companion_sidecars, photo_dates, sidecar_files, sidecar_matching
 from cloudgrpc.meta.sharing import sharing
 from links.test_visits_meta import POLICY
 from photos.test_hidden_photos_meta import IN_2019, read_entry, shown
@@ -180,3 +180,16 @@ def test_sidecar_matching_reads_bounded_number_of_similar_names(database, alice)
 def test_oversized_sidecar_is_listed_and_reported(database, alice, folder):
     database.put(alice, "a.jpg.json", takeout.MAX_BYTES + 1, parent_id=folder)
     assert (listed(database, alice, folder), database.events("sidecar.too_large")) == (["a.jpg", "a.jpg.json"], 1)
+
+
+def test_companion_sidecars_are_the_hidden_files_of_a_photo_in_a_readable_folder(database, alice, bob):
+    folder_id = database.mkdir(alice, "Trip")
+    names = ["a.jpg", "a-edited.jpg", "a.cr2", "a.jpg.json", "a.xmp", "a.json", "b.jpg", "b.jpg.xmp"]
+    ids = {name: database.put(alice, name, 1, parent_id=folder_id) for name in names}
+    found = database.read(companion_sidecars.find, alice, [ids["a.jpg"]])
+    assert {sidecar.file.name: set(sidecar.photo_ids) for sidecar in found} == {
+        "a.jpg.json": {ids["a.jpg"], ids["a-edited.jpg"]},
+        "a.xmp": {ids["a.jpg"], ids["a.cr2"]},
+    }
+    database.run(sharing.share, alice, ids["a.jpg"], bob.email, sharing.Terms("read", None))
+    assert database.read(companion_sidecars.find, bob, [ids["a.jpg"]]) == []

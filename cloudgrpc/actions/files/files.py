@@ -29,6 +29,7 @@ from cloudgrpc.meta.files import (
 from cloudgrpc.meta.files.attributes import set_attributes
 from cloudgrpc.meta.files.tree import DriveLimits
 from cloudgrpc.meta.links.access_check import get_copy_charge
+from cloudgrpc.meta.photos import companion_sidecars
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -45,6 +46,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.mass_changes import MassChangeReport
     from cloudgrpc.meta.files.storage_use import StorageBreakdown, StorageUsage
     from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.meta.photos.companion_sidecars import CompanionSidecar
 
 MAX_PAGE_SIZE = 10_000
 # An entry takes at least 100 bytes on the wire, so a 4 MiB response can't fit more entries than this.
@@ -131,6 +133,12 @@ class Files:
         marks.
         """
         return await self._db.read(files.resolve, principal, folder_id, paths.split_path(path or "/"), loosely=loosely)
+
+    async def find_sidecars(self, principal: Principal, photo_ids: Sequence[str]) -> Sequence[CompanionSidecar]:
+        """Return the hidden sidecar files of these photos. Raises: InvalidField."""
+        if len(photo_ids) > companion_sidecars.MAX_PHOTOS:
+            raise InvalidField(field="sidecars_of", reason=f"must have at most {companion_sidecars.MAX_PHOTOS} IDs")
+        return await self._db.read(companion_sidecars.find, principal, photo_ids)
 
     async def get_data_fingerprint(self) -> str:
         """Return a string that changes when the server is restored or marked as reverted."""

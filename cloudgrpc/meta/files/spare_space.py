@@ -100,6 +100,11 @@ def _select_oldest_extra() -> ModelSelect[Version]:
     return _select_extra(*columns, Entry.account.alias("owner_id")).order_by(Version.created_at, Version.number)
 
 
+@prepared.number
+def count_extra_versions(owner_id: str) -> ModelSelect[Version]:
+    return _select_extra(fn.COUNT(Version.version_id)).where(Entry.account == owner_id)
+
+
 @prepared.rows(FreeableItem)
 def _list_extra(owner_id: str) -> ModelSelect[Version]:
     return _select_oldest_extra().where(Entry.account == owner_id)

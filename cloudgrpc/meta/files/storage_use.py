@@ -11,7 +11,7 @@ from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import prefer_indexes
-from cloudgrpc.meta.files import totals, tree
+from cloudgrpc.meta.files import spare_space, totals, tree
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.transfers import reservations
 
@@ -52,6 +52,8 @@ class StorageBreakdown:
     # The total size of the previous versions of live files.
     version_bytes: int
     reserved_bytes: int
+    trashed_files: int
+    previous_versions: int
 
 
 def get_summary(account_id: str) -> StorageUsage:
@@ -77,12 +79,15 @@ def get_breakdown(principal: Principal) -> StorageBreakdown:
         overall = totals.count_subtrees([principal.root_id])
         trash = totals.DriveSums()
         reserved_bytes = 0
+        extra_versions = 0
     else:
         overall = totals.get_totals(principal.account_id)
         trash = totals.count_trash(principal.account_id)
         reserved_bytes = Account.get_by_id(principal.account_id).reserved_bytes
+        extra_versions = spare_space.count_extra_versions(principal.account_id)
     live = overall.counts - trash.counts
     live_bytes = _get_live_bytes(principal.root_id)
+    live_versions = sum(live[totals.TYPE, name] for name in overall.names(totals.TYPE))
     return StorageBreakdown(
         by_type={name: overall.sizes[totals.TYPE, name] for name in overall.names(totals.TYPE)},
         total_files=live[totals.ENTRY, "file"],
@@ -92,6 +97,8 @@ def get_breakdown(principal: Principal) -> StorageBreakdown:
         trash_bytes=trash.size_bytes,
         version_bytes=overall.size_bytes - trash.size_bytes - live_bytes,
         reserved_bytes=reserved_bytes,
+        trashed_files=trash.counts[totals.ENTRY, "file"],
+        previous_versions=max(0, live_versions - live[totals.ENTRY, "file"]) + extra_versions,
     )
 
 

@@ -40,6 +40,7 @@ class Candidate:
 class _Neighbour:
     """An entry in a range of names. `version_id` is None unless it's a photo or video."""
 
+    entry_id: str
     name_key: str
     version_id: str | None
     is_motion: bool | None
@@ -65,7 +66,7 @@ def find_sidecar_facts(owner_id: str, folder_id: str, photo_name: str, *, is_mot
         # The photo's date is set again once this file has been read. Until then, a worse match must not hide the photo.
         if not sidecar.is_read:
             break
-        if sidecar.taken_at is not None and not (is_truncated and _is_ambiguous(folder_id, name, photo_name)):
+        if sidecar.taken_at is not None and not (is_truncated and is_ambiguous(folder_id, name, photo_name)):
             return SidecarMetadata(sidecar.taken_at, bool(sidecar.hides_photo))
     return SidecarMetadata()
 
@@ -85,15 +86,29 @@ def queue_named(owner_id: str, folder_id: str, names: Sequence[str]) -> list[Can
 
 def find_matching_photos(folder_id: str, sidecar_name: str) -> list[str]:
     """Return the version IDs of the photos that match a sidecar file's name."""
+    return [photo.version_id for photo in _list_matching(folder_id, sidecar_name) if photo.version_id]
+
+
+def find_described_ids(folder_id: str, sidecar_name: str) -> list[str]:
+    """Return the IDs of the files that a JSON or XMP sidecar file may describe."""
+    if sidecar_name.endswith(".json"):
+        return [photo.entry_id for photo in _list_matching(folder_id, sidecar_name)]
+    # `a.xmp` is shared by `a.jpg` and `a.cr2`, while `a.jpg.xmp` only describes `a.jpg`.
+    stem = sidecar_name.rpartition(".")[0]
+    named = [*_list_neighbours(folder_id, stem, f"{stem} "), *_list_neighbours(folder_id, f"{stem}.", f"{stem}/")]
+    return [file.entry_id for file in named if not file.name_key.lower().endswith((".xmp", ".json"))]
+
+
+def _list_matching(folder_id: str, sidecar_name: str) -> list[_Neighbour]:
     neighbours = dict.fromkeys(
         neighbour
         for first, end in takeout.list_photo_ranges(sidecar_name)
         for neighbour in _list_neighbours(folder_id, first, end)
     )
-    return [neighbour.version_id for neighbour in neighbours if neighbour.version_id and neighbour.fits(sidecar_name)]
+    return [neighbour for neighbour in neighbours if neighbour.fits(sidecar_name)]
 
 
-def _is_ambiguous(folder_id: str, sidecar_name: str, photo_name: str) -> bool:
+def is_ambiguous(folder_id: str, sidecar_name: str, photo_name: str) -> bool:
     """Return whether a truncated name also matches a photo that isn't a variant of this one."""
     neighbours = _list_neighbours(folder_id, *takeout.get_truncated_range(sidecar_name))
     if len(neighbours) == MAX_NEIGHBOURS:
@@ -104,7 +119,7 @@ def _is_ambiguous(folder_id: str, sidecar_name: str, photo_name: str) -> bool:
     )
 
 
-def _is_in_folder(folder_id: str) -> Expression:
+def is_in_folder(folder_id: str) -> Expression:
     return (Entry.parent == folder_id) & (Entry.kind == "file") & Entry.trashed_at.is_null()
 
 
@@ -121,12 +136,12 @@ def _list_candidates(folder_id: str, names: Sequence[str]) -> ModelSelect[Entry]
     )
     query = query.join(Version, on=(Version.version_id == Entry.version_id))
     query = query.join(SideFile, JOIN.LEFT_OUTER, on=(SideFile.version == Entry.version_id))
-    return query.where(_is_in_folder(folder_id), Entry.name_key.in_(names))
+    return query.where(is_in_folder(folder_id), Entry.name_key.in_(names))
 
 
 @prepared.rows(_Neighbour)
 def _list_neighbours(folder_id: str, first: str, end: str) -> ModelSelect[Entry]:
-    query = Entry.select(Entry.name_key, Media.version.alias("version_id"), Media.is_motion)
+    query = Entry.select(Entry.entry_id, Entry.name_key, Media.version.alias("version_id"), Media.is_motion)
     query = query.join(Media, JOIN.LEFT_OUTER, on=(Media.version == Entry.version_id))
-    query = query.where(_is_in_folder(folder_id), Entry.name_key >= first, Entry.name_key < end)
+    query = query.where(is_in_folder(folder_id), Entry.name_key >= first, Entry.name_key < end)
     return query.order_by(Entry.name_key).limit(MAX_NEIGHBOURS)

@@ -11,6 +11,7 @@ from playwright.sync_api import expect
 from support.clients.file_transfers import delete_on_one_day, new_user
 from support.clients.grpc_user import rejected, small_file
 from support.clusters.settings import IDLE
+from support.files.media_files import jpeg
 from support.metadata.large_folder import fill
 from support.processes.program import free_port
 from support.runs.waiting import wait_until
@@ -399,3 +400,39 @@ def test_folder_tile_shows_shared_status(visit, idle_cluster):
     expect(tab.page.locator(".tile", has=tab.page.get_by_role("img", name="shared")).locator(".file")).to_have_text(
         ["Family"]
     )
+
+
+def test_download_and_move_take_hidden_sidecar_files_along(visit, user):
+    trip, private, public = (user.mkdir(name) for name in ("Trip", "Private", "Public"))
+    user.link(public)
+    for name in ("a.jpg", "b.jpg"):
+        user.upload(name, jpeg(), folder=trip)
+    store(user, "a.jpg.json", "b.xmp", ".DS_Store", folder=trip)
+    tab = visit(user)
+    tab.link("Trip").click()
+    tab.lists("a.jpg", "b.jpg")
+    with zipfile.ZipFile(tab.download(lambda: tab.menu("a.jpg", "Download"))[1]) as archive:
+        assert archive.namelist() == ["a.jpg", "a.jpg.json"]
+    tab.keys("Control+a")
+    with zipfile.ZipFile(tab.download(lambda: tab.press("Download"))[1]) as archive:
+        assert sorted(archive.namelist()) == sorted(f"Trip/{name}" for name in ["", *user.names(trip)])
+    tab.page.reload()
+
+    def move(name, folder):
+        tab.menu(name, "Move")
+        dialog = tab.page.get_by_role("dialog")
+        dialog.get_by_role("button", name="Files").click()
+        dialog.get_by_role("button", name=folder).click()
+        tab.press("Move here")
+
+    move("a.jpg", "Private")
+    tab.sees("1 item moved to “Private”.")
+    assert user.names(private) == ["a.jpg", "a.jpg.json"]
+    move("b.jpg", "Public")
+    tab.page.get_by_role("dialog").get_by_role("button", name="Move", exact=True).click()
+    expect(tab.page.get_by_text("Sidecar files stayed behind")).to_be_visible()
+    assert (user.names(public), user.names(trip)) == (["b.jpg"], [".DS_Store", "b.xmp"])
+    user.delete(trip)
+    tab.page.goto(tab.page.url.split("/files")[0] + "/account")
+    tab.expand("Export or close account")
+    tab.sees("The download leaves out previous versions (0) and files in the trash (2).")

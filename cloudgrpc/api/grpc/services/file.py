@@ -255,6 +255,9 @@ class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
         )
         if request.with_data_fingerprint:
             response.data_fingerprint = await self._files.get_data_fingerprint()
+        if request.sidecars_of:
+            for sidecar in await self._files.find_sidecars(caller, list(request.sidecars_of)):
+                response.sidecars.add(file=serializers.serialize_file_entry(sidecar.file), photo_ids=sidecar.photo_ids)
         if request.with_members:
             others = await self._sharing.count_other_readers(caller, resolved.reached)
             response.has_members = others.people > 0

@@ -64,4 +64,6 @@ class StorageService(CleanupRpcs):
             trash_bytes=usage.trash_bytes,
             version_bytes=usage.version_bytes,
             reserved_bytes=usage.reserved_bytes,
+            trashed_files=usage.trashed_files,
+            previous_versions=usage.previous_versions,
         )

@@ -574,6 +574,7 @@ export interface ResolvePathRequest {
   withMembers?: boolean;
   listing?: ListFilesRequest;
   withDataFingerprint?: boolean;
+  sidecarsOf?: string[];
 }
 
 export interface ResolvePathResponse {
@@ -588,6 +589,7 @@ export interface ResolvePathResponse {
   listing?: ListFilesResponse;
   audience?: Audience;
   dataFingerprint?: string;
+  sidecars?: SidecarFile[];
 }
 
 export interface Audience {
@@ -613,6 +615,11 @@ export interface AccessGrant {
   until?: string;
   hasPassword?: boolean;
   isInherited?: boolean;
+}
+
+export interface SidecarFile {
+  file?: FileEntry;
+  photoIds?: string[];
 }
 
 export interface SearchFilesRequest {
@@ -1772,6 +1779,8 @@ export interface StorageUsageResponse {
   trashBytes?: string;
   versionBytes?: string;
   reservedBytes?: string;
+  trashedFiles?: number;
+  previousVersions?: number;
 }
 
 export interface SetAutoFreeRequest {

@@ -305,12 +305,27 @@ function Downloads({ withFiles }: { withFiles: boolean }): JSX.Element {
         {withFiles && button(t("Download all files"), "/zip?id=")}
         {button(t("Export account data"), "/account.json")}
       </div>
+      {withFiles && <ZipOmissions />}
       <p class="hint">
         {t(
           "The export is a JSON file of your account data, such as shares, links and history. It doesn't include the contents of your files.",
         )}
       </p>
     </>
+  );
+}
+
+function ZipOmissions(): JSX.Element | null {
+  const { data } = useFresh(() => call("StorageService/GetStorageUsage", {}), "");
+  const { previousVersions: versions = 0, trashedFiles: trashed = 0 } = data ?? {};
+  if (!versions && !trashed) return null;
+  return (
+    <p class="hint">
+      {t("The download leaves out previous versions ({versions}) and files in the trash ({trashed}).", {
+        versions,
+        trashed,
+      })}
+    </p>
   );
 }
 

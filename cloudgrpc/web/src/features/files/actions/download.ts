@@ -8,18 +8,22 @@ import { getFolderName, listing } from "../browse/listing.ts";
 import { contentUrl, type Entry, withLiveVideos } from "../entries.ts";
 import { offlineCopies } from "../offline_copies.tsx";
 import { recordDownloads } from "./downloaded_versions.ts";
+import { findSidecars } from "./sidecars.ts";
 
 const SAVE_TIMEOUT_MS = 60_000;
 const MAX_IDS_IN_URL = 100; // Proxies reject URLs longer than a few kilobytes.
 
 /** Download a single file directly, or anything else as a zip file. */
 export async function download(chosen: Entry[]): Promise<void> {
-  const entries = withLiveVideos(chosen);
+  let entries = withLiveVideos(chosen);
   const [first] = entries;
   if (entries.length === 1 && await downloadOfflineCopy(first)) return;
+  const folderId = getWholeFolderId(chosen);
   try {
     // Check first, because the browser would report an expired session or a deleted file only as "Failed".
-    await call("FileService/ResolvePath", { folderId: first.id });
+    const check = call("FileService/ResolvePath", { folderId: first.id });
+    const [sidecars] = await Promise.all([folderId === undefined ? findSidecars(entries) : [], check]);
+    entries = [...entries, ...sidecars];
   } catch (error) {
     return toast(errorText(error));
   }
@@ -30,15 +34,22 @@ export async function download(chosen: Entry[]): Promise<void> {
   if (entries.length === 1 && !first.isFolder) {
     return downloadUrl(`${contentUrl({ ...first, offline: undefined })}&download=1`);
   }
-  const { id, entries: listed } = listing.value;
-  const isWholeFolder = id !== undefined && entries.length > MAX_IDS_IN_URL && entries.length === listed.length;
-  const fields = (isWholeFolder ? [{ id }] : entries).map(({ id }) => ["id", id]);
+  const fields = folderId === undefined ? entries.map(({ id }) => ["id", id]) : [["id", folderId]];
   if (entries.length > 1) {
     fields.push(["name", listing.value.months ? t("Photos") : getFolderName(listing.value).replaceAll("/", "-")]);
   }
   if (isSecureContext) toast(t("Preparing download…"));
   if (fields.length <= MAX_IDS_IN_URL) downloadUrl(`/zip?${new URLSearchParams(fields)}`);
   else downloadWithPost("/zip", fields);
+}
+
+/** Return the open folder's ID if all its items were chosen. Its zip then includes the files that the list hides. */
+function getWholeFolderId(chosen: Entry[]): string | undefined {
+  const { id, entries, isComplete } = listing.value;
+  const chosenIds = new Set(chosen.map(({ id }) => id));
+  const isWhole = isComplete && chosen.length > 1 && chosenIds.size === entries.length &&
+    entries.every(({ id }) => chosenIds.has(id));
+  return isWhole ? id : undefined;
 }
 
 /** Save a file from its copy on this device, and return whether there was one. */

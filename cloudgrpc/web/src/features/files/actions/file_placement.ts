@@ -1,5 +1,6 @@
 /** Put files in a folder, and ask the user how to resolve name conflicts. */
 import { call, isError } from "../../../lib/api.ts";
+import { errorText } from "../../../lib/errors.ts";
 import { freeName, normalizeName, numberedName, numberedPrefix } from "../../../lib/free_names.ts";
 import { plural, t } from "../../../lib/language.ts";
 import { toast } from "../../../ui/dialogs.tsx";
@@ -9,6 +10,7 @@ import { askAboutConflicts, type ConflictChoice } from "../dialogs/name_conflict
 import { drive, type ExistingItem } from "../drive.ts";
 import type { Entry } from "../entries.ts";
 import { type BulkOutcome, reportOutcome, runForEach } from "./bulk_operations.ts";
+import { findSidecars, followPhotos, type Sidecar, wouldReveal } from "./sidecars.ts";
 
 /**
  * Puts one entry in the destination. `replaced` is the version of the existing file that the user agreed to replace.
@@ -18,28 +20,49 @@ export type PutEntry = (entry: Entry, newName: string, replaced?: number) => Pro
 export async function moveTo(entries: Entry[], folder: Destination): Promise<void> {
   // A move to another person's drive makes a copy, and puts the original in the trash.
   const copyIds = new Map<string, string | undefined>();
+  const newNames = new Map<string, string>();
+  const copiedIds = new Set<string>();
   const put = async (fileId: string, targetFolderId: string, newName: string) => {
     const { copyId } = await call("FileService/MoveFile", { fileId, targetFolderId, newName, betweenDrives: true });
     copyIds.set(fileId, copyId);
   };
+  const putEntry: PutEntry = async ({ id }, newName) => {
+    await put(id, folder.id, newName);
+    newNames.set(id, newName);
+  };
+  const putSidecar = async ({ id }: Entry, newName: string, isCopy: boolean) => {
+    if (!isCopy) return put(id, folder.id, newName);
+    const { fileId } = await call("FileService/CopyFile", { fileId: id, targetFolderId: folder.id, newName });
+    copyIds.set(id, fileId);
+    copiedIds.add(id);
+  };
   const undo = async ({ id, parentId, name }: Entry) => {
     const copyId = copyIds.get(id);
     if (!copyId) return put(id, parentId, name);
-    await call("HistoryService/RestoreFile", { fileId: id });
+    if (!copiedIds.has(id)) await call("HistoryService/RestoreFile", { fileId: id });
     await call("FileService/DeleteFile", { fileId: copyId });
   };
   const elsewhere = entries.filter(({ parentId }) => parentId !== folder.id);
   if (!elsewhere.length) return toast(t("Already in “{folder}”.", { folder: folder.name }));
   if (!await confirmPlacing("move", elsewhere, folder)) return;
-  const outcome = await putInFolder(elsewhere, folder.id, ({ id }, name) => put(id, folder.id, name), t("Move"), [
-    "both",
-    "skip",
-  ]);
-  const words = t(plural("{n} item moved to “{folder}”.", "{n} items moved to “{folder}”."), {
-    n: outcome.done.length,
-    folder: folder.name,
-  });
-  await reportOutcome(outcome, words, undo);
+  let sidecars: Sidecar[], isRevealing: boolean;
+  try {
+    sidecars = await findSidecars(elsewhere);
+    isRevealing = await wouldReveal(sidecars, folder.id);
+  } catch (error) {
+    return toast(errorText(error));
+  }
+  const { done, failed } = await putInFolder(elsewhere, folder.id, putEntry, t("Move"), ["both", "skip"]);
+  const followers = await followPhotos(isRevealing ? [] : sidecars, newNames, putSidecar);
+  const words = [
+    t(plural("{n} item moved to “{folder}”.", "{n} items moved to “{folder}”."), {
+      n: done.length,
+      folder: folder.name,
+    }),
+    ...isRevealing ? [t("Sidecar files stayed behind, because more people can open that folder.")] : [],
+  ];
+  const outcome = { done: [...done, ...followers.done], failed: [...failed, ...followers.failed] };
+  await reportOutcome(outcome, words.join(" "), undo);
 }
 
 /** Return whether to go ahead with a move or copy. Ask first if it would change who has access. */
