@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 7ab766764494e7df9e1b5ef677d035ecfda440d96f9fc52a1491a8d440958c7f
+# sha256 of the proto: 5ba7d59b96e6bc6614d2968ebfbeab59afec065f356d53391cfa4d512d76a907

@@ -388,7 +388,9 @@ def test_upload_of_growing_log_stores_consistent_snapshot(alice: ShellUser, user
     writer = threading.Thread(target=append)
     writer.start()
     try:
-        assert "log grew during the upload" in alice.run_in_process("upload", "log")
+        output = alice.run_in_process("upload", "log", "--json")
+        assert "log grew during the upload" in output
+        assert '"growing": 1' in output
     finally:
         is_done.set()
         writer.join()

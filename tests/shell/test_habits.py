@@ -299,6 +299,7 @@ def test_upload_json_reports_single_files_folders_and_failures(alice: ShellUser)
     first = json.loads(alice.output("upload", "a.txt", "--json"))
     (stored,) = json.loads(alice.output("ls", "--json"))
     counts = {"files": 1, "bytes": 3, "folders": 0, "same": 0, "failures": []}
+    counts |= dict.fromkeys(["replaced", "renamed", "skipped", "excluded", "growing"], 0)
     assert first == {"path": "/a.txt", "id": stored["id"], "version": 1, **counts}
     assert json.loads(alice.output("upload", "a.txt", "--json")) == first | {"files": 0, "bytes": 0, "same": 1}
 

@@ -64,7 +64,7 @@ def _build_upload_parser() -> CommandParser:
         """
         Upload files and folders to your drive, preserving timestamps and permissions. If a
         file with the same name has different content, the upload becomes its latest version.
-        Only a limited number of versions are kept, so use --keep-both for unrelated files.
+        Only so many versions are kept, so use --keep-both for unrelated files.
         When you upload a folder, relative symlinks that point inside it are preserved, and
         anything listed in its .cloudgrpcignore file is skipped.
 
@@ -81,7 +81,7 @@ def _build_upload_parser() -> CommandParser:
         upload a.pdf b.pdf c.pdf --to /papers
         upload *.pdf /papers
         upload -r ~/photos /backup         creates /backup/photos with its contents
-        upload -r --keep-both DCIM /photos keeps photos from other cards with the same names
+        upload -r --keep-both DCIM /cards  never replaces another card's photos
         upload --resume film.mkv           uploads only the missing parts
         upload -r --resume ~/photos /backup
         """,
@@ -115,9 +115,10 @@ def _build_download_parser() -> CommandParser:
         "download",
         """
         Download files, or folders with -r. If you give several arguments without -o, the
-        last one is the OUTPUT. If it's also a folder in your drive, you'll be asked to choose;
-        in scripts, use -o. A file is only saved, or an existing one replaced, after its checksum
-        has been verified. To resume an interrupted download, run the same command again.
+        last one is the OUTPUT. If it's also a folder in your drive, you'll be asked to
+        choose; in scripts, use -o. A file is only saved, or an existing one replaced, after
+        its checksum has been verified. To resume an interrupted download, run the same
+        command again.
 
         If a local file with the same name has different content, you'll be asked what to do.
         In a script, the file is replaced and a message is printed.
