@@ -11,10 +11,13 @@ PICTURE_DATA = re.compile(rb"(?<=\s)[0-9a-fA-F]{64}[0-9a-fA-F\r\n]*")
 # The start of a header, footer, note, comment or text box. An invoice has its phone and tax numbers in its footer.
 _ASIDE = rb"\{\s*(?:\\\*\s*)?\\(?:(?:header|footer)[lrf]?|footnote|annotation|shptxt|dptxbxtext)\b"
 _GROUP_EDGE = re.compile(rb"(?P<aside>%b)|(?P<escape>\\[\\{}])|[{}]" % _ASIDE)
+# OpenOffice marks a character style as optional in the middle of a group, and striprtf would skip the text after it.
+_OPTIONAL_STYLE = re.compile(rb"(?<=[a-z\d])\\\*(?=\\cs\d)")
 
 
 def read_rtf(content: bytes) -> str:
     """Return the body's text, followed by that of the headers, footers, notes, comments and text boxes."""
+    content = _OPTIONAL_STYLE.sub(b"", content)
     # striprtf's pattern for links is greedy, and takes quadratic time on a long line. Line breaks mean nothing in RTF.
     content = _move_asides_to_end(content).replace(b"{\\field", b"{\n\\field")
     text: str = rtf_to_text(content.decode("cp1252", errors="replace"), errors="replace")  # type: ignore[no-untyped-call]

@@ -185,6 +185,11 @@ def test_zip_bomb_is_read_only_up_to_budget():
     assert read_line(build_zip({"word/document.xml": document, "word/footer1.xml": "<t>footer</t>"})) == "first"
 
 
+def test_rtf_reader_includes_text_in_openoffice_character_styles():
+    content = rb"{\rtf1\ansi{\stylesheet{\*\cs7\cf0 Strong;}}Contrat {\i0\b0\*\cs7\cf0 de bail}}"
+    assert read_line(content) == "Contrat de bail"
+
+
 def test_rtf_reader_includes_footers_but_not_pictures():
     content = rb"{\rtf1\ansi{\footer 677 12 34 56\par}{\pict\pngblip %b}Re\'e7u 15 \u8364?}" % (b"0f" * 500)
     assert read_line(content) == "Reçu 15 € 677 12 34 56"

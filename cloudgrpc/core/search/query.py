@@ -59,7 +59,8 @@ def parse_query(text: str) -> list[Term]:
     for match in _PHRASE_OR_WORD.finditer(folded):
         phrase, word = (group.strip() for group in match.groups(""))
         if WORD.search(phrase):
-            terms.append(Term(phrase, is_quoted=True, whole=phrase if NUMBER.fullmatch(phrase) else ""))
+            whole, identifier = (phrase if pattern.fullmatch(phrase) else "" for pattern in (NUMBER, _GROUPS))
+            terms.append(Term(phrase, is_quoted=True, whole=whole, identifier=identifier))
         else:
             number = numbers.get(match.start())
             identifier = _find_identifier(folded, *match.span())
