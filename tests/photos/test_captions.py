@@ -42,6 +42,8 @@ def test_members_see_captions_only_while_shared_and_keep_them_on_copies(anna):
     assert call(ben, "GetPhotoDetails", file_id=photo_id).motions[0].file_id == video_id
     edit_id = stored("1-edited.jpg", jpeg(seed=2), folder=folder_id)
     assert call(ben, "GetPhotoDetails", file_id=edit_id).motions[0].file_id == video_id
+    later_id = stored("1-beach.jpg", jpeg("2025:08:01 09:00:00", seed=3), folder=folder_id)
+    assert not call(ben, "GetPhotoDetails", file_id=later_id).motions
     assert call(ben, "SetCaptions", captions=[pb.PhotoCaption(file_id=photo_id)]).skipped_ids == [photo_id]
     assert found(folder_id) == [photo_id]
     copy_id = call(ben, "CopyFile", file_id=photo_id).file_id

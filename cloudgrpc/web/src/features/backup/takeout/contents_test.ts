@@ -1,6 +1,8 @@
 import { deepStrictEqual } from "node:assert";
+import type { Photo } from "../missing_files.ts";
 import type { Item } from "../staged_files.ts";
 import { readContents } from "./contents.ts";
+import { findStoredEdits } from "./edits.ts";
 
 const SIDECAR = '{"photoTakenTime": {"timestamp": "1550140200"}}';
 const TRASHED = '{"photoTakenTime": {"timestamp": "1550140200"}, "trashed": true}';
@@ -133,4 +135,14 @@ Deno.test("edit is matched with the original whose sidecar it shares", async () 
     ["2019/a(1).jpg", "2019/a-edited(1).jpg"],
     ["2019/live.HEIC", "2019/live-modifié.jpg"],
   ]);
+});
+
+Deno.test("original only gives way to an edit that is stored as a separate file", async () => {
+  const contents = await read({ "2019/a.jpg": "original", "2019/a-edited.jpg": "edit", "2019/a.jpg.json": SIDECAR });
+  const [[original, edit]] = contents.edits;
+  const find = (fileId?: string) => {
+    const photos = [{ item: original, fileId: "original" }, { item: edit, fileId }] as Photo[];
+    return [...findStoredEdits(photos, contents)];
+  };
+  deepStrictEqual([find("edit"), find(undefined), find("original")], [[["original", "edit"]], [], []]);
 });
