@@ -79,6 +79,7 @@ def test_offline_class_folder_is_current_or_dated_all_month(visit, user):
         add_video_and_cut_its_download(phone, teacher, folder)
         assert phone.count_most_downloads_of_one_byte() <= 2
         replace_exam_with_large_version(phone, teacher, folder)
+        follow_link_to_folder_that_is_not_kept(phone, teacher, user)
 
 
 def add_large_file_and_small_changes(phone, teacher, folder):
@@ -153,3 +154,14 @@ def replace_exam_with_large_version(phone, teacher, folder):
     tab.sees("Exam on Friday")
     expect(phone.page.get_by_text("Offline copy · ")).to_have_count(0)
     assert tab.download(lambda: tab.press("Download"))[1].read_bytes() == exam
+
+
+def follow_link_to_folder_that_is_not_kept(phone, teacher, pupil):
+    folder = teacher.mkdir("Sport")
+    teacher.upload("teams.txt", b"Red and blue", folder=folder)
+    teacher.share(folder, pupil.email, "read")
+    phone.connection.drop()
+    phone.open(f"/files?id={folder}")
+    expect(phone.page).to_have_url(f"{phone.tab.address}/shared/{folder}")
+    phone.connection.is_down = False
+    phone.tab.lists("teams.txt")

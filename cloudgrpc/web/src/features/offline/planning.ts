@@ -117,16 +117,26 @@ function listFileEntries(lists: OfflineList[]): Entry[] {
 
 async function planFiles(entries: Entry[], known: OfflineFile[]) {
   const identify = (entry: Entry) => `${getOfflineKey(getOriginalPart(entry).url)} ${entry.kind}`;
-  const knownParts = new Map(known.map(({ entry, parts }) => [identify(entry), parts]));
+  const settled = known.filter((file) => !lacksPages(file));
+  const knownParts = new Map(settled.map(({ entry, parts }) => [identify(entry), parts]));
   const files: OfflineFile[] = [];
   for (const entry of entries) files.push({ entry, parts: knownParts.get(identify(entry)) ?? await planParts(entry) });
   const views = new Set<string>(entries.map(chooseView));
   return { files, readers: READERS.filter((reader) => views.has(reader)), checkedAt: Date.now() };
 }
 
+function needsPages(entry: Entry): boolean {
+  return chooseView(entry) === "pdf" && !hasPdfViewer();
+}
+
+/** Check whether the server failed to list a PDF's pages. That may have been temporary, so it's asked again. */
+function lacksPages({ entry, parts }: OfflineFile): boolean {
+  return needsPages(entry) && !parts.some(({ url }) => url.startsWith("/pages/"));
+}
+
 async function planParts(entry: Entry): Promise<FilePart[]> {
   const [view, original] = [chooseView(entry), getOriginalPart(entry)];
-  const main = view === "pdf" && !hasPdfViewer() ? [original, ...await planPages(entry)] : [original];
+  const main = needsPages(entry) ? [original, ...await planPages(entry)] : [original];
   if (!entry.media?.hasPreview) return main;
   const thumbnail = { url: pictureUrl(asOffline(entry), "thumbnail"), bytes: THUMBNAIL_BYTES };
   const preview = { url: pictureUrl(asOffline(entry), "preview"), bytes: PREVIEW_BYTES };

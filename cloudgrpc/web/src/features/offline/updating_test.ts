@@ -229,3 +229,14 @@ keptFolderTest("phone keeps a PDF's original too, and the estimate uses its page
   await syncItem(TARGET.id);
   equal([await readCopy("lesson"), offlineCopies.value.files.get("lesson")?.offline?.hasPages], ["%PDF", true]);
 });
+
+keptFolderTest("PDF gets its pages once the server can list them again", async (folder) => {
+  folder.save("lesson.pdf", "%PDF");
+  folder.gateway.onRoute("GET /pages/lesson", () => errorResponse("decoder_unavailable", 503));
+  await syncItem(TARGET.id);
+  equal([await readCopy("lesson"), offlineCopies.value.files.get("lesson")?.offline?.hasPages], ["%PDF", false]);
+  folder.gateway.onRoute("HEAD /pages/lesson", () => new Response());
+  folder.gateway.onRoute("GET /pages/lesson", () => Response.json({ pageCount: 2 }));
+  await syncItem(TARGET.id);
+  equal([offlineCopies.value.files.get("lesson")?.offline?.hasPages, folder.sentBytes], [true, "%PDF".length]);
+});

@@ -2,8 +2,8 @@
  * Make a shared folder's URL work for everyone with access, by adding the folder's ID. The owner's path means nothing
  * to other members.
  */
-import { effect } from "@preact/signals";
-import { call, isError } from "../../../lib/api.ts";
+import { effect, untracked } from "@preact/signals";
+import { call, isError, isOnline } from "../../../lib/api.ts";
 import { address, navigate, pathTo } from "../../../lib/router.ts";
 import { isSignedIn } from "../../../lib/session.ts";
 import { splitPath } from "../entries.ts";
@@ -11,9 +11,12 @@ import { listing } from "./listing.ts";
 
 export function watchSharedUrls(): void {
   effect(() => {
-    const { place, query } = address.value;
+    const { place, parts, query } = address.value;
     const id = place === "files" && query.get("id");
-    if (id && isSignedIn.value && id !== listing.peek().id) redirectToFolder(id);
+    if (!id || !isSignedIn.value || id === listing.peek().id) return;
+    if (isOnline.value) redirectToFolder(id);
+    // Without a path, the user's root folder would pass for the linked one.
+    else if (!parts.length) untracked(() => navigate(getSharedUrl(id), { replace: true }));
   });
   effect(() => {
     const [{ id, path, hasMembers }, { place, parts }] = [listing.value, address.value];
@@ -31,7 +34,7 @@ export function watchSharedUrls(): void {
  */
 async function redirectToFolder(folderId: string): Promise<void> {
   const before = address.value;
-  let path = `/shared/${encodeURIComponent(folderId)}`;
+  let path = getSharedUrl(folderId);
   try {
     const found = await call("FileService/ResolvePath", { folderId });
     if (found.permission === "own") path = pathTo(splitPath(found.path));
@@ -39,4 +42,8 @@ async function redirectToFolder(folderId: string): Promise<void> {
     if (!isError(error, "not_found")) return;
   }
   if (address.value === before && path !== pathTo(before.parts)) navigate(path, { replace: true });
+}
+
+function getSharedUrl(folderId: string): string {
+  return `/shared/${encodeURIComponent(folderId)}`;
 }
