@@ -6,10 +6,13 @@ import json
 
 import pytest
 
+from cloudgrpc.admin.client import AdminClient
+from cloudgrpc.admin.dashboard.actions import build_user_menu
+from cloudgrpc.client.session import Gateway
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.terminal import render
-from support.clients.admin_cli import admin, admin_json, admin_streams, start_in_terminal
-from support.clients.grpc_user import CALL_S
+from support.clients.admin_cli import admin, admin_json, admin_key, admin_streams, start_in_terminal
+from support.clients.grpc_user import CALL_S, rejected
 
 
 def close_account(cluster, person):
@@ -61,8 +64,31 @@ def test_enable_lists_credentials_and_only_revokes_them_on_request(idle_cluster,
     assert "Kept 1 credential" in output.splitlines()[-1]
     assert list_key_names(idle_cluster, user) == ["intruder's rclone"]
 
-    assert "Revoked 1 credential" in admin(idle_cluster, "user", "enable", user.email, "--revoke", "--yes")
+    intruder = idle_cluster.login(user.email)
+    output = admin(idle_cluster, "user", "enable", user.email, "--revoke", "--yes")
+    assert "has been signed out everywhere" in output
+    assert "Revoked 1 credential" in output
+    assert "sign-in-link" not in output
     assert not list_key_names(idle_cluster, user)
+    with rejected("UNAUTHENTICATED"):
+        intruder.names()
+
+
+def test_enable_says_how_user_without_email_gets_back_in(idle_cluster):
+    admin(idle_cluster, "sign-in-link", "tom")
+    admin(idle_cluster, "user", "disable", "tom", "--yes")
+    assert "admin sign-in-link tom@no-mail.invalid" in admin(idle_cluster, "user", "enable", "tom", "--yes")
+
+
+def test_dashboard_lists_credentials_before_enabling(idle_cluster, user):
+    user.add_key("stolen")
+    admin(idle_cluster, "user", "disable", user.email, "--yes")
+    with Gateway(idle_cluster.address) as gateway:
+        menu = build_user_menu(user.email, AdminClient(gateway, admin_key(idle_cluster)))
+        question = menu.options["Enable"]()
+        assert "Access key: stolen" in "\n".join(question.lines)
+        assert f"enable {user.email} --revoke" in "\n".join(question.lines)
+        assert "can now sign in" in question.options["Yes"]()
 
 
 @pytest.mark.slow

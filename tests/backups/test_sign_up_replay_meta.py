@@ -122,6 +122,19 @@ def test_late_replay_disables_user_who_signed_up_again_but_only_once(database, a
     assert not restored.rows(disabled)
 
 
+@pytest.mark.lengthy
+def test_replay_does_not_disable_older_user_who_now_has_disabled_address(database, alice, restore_elsewhere):
+    earlier = back_up(database)
+    spammer = database.enroll()
+    database.run(account_admin.disable, spammer.email, "spam", "boss", visitor())
+    records = journal_records(database)
+
+    restored = restore_elsewhere(earlier)
+    restored.run(account_admin.rename, alice.email, "", spammer.email, "boss", visitor())
+    restored.run(revocation_replay.replay, records)
+    assert not restored.rows("SELECT email FROM account WHERE disabled_at IS NOT NULL")
+
+
 def test_replay_keeps_rule_that_admin_chose_later_unless_they_had_not_seen_the_other(database, alice):
     split_at = database.run(now) - 1
     change_site(database, join="closed")

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common, folder_offers
 from cloudgrpc.admin.views.user_text import describe_closing, format_user, format_view_command
+from cloudgrpc.core.accounts.sign_in_links import has_no_mailbox
 from cloudgrpc.core.units import format_size
 from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import Exit
@@ -59,7 +60,8 @@ def enable(client: AdminClient, args: argparse.Namespace) -> None:
         return
     credentials = list_credentials(client, details)
     heading = "These will be revoked:" if args.revoke else CREDENTIALS_RETURN
-    warnings = [*_describe_shared_items(details), *([heading, *credentials] if credentials else [])]
+    warnings = _describe_shared_items(details) if before.disabled_at else []
+    warnings += [heading, *credentials] if credentials else []
     question = "Re-enable this account?" if before.disabled_at else "Sign this account out everywhere?"
     if not common.confirm_unless_yes(args, [_format_status(before)], question, warnings=warnings):
         return
@@ -68,7 +70,11 @@ def enable(client: AdminClient, args: argparse.Namespace) -> None:
         should_revoke = terminal.confirm("Revoke its keys, apps and passkeys first? Do this if it was taken over.")
 
     user = client.set_disabled(before.user_id, False, "", revoke_credentials=should_revoke).user
-    common.print_status(f"{user.email} can sign in again.")
+    outcome = "can sign in again" if before.disabled_at else "has been signed out everywhere"
+    common.print_status(f"{user.email} {outcome}.")
+    if has_no_mailbox(user.email) or client.site().has_no_codes:
+        command = format_command("admin sign-in-link", user.email)
+        common.print_status(f"They can't receive a sign-in code. To give them a link, run: {command}")
     print(f"View the account with: {format_view_command(user)}")
     # Read the list again, because an older gateway ignores the request to revoke.
     if remaining := list_credentials(client, client.user(user.user_id)):

@@ -63,9 +63,11 @@ def keep_suspension(account_id: str, records: JournalRecords) -> bool:
     Call this after the other accounts have got their later addresses, one of which may have freed this account's.
     """
     later = records.rows[Account].get(account_id)
-    if later is None or not later["root_id"] or Account.get_or_none(Account.account_id == account_id):
+    if later is None or not later["root_id"]:
         return False
     if later["disabled_at"] is None and not later.get("are_links_suspended"):
+        return False
+    if Account.get_or_none(Account.account_id == account_id):
         return False
     successor = Account.get_or_none(Account.email == later["email"])
     if successor is None:

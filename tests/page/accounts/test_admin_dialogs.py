@@ -37,11 +37,15 @@ def test_sign_in_link_asks_before_opening_existing_account(server, console):
     expect(dialog).to_contain_text("A new account was created for Lea Martin")
 
 
+def close_account(server, person):
+    request = pb.CloseAccountRequest(session_token=person.token, verification_token=server.verify_email(person.email))
+    server.auth.CloseAccount(request, timeout=CALL_S)
+
+
 def test_taken_over_account_is_disabled_reopened_and_enabled_without_its_keys(server, console):
     victim = server.enroll("victim@example.org")
     victim.add_key("stolen")
-    request = pb.CloseAccountRequest(session_token=victim.token, verification_token=server.verify_email(victim.email))
-    server.auth.CloseAccount(request, timeout=CALL_S)
+    close_account(server, victim)
     state = f"SELECT closes_at IS NULL, disabled_at IS NULL FROM account WHERE email = '{victim.email}'"
     tab = console(server, f"/people/{victim.user_id}", "phone")
     dialog = tab.page.get_by_role("dialog")
@@ -74,3 +78,23 @@ def test_address_change_asks_before_taking_waiting_shares(server, console):
     assert server.rows(address) == [(pupil.email,)]
     tab.answer("Change address")
     assert server.rows(address) == [("paul@example.org",)]
+
+
+def test_leaver_who_closed_account_keeps_files_for_handover(server, console):
+    leaver, editor = server.enroll("leaver@example.org"), server.enroll("editor@example.org")
+    leaver.share(leaver.mkdir("Lessons"), editor.email, "write")
+    editor.answer(leaver.email)
+    close_account(server, leaver)
+    admin(server, "user", "disable", leaver.email, "--yes")
+    tab = console(server, f"/people/{leaver.user_id}", "phone")
+    dialog = tab.page.get_by_role("dialog")
+    tab.press("Transfer ownership")
+    expect(dialog).to_contain_text("permanently deleted on")
+
+    admin(server, "user", "enable", leaver.email, "--yes")
+    tab.page.reload()
+    tab.press("Disable")
+    dialog.get_by_label("Cancel the deletion and keep the files").check()
+    tab.answer("Disable")
+    state = f"SELECT closes_at IS NULL, disabled_at IS NULL FROM account WHERE email = '{leaver.email}'"
+    assert server.rows(state) == [(True, False)]
