@@ -31,7 +31,7 @@ def add_large_file(user: GrpcUser, folder: str) -> str:
     return user.upload("a.bin", [content(MIB)] * LARGE_FILE_MIB, size=LARGE_FILE_MIB * MIB, folder=folder).file_id
 
 
-def request_zip(kind: str, cluster: LocalCluster, user: GrpcUser, top: str, children: list[str]) -> requests.Response:
+def request_zip(kind: str, user: GrpcUser, top: str, children: list[str]) -> requests.Response:
     if kind == "link":
         return requests.get(f"{user.link(top).url}?download=1", stream=True)
     if kind == "album":
@@ -41,34 +41,34 @@ def request_zip(kind: str, cluster: LocalCluster, user: GrpcUser, top: str, chil
         dav = DavClient(user)
         return requests.get(f"{dav.address}/top?accept=zip", auth=(user.email, dav.key), stream=True)
     if kind == "share":
-        friend = new_user(cluster)
+        friend = new_user(user.cluster)
         user.share(top, friend.email)
         browser = CookieClient(friend)
     return browser.get("/zip", params={"id": {"drive": "", "selection": children}.get(kind, top)}, stream=True)
 
 
 @pytest.mark.parametrize("kind", ["drive", "folder", "selection", "share", "link", "album", "webdav"])
-def test_zip_has_each_readable_file_once_after_changes(idle_cluster: LocalCluster, user: GrpcUser, kind: str) -> None:
-    top = user.mkdir("top")
-    outside = user.mkdir("outside")
-    first, middle, last, doomed = folders = [user.mkdir(name, top) for name in ("a", "m", "y", "z")]
+def test_zip_has_each_readable_file_once_after_changes(anna: GrpcUser, kind: str) -> None:
+    top = anna.mkdir("top")
+    outside = anna.mkdir("outside")
+    first, middle, last, doomed = folders = [anna.mkdir(name, top) for name in ("a", "m", "y", "z")]
     # The download stalls at this file, before it reaches the subfolders.
-    children = [add_large_file(user, top), *folders]
-    ids = {name: user.upload(name, name.encode(), folder=middle).file_id for name in NAMES}
-    nested = user.mkdir("nested", last)
-    user.upload("in-moved-folder", b"in-moved-folder", folder=nested)
-    user.upload("in-deleted-folder", b"in-deleted-folder", folder=doomed)
+    children = [add_large_file(anna, top), *folders]
+    ids = {name: anna.upload(name, name.encode(), folder=middle).file_id for name in NAMES}
+    nested = anna.mkdir("nested", last)
+    anna.upload("in-moved-folder", b"in-moved-folder", folder=nested)
+    anna.upload("in-deleted-folder", b"in-deleted-folder", folder=doomed)
 
-    with request_zip(kind, idle_cluster, user, top, children) as response:
+    with request_zip(kind, anna, top, children) as response:
         assert response.status_code == 200
         start = response.raw.read(1000)
-        user.move(ids["renamed"], middle, "0")
-        user.move(ids["moved-back"], first)
-        user.move(ids["moved-on"], last)
-        user.move(ids["moved-out"], outside)
-        user.move(nested, first)
-        user.delete(ids["deleted"])
-        user.delete(doomed)
+        anna.move(ids["renamed"], middle, "0")
+        anna.move(ids["moved-back"], first)
+        anna.move(ids["moved-on"], last)
+        anna.move(ids["moved-out"], outside)
+        anna.move(nested, first)
+        anna.delete(ids["deleted"])
+        anna.delete(doomed)
         archive = zipfile.ZipFile(io.BytesIO(start + response.raw.read()))
 
     prefix = "" if kind in {"selection", "album"} else "top/"

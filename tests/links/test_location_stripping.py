@@ -256,6 +256,19 @@ def test_heif_with_oversized_or_duplicate_tables_is_rejected():
             strip_location(head + tables)
 
 
+def test_note_about_withheld_photo_never_takes_a_real_files_name(anna):
+    folder = anna.mkdir("trip")
+    ids = [
+        anna.upload(name, data, folder=folder).file_id
+        for name, data in {"raw.tif": geotagged("TIFF"), "raw.tif.txt": b"caption"}.items()
+    ]
+    for prefix, link in {"trip/": anna.link(folder), "": anna.link_several(*ids)}.items():
+        anna.change_link(link.link_id, hide_position=True)
+        archive = zipfile.ZipFile(io.BytesIO(requests.get(f"{link.url}?download=1").content))
+        assert archive.read(f"{prefix}raw.tif.txt") == b"caption"
+        assert b"wasn't included" in archive.read(f"{prefix}raw.tif (2).txt")
+
+
 def test_every_download_method_returns_same_stripped_copy(user):
     folder, picture = user.mkdir("trip"), PICTURES["JPEG"]()
     # The video's location data spans a chunk boundary.

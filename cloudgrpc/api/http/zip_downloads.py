@@ -117,7 +117,7 @@ class ZipDownloadRoute:
             async for member, content in members:
                 if content is None:
                     note = f"{locale.tr(OMITTED_FILE_MESSAGE)}\n"
-                    await output.add(archive.add_entry(_to_zip_entry(f"{member.path}.txt", member), note.encode()))
+                    await output.add(archive.add_entry(_to_zip_entry(member.note_path, member), note.encode()))
                 elif isinstance(content, bytes):
                     await output.add(archive.add_entry(_to_zip_entry(member.path, member), content))
                 else:

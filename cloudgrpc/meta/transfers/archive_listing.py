@@ -46,9 +46,11 @@ class ArchiveMember(msgspec.Struct, frozen=True, array_like=True):
     mode: int | None
     link_target: str
     is_foreign: bool
+    # The name for a note that replaces the file if its location can't be removed. Only set for links that hide it.
+    note_name: str = ""
 
     @classmethod
-    def from_entry(cls, path: str, entry: File | Folder) -> ArchiveMember:
+    def from_entry(cls, path: str, entry: File | Folder, note_name: str = "") -> ArchiveMember:
         attributes = entry.attributes
         return cls(
             path,
@@ -60,11 +62,17 @@ class ArchiveMember(msgspec.Struct, frozen=True, array_like=True):
             attributes.link_target,
             # SQLite returns a number.
             bool(attributes.is_foreign),
+            note_name,
         )
 
     @property
     def is_folder(self) -> bool:
         return self.path.endswith("/")
+
+    @property
+    def note_path(self) -> str:
+        folder, slash, _ = self.path.rpartition("/")
+        return folder + slash + self.note_name
 
 
 _PAGE_DECODER = msgspec.msgpack.Decoder(list[ArchiveMember])
@@ -141,8 +149,9 @@ def _iter_members(principal: Principal, selected: Sequence[File | Folder]) -> It
     # The root folder has no name, so its contents go at the top level of the archive.
     named = [entry for entry in selected if entry.name]
     top_paths = dict.fromkeys(_list_folder_ids(selected), "")
-    for entry, name in zip(named, top_names.add_all([entry.name for entry in named]), strict=True):
-        member = ArchiveMember.from_entry(name if isinstance(entry, File) else f"{name}/", entry)
+    chosen = _choose_names(principal, top_names, [entry.name for entry in named])
+    for entry, (name, note_name) in zip(named, chosen, strict=True):
+        member = ArchiveMember.from_entry(name if isinstance(entry, File) else f"{name}/", entry, note_name)
         if member.is_folder:
             top_paths[member.entry_id] = member.path
         yield member
@@ -162,10 +171,11 @@ def _iter_members(principal: Principal, selected: Sequence[File | Folder]) -> It
     for (top_id, parent_id), group in groupby(_iter_rows(list(top_paths)), attrgetter("top_id", "parent_id")):
         children = _omit_withheld(principal, list(group))
         parent_path = build_path(top_id, parent_id)
-        names = (FolderNames() if parent_path else top_names).add_all([child.name for child in children])
+        folder_names = FolderNames() if parent_path else top_names
+        chosen = _choose_names(principal, folder_names, [child.name for child in children])
         # A link visitor has the owner's account ID, but no email address.
         is_owner = bool(principal.email) and principal.account_id == owner_ids[top_id]
-        for child, name in zip(children, names, strict=True):
+        for child, (name, note_name) in zip(children, chosen, strict=True):
             path = parent_path + name
             if child.kind == "folder":
                 subfolders[top_id, child.file_id] = parent_id, name
@@ -173,8 +183,24 @@ def _iter_members(principal: Principal, selected: Sequence[File | Folder]) -> It
             is_foreign = bool(child.is_foreign) or not is_owner
             # A symlink gets its target when it's opened.
             yield ArchiveMember(
-                path, child.file_id, child.size_bytes, child.modified_at, child.modified_ns, child.mode, "", is_foreign
+                path,
+                child.file_id,
+                child.size_bytes,
+                child.modified_at,
+                child.modified_ns,
+                child.mode,
+                "",
+                is_foreign,
+                note_name,
             )
+
+
+def _choose_names(principal: Principal, folder_names: FolderNames, names: Sequence[str]) -> list[tuple[str, str]]:
+    """Return each entry's name in the archive, and its note's. Notes come last, so they never take a file's name."""
+    chosen = folder_names.add_all(names)
+    if _can_see_sidecars(principal):
+        return [(name, "") for name in chosen]
+    return list(zip(chosen, folder_names.add_all([f"{name}.txt" for name in chosen]), strict=True))
 
 
 def _iter_rows(folder_ids: Sequence[str]) -> Iterator[_Row]:
