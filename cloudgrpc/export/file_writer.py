@@ -145,6 +145,10 @@ class BatchWriter:
                     if self._finish_without_chunks(task):
                         self._meter.kept(task.entry.size_bytes)
                         result.done.append(self._make_index_entry(task))
+                        # The plan counts a new symlink as a file to write.
+                        if not task.former_path:
+                            result.written_files += 1
+                            result.written_bytes += task.entry.size_bytes
                         continue
                     name = folder / self._target.rules.sanitise(task.entry.version_id)
                     part = parts.enter_context(part_of(name, task.entry.entry_id, version=0))

@@ -100,6 +100,13 @@ def test_export_repairs_damaged_index_and_modified_copy(user, out):
     assert list(tree(out / "earlier").values()) == [b"edits"]
 
 
+def test_export_counts_symlinks_among_written_files(user, out):
+    store(user, "file", b"ours")
+    store(user, "link", b"file", link_target="file")
+    results = [export_user(user, out) for _ in range(2)]
+    assert [(result["files_to_write"], result["written_files"]) for result in results] == [(2, 2), (0, 0)]
+
+
 def test_export_never_follows_symlinks_outside_target(user, out, tmp_path):
     outside = tmp_path / "outside"
     outside.mkdir()
