@@ -402,6 +402,37 @@ def test_folder_tile_shows_shared_status(visit, idle_cluster):
     )
 
 
+def move_to_top_folder(tab, name, folder):
+    tab.menu(name, "Move")
+    dialog = tab.page.get_by_role("dialog")
+    dialog.get_by_role("button", name="Files").click()
+    dialog.get_by_role("button", name=folder).click()
+    tab.press("Move here")
+
+
+def test_undo_returns_sidecar_files_and_shared_one_follows_each_photo(visit, user):
+    trip, best = user.mkdir("Trip"), user.mkdir("Best")
+    for name in ("a.jpg", "a.jpeg"):
+        user.upload(name, jpeg(), folder=trip)
+    store(user, "a.jpg.json", "a.xmp", folder=trip)
+    everything = user.names(trip)
+    tab = visit(user)
+    tab.link("Trip").click()
+    move_to_top_folder(tab, "a.jpg", "Best")
+    tab.sees("1 item moved to “Best”.")
+    assert (user.names(trip), user.names(best)) == (["a.jpeg", "a.xmp"], ["a.jpg", "a.jpg.json", "a.xmp"])
+    tab.press("Undo")
+    tab.sees("Action undone.")
+    assert (user.names(trip), user.names(best)) == (everything, [])
+
+    for name in ("a.jpg", "a.jpeg"):
+        tab.expire_toast()
+        move_to_top_folder(tab, name, "Best")
+        tab.sees("1 item moved to “Best”.")
+        expect(tab.page.get_by_text("failed")).to_have_count(0)
+    assert user.names(best) == everything
+
+
 def test_download_and_move_take_hidden_sidecar_files_along(visit, user):
     trip, private, public = (user.mkdir(name) for name in ("Trip", "Private", "Public"))
     user.link(public)
@@ -418,17 +449,10 @@ def test_download_and_move_take_hidden_sidecar_files_along(visit, user):
         assert sorted(archive.namelist()) == sorted(f"Trip/{name}" for name in ["", *user.names(trip)])
     tab.page.reload()
 
-    def move(name, folder):
-        tab.menu(name, "Move")
-        dialog = tab.page.get_by_role("dialog")
-        dialog.get_by_role("button", name="Files").click()
-        dialog.get_by_role("button", name=folder).click()
-        tab.press("Move here")
-
-    move("a.jpg", "Private")
+    move_to_top_folder(tab, "a.jpg", "Private")
     tab.sees("1 item moved to “Private”.")
     assert user.names(private) == ["a.jpg", "a.jpg.json"]
-    move("b.jpg", "Public")
+    move_to_top_folder(tab, "b.jpg", "Public")
     tab.page.get_by_role("dialog").get_by_role("button", name="Move", exact=True).click()
     expect(tab.page.get_by_text("Sidecar files stayed behind")).to_be_visible()
     assert (user.names(public), user.names(trip)) == (["b.jpg"], [".DS_Store", "b.xmp"])

@@ -53,7 +53,7 @@ export async function moveTo(entries: Entry[], folder: Destination): Promise<voi
     return toast(errorText(error));
   }
   const { done, failed } = await putInFolder(elsewhere, folder.id, putEntry, t("Move"), ["both", "skip"]);
-  const followers = await followPhotos(isRevealing ? [] : sidecars, newNames, putSidecar);
+  const followers = await followPhotos(isRevealing ? [] : sidecars, folder.id, newNames, putSidecar);
   const words = [
     t(plural("{n} item moved to “{folder}”.", "{n} items moved to “{folder}”."), {
       n: done.length,

@@ -1,7 +1,9 @@
 /** Take photos' hidden sidecar files along when the photos are downloaded or moved. */
-import { call } from "../../../lib/api.ts";
+import { call, isError } from "../../../lib/api.ts";
 import { inBatches } from "../../../lib/batches.ts";
+import { normalizeName } from "../../../lib/free_names.ts";
 import { hasReaders } from "../audience/readers.ts";
+import { drive } from "../drive.ts";
 import { type Entry, toEntry } from "../entries.ts";
 import { type BulkOutcome, runForEach } from "./bulk_operations.ts";
 
@@ -10,6 +12,7 @@ const PHOTOS_PER_REQUEST = 200; // The server's limit.
 export interface Sidecar extends Entry {
   /** Every photo that the file describes, including those that weren't selected. */
   photoIds: string[];
+  checksum?: string | undefined;
 }
 
 /** Return the sidecar files of the photos among `entries`, except those that are in `entries` themselves. */
@@ -20,7 +23,7 @@ export async function findSidecars(entries: Entry[]): Promise<Sidecar[]> {
     const { sidecars = [] } = await call("FileService/ResolvePath", { sidecarsOf });
     for (const { file = {}, photoIds = [] } of sidecars) {
       const { parent } = photos.get(photoIds.find((id) => photos.has(id))!)!;
-      found.set(file.fileId!, { ...toEntry(file, parent), photoIds });
+      found.set(file.fileId!, { ...toEntry(file, parent), photoIds, checksum: file.checksum });
     }
   }
   for (const { id } of entries) found.delete(id);
@@ -41,16 +44,31 @@ export async function wouldReveal(sidecars: Sidecar[], targetFolderId: string): 
  *
  * `put` is told whether to copy the file instead, because a photo that stays behind still needs it.
  */
-export function followPhotos(
+export async function followPhotos(
   sidecars: Sidecar[],
+  folderId: string,
   newNames: Map<string, string>,
   put: (sidecar: Sidecar, newName: string, isCopy: boolean) => Promise<unknown>,
 ): Promise<BulkOutcome<Sidecar>> {
-  return runForEach(sidecars.filter(({ photoIds }) => photoIds.some((id) => newNames.has(id))), (sidecar) => {
+  const following = sidecars.filter(({ photoIds }) => photoIds.some((id) => newNames.has(id)));
+  const alreadyThere = new Set<Sidecar>();
+  const { done, failed } = await runForEach(following, async (sidecar) => {
     const moved = sidecar.photoIds.filter((id) => newNames.has(id));
     // Under its old name, a numbered photo's sidecar file would describe the photo that caused the numbering.
     const photoName = moved.map((id) => newNames.get(id)).find(Boolean);
     const extension = sidecar.name.slice(sidecar.name.lastIndexOf("."));
-    return put(sidecar, photoName ? photoName + extension : "", moved.length < sidecar.photoIds.length);
+    const newName = photoName ? photoName + extension : "";
+    try {
+      await put(sidecar, newName, moved.length < sidecar.photoIds.length);
+    } catch (error) {
+      // Another of its photos may have taken a copy there earlier.
+      if (!isError(error, "name_taken") || !await hasCopy(folderId, newName || sidecar.name, sidecar)) throw error;
+      alreadyThere.add(sidecar);
+    }
   });
+  return { done: done.filter((sidecar) => !alreadyThere.has(sidecar)), failed };
+}
+
+async function hasCopy(folderId: string, name: string, { checksum }: Sidecar): Promise<boolean> {
+  return !!checksum && (await drive.find(folderId, [name])).get(normalizeName(name))?.checksum === checksum;
 }

@@ -11,7 +11,8 @@ browserTest("sidecar file follows only a moved photo, takes its new name, and is
   const sidecars = [sidecar("a.xmp", "a"), sidecar("b.json", "b"), sidecar("c.xmp", "c", "raw"), sidecar("d.xmp", "d")];
   const placed: unknown[] = [];
   const newNames = new Map([["a", ""], ["b", "b (2).jpg"], ["c", ""]]);
-  await followPhotos(sidecars, newNames, ({ id }, name, isCopy) => Promise.resolve(placed.push([id, name, isCopy])));
+  const put = ({ id }: Sidecar, name: string, isCopy: boolean) => Promise.resolve(placed.push([id, name, isCopy]));
+  await followPhotos(sidecars, "folder", newNames, put);
   equal(placed, [["a.xmp", "", false], ["b.json", "b (2).jpg.json", false], ["c.xmp", "", true]]);
 });
 
