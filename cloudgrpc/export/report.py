@@ -159,6 +159,7 @@ def format_outcome(
             folder=folder,
             name=outcome.restore_point,
         )
+    yield from _describe_omissions(plan)
     for name in outcome.other_timelines:
         yield tr(
             "Files that are only on timeline {name} weren't exported. Export them to a different folder with "
@@ -170,7 +171,6 @@ def format_outcome(
             "The export may be missing some changes. Run it again with all the disks and the latest recovery code or "
             "recovery kit."
         )
-    yield from _describe_omissions(plan)
     if outcome.failures:
         yield from _format_failures(outcome.failures)
 

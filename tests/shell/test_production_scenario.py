@@ -14,3 +14,6 @@ def test_user_enrols_uploads_and_downloads_in_shell(production, tmp_path):
     listing = person.script("mkdir school", "upload notes.txt /school", "ls /school")
     assert "notes.txt" in listing
     assert person.output("download", "/school/notes.txt", "-") == b"notes"
+    person.write("notes.txt", b"other notes")
+    person.write("more.txt", b"more")
+    assert "; 1 replaced" in person.shell("upload", "notes.txt", "more.txt", "--to", "/school")
