@@ -37,6 +37,10 @@ class _TextParser(HTMLParser):
         name = strip_prefix(tag)
         if name in _SKIPPED:
             self._skipped_name = self._skipped_name or name
+        elif name in {"body", "table"}:
+            # A skipped element that was never closed mustn't hide the page.
+            self._skipped_name = ""
+            self.handle_data("\n")
         elif name in _SEPARATED:
             self.handle_data("\n")
 

@@ -229,7 +229,7 @@ def test_sheet_reader_adds_amounts_rounded_as_excel_shows_them(value, text):
     "page",
     [
         "\ufeff<html><style>td {color: red}</style><td>Soci&eacute;t&#233;<td>1&nbsp;500 <b>F</b>CFA</html>",
-        "Soci&eacute;t&eacute; <table><tr><td>1 500</td><td>FCFA</td></tr></table>",
+        "Soci&eacute;t&eacute; <x:ExcelWorkbook>Sheet1<table><tr><td>1 500</td><td>FCFA</td></tr></table>",
         '<?xml version="1.0"?><Row><Cell><Data>Soci&#233;té</Data></Cell><Cell><![CDATA[1 500 FCFA]]></Cell></Row>',
         (
             'MIME-Version: 1.0\nContent-Type: multipart/related; boundary="b"\n\n--b\nContent-Type: text/html\n'
