@@ -28,11 +28,12 @@ from cloudgrpc.meta.lanes import Call, Lane
 from cloudgrpc.meta.models import DATABASE
 from cloudgrpc.meta.postgres_pool import PostgresPool
 from cloudgrpc.meta.postgres_session import UNLIMITED, PostgresTransaction
-from cloudgrpc.meta.postgres_slots import MAX_CONNECTIONS
+from cloudgrpc.meta.postgres_slots import MAX_CONNECTIONS, compute_read_limit
 from cloudgrpc.meta.postgres_statements import SqlStatement
 from cloudgrpc.meta.postgres_transactions import TransactionPostponed, TransactionRunner
+from cloudgrpc.meta.read_groups import ReadGroups
 from cloudgrpc.system import clock
-from cloudgrpc.system.fair_semaphore import FairSemaphore
+from cloudgrpc.system.fair_semaphore import ACCOUNT, FairSemaphore
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -40,6 +41,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from cloudgrpc import config
+    from cloudgrpc.system.fair_semaphore import Share
 
 
 P = ParamSpec("P")
@@ -68,6 +70,7 @@ _IS_IN_LOOP: ContextVar[bool] = ContextVar("is_in_loop", default=False)
 
 _CLOCK_US = "(extract(epoch FROM clock_timestamp()) * 1000000)::bigint"
 _CLOCK = SqlStatement(f"SELECT {_CLOCK_US}")
+_START_CLOCK = SqlStatement(_CLOCK.sql.replace("clock_timestamp", "transaction_timestamp"))
 
 SQLITE_FILE = "metadata.sqlite3"
 
@@ -98,9 +101,9 @@ class Database:
         self.damage = ""
         self._writers = writers
         self._readers = readers
-        # When reads and writes share the same threads, reserve some of the threads for writes.
-        self.reads = FairSemaphore(
-            readers.threads * 3 // 4 if readers is writers else MAX_SQLITE_READS, MAX_READS_PER_ACCOUNT
+        self.reads = FairSemaphore(MAX_SQLITE_READS, MAX_READS_PER_ACCOUNT)
+        self._read_groups = (
+            ReadGroups(engine, self._take_read_turn, self._run_snapshot) if isinstance(engine, PostgresPool) else None
         )
 
     @property
@@ -145,13 +148,25 @@ class Database:
 
         Accounts take turns using the reader threads.
         """
-        with await self.reads.take():
-            work = functools.partial(function, *args, **kwargs)
-            return await self._await_result(self._readers.submit(work, is_read=True))
+        with await self._take_read_turn():
+            return await self._run_snapshot(functools.partial(function, *args, **kwargs))
 
     async def quick_read(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
-        """Like `read`, but `function` must fetch only a few rows by index, or call `rerun_in_thread_if`."""
-        work = functools.partial(function, *args, **kwargs)
+        """Like `read`, but `function` must fetch only a few rows by index, or call `rerun_in_thread_if`.
+
+        On PostgreSQL, an account's waiting quick reads share a snapshot.
+        """
+        return await self._read_quickly("", functools.partial(function, *args, **kwargs))
+
+    async def quick_read_credential(self, find: Callable[[str], T], digest: str) -> T:
+        """Like `quick_read`, for a key or session whose account isn't known yet. It's only grouped with itself."""
+        return await self._read_quickly(digest, functools.partial(find, digest))
+
+    async def _read_quickly(self, credential: str, work: Callable[[], T]) -> T:
+        party = ACCOUNT.get(), credential
+        # Callers with neither may be different people, who mustn't wait for each other.
+        if self._read_groups and any(party):
+            return await self._read_groups.read(party, work)
         engine = self.engine
         if isinstance(engine, peewee.SqliteDatabase) and not self._readers.is_closed:
             # Run it in the event loop, because switching threads costs more than reading a few rows.
@@ -166,6 +181,14 @@ class Database:
             finally:
                 _IS_IN_LOOP.reset(token)
         return await self.read(work)
+
+    async def _take_read_turn(self) -> Share:
+        if isinstance(self.engine, PostgresPool):
+            self.reads.resize(compute_read_limit(self.engine.size))
+        return await self.reads.take()
+
+    async def _run_snapshot(self, work: Callable[[], T]) -> T:
+        return await self._await_result(self._readers.submit(work, is_read=True))
 
     async def _await_result(self, future: Future[T]) -> T:
         try:
@@ -253,6 +276,9 @@ def now() -> int:
     transaction = _postgres_transaction()
     if transaction is None:
         return read_clock()
+    if transaction.results is not None:
+        # Other reads may have used this snapshot first, so ask when it began.
+        return int(prepared.execute(_START_CLOCK, ()).fetchone()[0])
     if transaction.is_snapshot:
         transaction.clock_at = transaction.clock_at or read_clock()
         return transaction.clock_at

@@ -99,6 +99,8 @@ class PostgresTransaction:
     deferred: list[bytes] = field(default_factory=list)
     # The monotonic time of the server's last response.
     responded_s: float = -math.inf
+    # In a snapshot that several reads share, the result of each prepared query so far, keyed by its SQL.
+    results: dict[bytes, cursor] | None = None
 
     @property
     def can_defer(self) -> bool:
@@ -156,6 +158,13 @@ class Session(connection.PostgresConnection):
         else:
             self._is_known_primary = True
 
+    def start_shared_read(self, timeouts: TransactionTimeouts) -> None:
+        """Let the next read in this snapshot reuse earlier reads' results, but not their planning or timeouts."""
+        if transaction := self.transaction:
+            transaction.planning = None
+            transaction.timeouts = timeouts
+            transaction.results = transaction.results or {}
+
     def end(self, *, commits: bool) -> None:
         """Commit or roll back the transaction, unless it was never started on the server."""
         try:
@@ -197,6 +206,17 @@ class Session(connection.PostgresConnection):
                 self.cursor().mogrify(self._build_preamble(planning) + execute_sql, arguments)
             )
             return None
+        results = self.transaction.results
+        if results is None:
+            return self._send_prepared(execute_sql, arguments, planning)
+        key = self.cursor().mogrify(execute_sql, arguments)
+        if key not in results:
+            results[key] = self._send_prepared(execute_sql, arguments, planning)
+        elif results[key].rownumber:
+            results[key].scroll(0, "absolute")
+        return results[key]
+
+    def _send_prepared(self, execute_sql: str, arguments: Sequence[object], planning: Planning) -> cursor:
         if self._spent_s >= REPLAN_S:
             execute_sql = f"DISCARD PLANS; {execute_sql}"
             self._spent_s = 0
@@ -222,6 +242,11 @@ class Session(connection.PostgresConnection):
     @property
     def is_idle(self) -> bool:
         return not self.closed and self.get_transaction_status() == psycopg2.extensions.TRANSACTION_STATUS_IDLE
+
+    @property
+    def is_aborted(self) -> bool:
+        """Whether a statement has failed, so that the server rejects the rest of the transaction."""
+        return self.get_transaction_status() == psycopg2.extensions.TRANSACTION_STATUS_INERROR
 
     def _send(self, sql: str, parameters: Sequence[object] | None = None) -> cursor:
         """Run the deferred writes and then `sql`, in one round trip."""

@@ -50,6 +50,11 @@ def compute_pool_size(available: int) -> int:
     return max(MIN_CONNECTIONS, available * 2 // 3)
 
 
+def compute_read_limit(pool_size: int) -> int:
+    """Return how many of a pool's connections reads may use, so that slow ones can't stop every write."""
+    return max(MIN_CONNECTIONS, pool_size * 3 // 4)
+
+
 class ConnectionSlots:
     """A resizable semaphore that serves threads in order, so that a busy pool can't starve one of them."""
 

@@ -168,6 +168,14 @@ class TransactionRunner:
         return is_broken and not isinstance(error, CONFLICT_ERRORS + TIMEOUT_ERRORS)
 
 
+def is_connection_fault(error: Exception) -> bool:
+    """Return whether an error is the connection's rather than one query's, so the transaction must be retried."""
+    cause = _unwrap(error)
+    # These are also connection errors by class, but they say nothing about the server.
+    is_query_limit = isinstance(cause, (*TIMEOUT_ERRORS, psycopg2.errors.ProgramLimitExceeded))
+    return isinstance(cause, CONNECTION_ERRORS + STALE_STATEMENT_ERRORS) and not is_query_limit
+
+
 def _unwrap(error: Exception) -> Exception:
     """Return the driver's error, which peewee may have wrapped more than once."""
     while isinstance(inner := getattr(error, "orig", None), Exception):

@@ -153,6 +153,12 @@ class FairSemaphore:
         share = Share(self, ACCOUNT.get() if account is None else account)
         return share if share.try_grow(amount) else None
 
+    def resize(self, capacity: int) -> None:
+        """Change the capacity. Shares that are already held stay valid."""
+        if capacity != self.capacity:
+            self.capacity = capacity
+            self.wake_waiters()
+
     def can_acquire(self, amount: int, account: str) -> bool:
         """Return whether the account can acquire the amount now, within both limits and without queue-jumping."""
         if account in self._queues or self._find_next_account() is not None:

@@ -421,14 +421,14 @@ class Accounts:
 
     async def _admit_caller(self, find: Callable[[str], Caller], digest: str) -> Caller:
         """Look up the holder of a session or key, and apply its request limit. Raises: TooManyCalls, and see `find`."""
-        caller = await self._db.quick_read(find, digest)
+        caller = await self._db.quick_read_credential(find, digest)
         # Attribute the rest of this request to the account, so that queues are shared fairly between accounts.
         ACCOUNT.set(caller.account_id)
         if self._peer_limiter:
             self._peer_limiter.mark_signed_in(CURRENT_PEER.get())
         has_waited = await self._rate_limiter.take_or_wait(digest)
         # The session or key may have been revoked in the meantime.
-        return await self._db.quick_read(find, digest) if has_waited else caller
+        return await self._db.quick_read_credential(find, digest) if has_waited else caller
 
     async def close(self) -> None:
         """Cancel background emails, and wait for pending last-used times to be written."""

@@ -103,5 +103,8 @@ def move_postgres_clock(cluster: LocalCluster, ahead_s: float) -> None:
 
 def postgres_clock_sql(ahead_s: float) -> str:
     """Return the statement that sets the clock of a database whose search path is `public, pg_catalog`."""
-    return f"""CREATE OR REPLACE FUNCTION public.clock_timestamp() RETURNS timestamptz LANGUAGE sql
-        AS $$ SELECT pg_catalog.clock_timestamp() + interval '{ahead_s} seconds' $$"""
+    return "; ".join(
+        f"""CREATE OR REPLACE FUNCTION public.{name}() RETURNS timestamptz LANGUAGE sql
+        AS $$ SELECT pg_catalog.{name}() + interval '{ahead_s} seconds' $$"""
+        for name in ("clock_timestamp", "transaction_timestamp")
+    )
