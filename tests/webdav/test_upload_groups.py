@@ -83,3 +83,16 @@ def test_retry_waits_for_abandoned_first_attempt() -> None:
         await asyncio.gather(retry, large_retry)
 
     asyncio.run(scenario())
+
+
+def test_group_is_capped_by_bytes() -> None:
+    async def scenario() -> None:
+        uploads = SlowUploads()
+        sent = [uploads.send(str(number), bytes(250_000)) for number in range(10)]
+        for file_count in (8, 2):
+            contents, end = await uploads.next_group()
+            assert len(contents) == file_count
+            end.set()
+        await asyncio.gather(*sent)
+
+    asyncio.run(scenario())

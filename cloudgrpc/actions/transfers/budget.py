@@ -63,7 +63,8 @@ class MemoryBudget:
             capacity = total_bytes * sixteenths // 16
             return FairSemaphore(capacity, min(chunks_per_account * CHUNK_BYTES, capacity * 5 // 6))
 
-        # Nothing waits for this pool, because bytes that don't fit are spooled to disk. It also holds zip listings.
+        # Nothing waits for this pool, because bytes that don't fit are spooled to disk. It also holds zip listings,
+        # and small files that are waiting for their group.
         self.arriving = create_pool(sixteenths=5, chunks_per_account=8)
         self.small = create_pool(sixteenths=1, chunks_per_account=1)
         self.to_nodes = create_pool(sixteenths=3, chunks_per_account=MAX_CHUNKS_PER_ACCOUNT)

@@ -32,9 +32,13 @@ if TYPE_CHECKING:
 Target = tuple[str, str]
 
 # These limits ensure that a group is never larger than a batch.
-MAX_FILE_BYTES = 64 << 10
+MAX_FILE_BYTES = 256 << 10
+MAX_GROUP_BYTES = 2 << 20
 MAX_FILES = 32
 MAX_WAIT_S = 0.02
+
+# How long a sender may take to send its next files and still be expected. rclone makes two other requests first.
+NEXT_FILES_S = 0.25
 
 # How long a group waits for earlier groups before running alongside them. With nearby nodes, groups finish sooner than
 # this, and overlapping would only make them smaller.
@@ -61,6 +65,11 @@ class _SenderQueue:
     # The groups that have finished waiting and are being stored.
     running: set[Storing] = field(default_factory=set)
 
+    def has_space_for(self, file: SmallFile) -> bool:
+        """Return whether this file fits in the latest group."""
+        size_bytes = sum(len(member.content) for member in (*self.files, file))
+        return len(self.files) < MAX_FILES and size_bytes <= MAX_GROUP_BYTES
+
     def find_groups_with(self, targets: set[Target]) -> set[Storing]:
         return {group for group, own_targets in self.targets.items() if own_targets & targets}
 
@@ -76,7 +85,9 @@ class UploadGroups:
         """Store a file of at most MAX_FILE_BYTES. Raises: the same errors as `Uploads.upload`."""
         principal = file.request.principal
         sender = self._senders.setdefault(_get_sender_key(file.request), _SenderQueue())
-        if sender.storing is None or len(sender.files) == MAX_FILES:
+        if sender.storing is None or not sender.has_space_for(file):
+            # The previous group is full, so it needn't wait for more files.
+            sender.is_complete.set()
             sender.files = []
             sender.storing = asyncio.create_task(self._store(principal.account_id, sender, sender.files))
         index = len(sender.files)
@@ -122,7 +133,7 @@ class UploadGroups:
         sender.expected = min(MAX_FILES, len(files) + (len(sender.files) if sender.storing else 0))
         # The timer holds a reference to the sender, which keeps it in `_senders` until its next files have had time to
         # arrive.
-        asyncio.get_running_loop().call_later(MAX_WAIT_S, lambda: sender)
+        asyncio.get_running_loop().call_later(NEXT_FILES_S, lambda: sender)
         return outcomes
 
     async def _wait_to_start(self, account_id: str, sender: _SenderQueue, files: list[SmallFile]) -> None:
@@ -131,7 +142,7 @@ class UploadGroups:
             await asyncio.wait(sender.running, timeout=OVERLAP_AFTER_S)
         while sender.running and self._running[account_id] >= MAX_OVERLAPPING_GROUPS:
             await asyncio.wait(sender.running, return_when=asyncio.FIRST_COMPLETED)
-        if not sender.running and len(files) < sender.expected:
+        if not sender.running and sender.files is files and len(files) < sender.expected:
             sender.is_complete.clear()
             with suppress(TimeoutError):
                 async with asyncio.timeout(MAX_WAIT_S):

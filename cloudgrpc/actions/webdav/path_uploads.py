@@ -20,10 +20,12 @@ from cloudgrpc.meta.files import change_tokens
 from cloudgrpc.meta.transfers.uploads import UploadRequest
 from cloudgrpc.meta.webdav import checks, read_operations, write_operations
 from cloudgrpc.system import clock
+from cloudgrpc.system.fair_semaphore import ACCOUNT, Share
 
 if TYPE_CHECKING:
     from pathlib import Path
 
+    from cloudgrpc.actions.transfers.budget import MemoryBudget
     from cloudgrpc.actions.transfers.upload_receiver import Read
     from cloudgrpc.actions.transfers.uploads import Uploads
     from cloudgrpc.config import Drive
@@ -37,6 +39,9 @@ if TYPE_CHECKING:
 
 # Uploads that take longer than this check for new locks before committing.
 LOCK_RECHECK_AFTER_S = 0.1
+
+# A connection's own buffer holds this much, so streaming such a file when memory is short would save nothing.
+ALWAYS_GROUPED_BYTES = 64 << 10
 
 
 @dataclass(frozen=True)
@@ -70,11 +75,19 @@ class PathUploads:
     """Uploads addressed by path. Files of unknown size are spooled in `folder` until they're complete."""
 
     def __init__(
-        self, database: Database, uploads: Uploads, groups: UploadGroups, settings: Drive, folder: Path
+        self,
+        database: Database,
+        uploads: Uploads,
+        groups: UploadGroups,
+        budget: MemoryBudget,
+        *,
+        settings: Drive,
+        folder: Path,
     ) -> None:
         self._db = database
         self._uploads = uploads
         self._groups = groups
+        self._budget = budget
         self._settings = settings
         self._folder = folder
         # Spooled bytes per drive. Each total must stay within that drive's free quota.
@@ -118,13 +131,28 @@ class PathUploads:
             return data
 
         upload = make_upload_request(request, target, file)
-        if upload.size_bytes > MAX_FILE_BYTES:
+        memory = self._reserve_for_group(request, upload.size_bytes)
+        if memory is None:
             await self._groups.wait_for_earlier(upload)
             return await self._uploads.upload(upload, read)
-        reader = ByteReader(read, upload.size_bytes, self._settings.silence_s, UploadSizeWrong, count=lambda _: None)
-        content = b"".join(await reader.take(upload.size_bytes))
-        await reader.expect_end()
-        return await self._groups.upload(SmallFile(upload, content))
+        with memory:
+            silence_s = self._settings.silence_s
+            reader = ByteReader(read, upload.size_bytes, silence_s, UploadSizeWrong, count=lambda _: None)
+            content = b"".join(await reader.take(upload.size_bytes))
+            await reader.expect_end()
+            return await self._groups.upload(SmallFile(upload, content))
+
+    def _reserve_for_group(self, request: DavRequest, size_bytes: int) -> Share | None:
+        """Reserve memory for a file to wait for its group in. Return None if it should be streamed instead."""
+        if size_bytes <= ALWAYS_GROUPED_BYTES:
+            share = Share(self._budget.arriving, ACCOUNT.get())
+            share.add(size_bytes)
+            return share
+        # A stream is rejected before its content is sent. That matters on Android, which keeps retrying when the drive
+        # is full, and sends one file at a time anyway.
+        if size_bytes > MAX_FILE_BYTES or request.is_by_android:
+            return None
+        return self._budget.arriving.try_take(size_bytes)
 
     async def _spool(
         self, request: DavRequest, target: DavUploadTarget, file: IncomingFile, started: float

@@ -134,7 +134,9 @@ class TransferComponents:
         self.ordered_uploads = OrderedUploads(context, self.sessions)
         # Stores small files from separate requests together. Each request reports its own rejection.
         groups = UploadGroups(SmallUploads(context, drive, refused=lambda _: None))
-        self.path_uploads = PathUploads(database, self.uploads, groups, drive, config.data_folder)
+        self.path_uploads = PathUploads(
+            database, self.uploads, groups, context.budget, settings=drive, folder=config.data_folder
+        )
         self.part_uploads = PartUploads(
             MultipartUploads(context, self.sessions, self.downloads, drive), self.path_uploads
         )
