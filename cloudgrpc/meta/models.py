@@ -40,8 +40,13 @@ ROWS_PER_STEP = 1000
 ID_LENGTH = 32
 
 
-def new_id() -> str:
-    return secrets.token_hex(ID_LENGTH // 2)
+def new_id(prefix: str = "") -> str:
+    return prefix + secrets.token_hex((ID_LENGTH - len(prefix)) // 2)
+
+
+def new_id_prefix() -> str:
+    """Return a prefix for IDs that are inserted together, so that they share index pages. 112 bits stay random."""
+    return secrets.token_hex(2)
 
 
 class Table(Model):

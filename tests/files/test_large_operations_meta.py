@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from functools import partial
+from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -260,6 +261,47 @@ def test_large_deletion_frees_quota_immediately_and_counts_later(database: Meta,
     assert database.run(Account.get_by_id, alice.account_id).entry_count == 0
     assert count(database, "version") == 0
     check_ledger(database, alice, 0)
+
+
+def test_copied_entries_share_index_pages(database: Meta, alice: Caller) -> None:
+    copy(database, alice, make_folder(database, alice, 50))
+    folder_id = find(database, alice.root_id, "copy")
+    ids = database.rows(f"SELECT entry_id, version_id FROM entry WHERE parent_id = '{folder_id}' AND kind = 'file'")
+    assert len({(entry_id[:4], version_id[:4]) for entry_id, version_id in ids}) == 1
+
+
+@pytest.mark.lengthy
+def test_sweep_pauses_but_continues_while_trash_is_emptied(
+    database: Meta, alice: Caller, bob: Caller, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    database.run(changes.drop_entries, bob.account_id, [make_folder(database, bob, 600)])
+    database.sql(large_folder.trash_each_statement(make_folder(database, alice, MANY)))
+    is_emptying, is_swept, pauses = asyncio.Event(), asyncio.Event(), []
+
+    async def run(function: Callable[..., Any], *args: Any) -> Any:
+        if function is trash.empty:
+            is_emptying.set()
+            await is_swept.wait()
+        return await database.database.run(function, *args)
+
+    async def pause(seconds: float) -> None:
+        pauses.append(seconds)
+
+    async def scenario() -> None:
+        actions = Trash(SimpleNamespace(run=run, read=database.database.read), config.Drive())
+        emptying = asyncio.create_task(actions.empty(alice))
+        await is_emptying.wait()
+        await actions.sweep()
+        is_swept.set()
+        assert pauses
+        assert (await emptying).entries >= MANY - 1
+        pauses.clear()
+        await actions.sweep()
+        assert not pauses
+
+    monkeypatch.setattr(asyncio, "sleep", pause)
+    asyncio.run(scenario())
+    assert count(database, "entry WHERE purged_at IS NOT NULL OR trashed_at IS NOT NULL") == 0
 
 
 def test_emptying_trash_with_large_folder_updates_counts_before_it_returns(database: Meta, alice: Caller) -> None:

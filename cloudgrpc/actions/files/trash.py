@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import logging
 from dataclasses import dataclass
 from functools import partial
@@ -32,6 +33,12 @@ MAX_PAGE_SIZE = 1000
 # Entries deleted per transaction. Kept small because each entry may be a large folder.
 DELETE_BATCH_SIZE = 100
 
+# Emptying needs no event for each entry, and `large_deletions.limit_batch` shortens a batch of large folders.
+EMPTY_BATCH_SIZE = 1000
+
+# While a trash is being emptied, the sweep pauses after each batch. Someone is waiting for the one, but not the other.
+SWEEP_PAUSE_S = 1.0
+
 # Entries restored per transaction. Kept small because the transaction blocks other writers.
 RESTORE_BATCH_SIZE = 25
 
@@ -54,6 +61,7 @@ class Trash:
         self._db = database
         self._limits = limits_from_settings(settings)
         self._settings = settings
+        self._emptying_count = 0
 
     @property
     def _age_us(self) -> int:
@@ -134,11 +142,15 @@ class Trash:
         until = await self._db.read(trash.get_last_trashed_at, principal, if_match)
         entries = 0
         size = 0
-        while (emptied := await self._db.run(trash.empty, principal, until, DELETE_BATCH_SIZE)).entries:
-            entries += emptied.entries
-            size += emptied.size_bytes
-        while await self._db.run(trash.empty_kept, principal, until):
-            pass
+        self._emptying_count += 1
+        try:
+            while (emptied := await self._db.run(trash.empty, principal, until, EMPTY_BATCH_SIZE)).entries:
+                entries += emptied.entries
+                size += emptied.size_bytes
+            while await self._db.run(trash.empty_kept, principal, until):
+                pass
+        finally:
+            self._emptying_count -= 1
         await finish_deletions(self._db, principal.account_id)
         return trash.EmptyTrashResult(entries, size)
 
@@ -173,4 +185,5 @@ class Trash:
         """
         await finish_deletions(self._db, owner_id)
         while await self._db.run(purging.sweep, SWEEP_BATCH_SIZE, owner_id):
-            pass
+            if self._emptying_count:
+                await asyncio.sleep(SWEEP_PAUSE_S)

@@ -9,7 +9,6 @@ abort   drop the uploads whose chunk or commit failed                         (o
 from __future__ import annotations
 
 import asyncio
-import secrets
 import weakref
 from collections import Counter
 from contextlib import contextmanager
@@ -26,6 +25,7 @@ from cloudgrpc.core.transfers.checksums import for_upload
 from cloudgrpc.core.transfers.chunking import count_chunks
 from cloudgrpc.core.transfers.content import ContentDigest
 from cloudgrpc.errors import CloudError, TooManyCalls, UploadEnded
+from cloudgrpc.meta.models import new_id, new_id_prefix
 from cloudgrpc.meta.transfers import upload_commit, upload_start
 from cloudgrpc.meta.transfers.upload_commit import StoredUpload
 from cloudgrpc.meta.transfers.upload_start import PlannedUpload
@@ -45,9 +45,6 @@ if TYPE_CHECKING:
 # Unlike a stream, a batch is loaded into memory before it's counted against the memory budget, so it needs its own
 # limit.
 MAX_CONCURRENT_BATCHES_PER_ACCOUNT = 16
-# All IDs in a batch share a prefix, so that a node only has to flush one folder and the database only changes a few
-# index pages. This doesn't weaken the nonces, because each of these chunks has its own key.
-PREFIX_BYTES = 2
 
 
 @dataclass(frozen=True)
@@ -75,8 +72,8 @@ class _Upload:
 
     @classmethod
     def from_file(cls, file: SmallFile, prefix: str) -> _Upload:
-        planned = [PlannedChunk(position, _generate_id(prefix)) for position in range(count_chunks(len(file.content)))]
-        return cls(file, PlannedUpload(_generate_id(prefix), file.request, planned))
+        planned = [PlannedChunk(position, new_id(prefix)) for position in range(count_chunks(len(file.content)))]
+        return cls(file, PlannedUpload(new_id(prefix), file.request, planned))
 
     @property
     def needs_abort(self) -> bool:
@@ -136,7 +133,9 @@ class SmallUploads:
 
         Raises: TooManyCalls, TooMuchDeleted.
         """
-        prefix = secrets.token_hex(PREFIX_BYTES)
+        # With a shared prefix, a node also only has to flush one folder. This doesn't weaken the nonces, because each
+        # of these chunks has its own key.
+        prefix = new_id_prefix()
         uploads = [_Upload.from_file(file, prefix) for file in files if isinstance(file, SmallFile)]
         with self._count_batch(account_id):
             await self._store_all(account_id, uploads)
@@ -248,10 +247,6 @@ class SmallUploads:
             strict=True,
         ):
             upload.outcome = outcome
-
-
-def _generate_id(prefix: str) -> str:
-    return prefix + secrets.token_hex(16 - PREFIX_BYTES)
 
 
 async def _encrypt_all(uploads: Sequence[_Upload], *, compress: bool) -> None:

@@ -31,7 +31,7 @@ from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.names import name_columns
 from cloudgrpc.meta.files.new_versions import EntryClone, add_copies, add_transferred
 from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.models import DATABASE, new_id
+from cloudgrpc.meta.models import DATABASE, new_id, new_id_prefix
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -295,6 +295,7 @@ def _choose_twins(draft: Draft, originals: Sequence[Original]) -> tuple[list[Ent
     rewrapper = Rewrapper(source.owner_id, draft.request.target.owner_id)
     new_folder_ids: dict[str, str] = {}
     folder_ids: Mapping[str, str] = ChainMap(new_folder_ids, draft.folder_ids, {source.entry_id: draft.top_id})
+    prefix = new_id_prefix()
     clones = []
     size_bytes = 0
     for original in originals:
@@ -304,9 +305,9 @@ def _choose_twins(draft: Draft, originals: Sequence[Original]) -> tuple[list[Ent
         if key is None or original.parent_id not in folder_ids:
             raise CopyInterrupted(name=source.name)
         clone = EntryClone(
-            entry_id=new_id(),
+            entry_id=new_id(prefix),
             like_version_id=original.version_id,
-            version_id=new_id() if original.version_id else None,
+            version_id=new_id(prefix) if original.version_id else None,
             wrapped_key=rewrapper.rewrap(key),
             like_id=original.entry_id,
             parent_id=folder_ids[original.parent_id],
