@@ -115,6 +115,16 @@ class ClientSocket(asyncio.Protocol):
         self._record_progress(len(data), 0)
         return data
 
+    def acknowledge(self) -> None:
+        """Acknowledge what has arrived now, instead of after Linux's 40 ms delay.
+
+        A client with Nagle's algorithm, such as Nextcloud's desktop app, holds back a small body until then.
+        """
+        if sys.platform == "linux" and not self._lost.is_set():
+            # The socket may have just been closed.
+            with suppress(OSError, ValueError):
+                self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 1)
+
     def unread(self, data: bytes) -> None:
         """Push back the end of the most recent read, so that it's read again."""
         if self._offset >= len(data):

@@ -109,6 +109,8 @@ class _Exchange:
                         await self._client.wait_for_data()
                 async with asyncio.timeout(HEADERS_S):
                     scope = self._build_scope(await self._read_request())
+            if self._expected_body_bytes or not self._has_length:
+                self._client.acknowledge()
             await self._respond(app, scope)
             if not self._is_cut:
                 await self._skip_body()

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import socket
+import struct
 from typing import TYPE_CHECKING
 
 import pytest
@@ -17,6 +19,8 @@ if TYPE_CHECKING:
 
 pytestmark = [pytest.mark.quick, pytest.mark.linux]
 PACKET = bytes(4096)
+# The position of the unacknowledged packet count in Linux's `tcp_info`.
+UNACKED = struct.Struct("24xI")
 
 
 async def send_slow_body(announced: int, packets: int) -> list[int]:
@@ -48,3 +52,29 @@ def test_a_body_of_many_packets_reaches_the_app_in_few_pieces() -> None:
 
 def test_partial_body_reaches_app_even_if_rest_never_arrives() -> None:
     assert sum(asyncio.run(send_slow_body(MAX_GATHER_BYTES, 2))) == 1 + 2 * len(PACKET)
+
+
+def test_request_head_is_acknowledged_before_its_body_arrives() -> None:
+    """Nextcloud's desktop app holds a small body back until then. Linux only delays this on a connection in use."""
+
+    async def list_unacknowledged() -> list[int]:
+        counts = []
+
+        async def app(_scope: Scope, receive: Receive, send: Send) -> None:
+            info = writer.get_extra_info("socket").getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, UNACKED.size)
+            counts.extend(UNACKED.unpack(info))
+            writer.write(b"x")
+            await receive()
+            await send({"type": "http.response.start", "status": 204, "headers": []})
+            await send({"type": "http.response.body"})
+
+        listener = HttpListener(app, HOST, 0, "--port")
+        reader, writer = await asyncio.open_connection(HOST, await listener.start())
+        for _ in range(40):
+            writer.write(b"PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\n\r\n")
+            await reader.readuntil(b"\r\n\r\n")
+        writer.close()
+        await listener.stop()
+        return counts
+
+    assert 0 in asyncio.run(list_unacknowledged())[20:]

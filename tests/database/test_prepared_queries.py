@@ -14,7 +14,8 @@ import pytest
 
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.files import descriptions
+from cloudgrpc.meta.files import descriptions, tree
+from cloudgrpc.meta.models import DATABASE
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -132,3 +133,22 @@ def test_query_that_branches_on_argument_is_rejected(database: Meta) -> None:
 
     with pytest.raises(AssertionError, match="can't branch"):
         database.read(has_account, "")
+
+
+def test_sqlite_compiles_name_lookup_once(database: Meta, alice: Any) -> None:
+    if database.is_postgres:
+        pytest.skip("PostgreSQL is made to keep its plans")
+
+    def count_authorised_actions() -> list[int]:
+        # SQLite only calls the authoriser while it compiles a statement.
+        actions = []
+        DATABASE.connection().set_authorizer(lambda *action: actions.append(action) or 0)
+        counts = []
+        for name in ("a", "b", "c"):
+            tree.find_live_child(alice.root_id, name)
+            counts.append(len(actions))
+        DATABASE.connection().set_authorizer(None)
+        return counts
+
+    first, *later = database.read(count_authorised_actions)
+    assert later == [first, first]

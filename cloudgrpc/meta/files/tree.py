@@ -10,7 +10,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Protocol
 
-from peewee import CTE, JOIN, ColumnBase, Join, ModelSelect, Select, Value, fn
+from peewee import CTE, JOIN, ColumnBase, Expression, Join, ModelSelect, Select, Value, fn
 
 from cloudgrpc.core.files import paths
 from cloudgrpc.errors import (
@@ -350,7 +350,10 @@ def _is_transferring(folder_id: str, moment: int) -> ModelSelect[FolderOffer]:
 def _find_child(parent_id: str, name_key: str) -> ModelSelect[Entry]:
     # The `trashed_at` condition is redundant, because it's only set on entries without a parent. However, it makes
     # SQLite use the index on live names instead of scanning the whole folder.
-    is_match = (Entry.parent == parent_id) & (Entry.name_key == name_key) & Entry.trashed_at.is_null()
+    is_match = (Entry.parent == parent_id) & Entry.trashed_at.is_null()
+    # SQLite would recompile the query for each name, to see whether it's one that has a partial index. Appending
+    # nothing hides the name from the planner.
+    is_match &= Entry.name_key == Expression(name_key, "||", "")
     return Entry.select(*CHILD_COLUMNS).where(is_match)
 
 
