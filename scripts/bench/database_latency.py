@@ -1,4 +1,4 @@
-"""Measure one user's small saves with PostgreSQL a few milliseconds away, and with SQLite for comparison."""
+"""Measure one user's small saves and lookups with PostgreSQL a few milliseconds away, and with SQLite."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 import environment
 from bench import releases
+from bench.ops import ResourceMeter
 from bench.web import WebBenchResult
 
 # isort: split
@@ -24,12 +25,14 @@ from support.servers.tcp_proxy import TcpProxy
 
 if TYPE_CHECKING:
     import argparse
+    from collections.abc import Callable
     from pathlib import Path
 
 ROUND_TRIP_MS = 2
 
 # As many as Nextcloud's desktop app sends concurrently.
 PARALLEL_UPLOADS = 6
+DOCUMENT_BYTES = 150_000
 
 
 def measure(disk: Path, options: argparse.Namespace) -> list[WebBenchResult]:
@@ -52,12 +55,13 @@ def measure(disk: Path, options: argparse.Namespace) -> list[WebBenchResult]:
                         )
             # The checkouts take turns. The first round only warms up the connections.
             rounds = [
-                {name: _measure_rate(app, options.files) for name, app in apps.items()}
+                {name: _measure_round(app, options.files) for name, app in apps.items()}
                 for _ in range(options.rounds + 1)
             ]
         for name in checkouts:
-            rate = statistics.median(rates[name] for rates in rounds[1:])
-            figures.append(WebBenchResult(f"{name}: files per second, {engine}", rate))
+            for label in rounds[0][name]:
+                median = statistics.median(results[name][label] for results in rounds[1:])
+                figures.append(WebBenchResult(f"{name}: {label}, {engine}", median))
     return figures
 
 
@@ -77,9 +81,21 @@ def _start_cluster(cleanup: ExitStack, folder: Path, checkout: Path, database: D
     return DavClient(cluster.start().enroll("bench@example.org"), "/remote.php/webdav", for_device=True)
 
 
-def _measure_rate(app: DavClient, files: int) -> float:
+def _measure_round(app: DavClient, files: int) -> dict[str, float]:
     paths = [f"/{os.urandom(8).hex()}.bin" for _ in range(files)]
+    save_rate = _measure_rate(lambda path: app("PUT", path, 201, os.urandom(SAVED_BYTES)), paths)
+    lookup_rate = _measure_rate(lambda path: app("HEAD", path, 200), paths)
+    with ResourceMeter(app.user.cluster).measuring() as (cpu_s, _):
+        _measure_rate(lambda path: app("PUT", f"{path}.docx", 201, os.urandom(DOCUMENT_BYTES)), paths)
+    return {
+        "files per second": save_rate,
+        "lookups per second": lookup_rate,
+        "gateway CPU-ms per 150 kB file": cpu_s["gateway"] * 1000 / files,
+    }
+
+
+def _measure_rate(request: Callable[[str], object], paths: list[str]) -> float:
     started_s = time.monotonic()
     with ThreadPoolExecutor(PARALLEL_UPLOADS) as threads:
-        list(threads.map(lambda path: app("PUT", path, 201, os.urandom(SAVED_BYTES)), paths))
-    return files / (time.monotonic() - started_s)
+        list(threads.map(request, paths))
+    return len(paths) / (time.monotonic() - started_s)

@@ -13,14 +13,17 @@ import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, suppress
 from dataclasses import dataclass
 from functools import partial
+from itertools import product
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+import psutil
 import requests
 
+from bench import releases
 from environment import ROOT, say
 
 sys.path.insert(0, str(ROOT / "tests"))
@@ -66,11 +69,18 @@ class Figures:
     # The gateway's CPU time in its longest write transaction. On PostgreSQL, this excludes the database server's time.
     longest_write_cpu_s: float
     extra_memory_mb: float
+    # Until the response, in the gateway and PostgreSQL together.
+    cpu_s: float
+    written_mb: float
 
 
 def measure(disk: Path, options: argparse.Namespace) -> list[Figures]:
-    figures = []
-    for part in options.parts:
+    figures: list[Figures] = []
+    checkouts = {"": ROOT}
+    if options.baseline:
+        checkouts[options.baseline] = disk / "baseline"
+        releases.unpack(options.baseline, disk / "baseline")
+    for part, (label, checkout) in product(options.parts, checkouts.items()):
         with ExitStack() as cleanup:
             database = None
             if part == "postgres":
@@ -78,26 +88,40 @@ def measure(disk: Path, options: argparse.Namespace) -> list[Figures]:
                 cleanup.callback(server.stop)
                 database = server.fresh_database()
             cluster = LocalCluster(
-                disk / part, 1, capacity_gb=100, database=database, quick=False, as_deployed=True, web_port=free_port()
+                disk / f"{part}-{len(figures)}",
+                1,
+                capacity_gb=100,
+                database=database,
+                quick=False,
+                as_deployed=True,
+                web_port=free_port(),
             )
+            cluster.checkout = checkout
+            cluster.settings = releases.filter_known_settings(checkout, cluster.settings)
             cleanup.enter_context(closing(cluster)).start()
             bystander = cluster.enroll("bystander@example.org")
-            groups = [_folder_operations] if options.moves_only else [_photo_operations, _folder_operations]
+            groups = (
+                [_folder_operations]
+                if options.moves_only or options.copy_only
+                else [_photo_operations, _folder_operations]
+            )
             for operations in groups:
                 for name, operation in operations(cluster, options):
-                    figures.append(_measure_one(cluster, bystander, name, operation))
+                    figures.append(_measure_one(cluster, bystander, f"{name} ({label})" if label else name, operation))
                     say(_row(figures[-1]))
     return figures
 
 
 def table(figures: list[Figures]) -> str:
     heading = "| operation | database | response, s | longest wait, s | longest write, CPU s | extra memory, MB |"
-    return "\n".join([heading, "|---" * 6 + "|", *map(_row, figures)])
+    heading += " CPU s until the response | MB written until then |"
+    return "\n".join([heading, "|---" * 8 + "|", *map(_row, figures)])
 
 
 def _row(one: Figures) -> str:
     times = f"{one.reply_s:.1f} | {one.longest_wait_s:.2f} | {one.longest_write_cpu_s:.2f}"
-    return f"| {one.operation} | {one.database} | {times} | {one.extra_memory_mb:.0f} |"
+    costs = f"{one.extra_memory_mb:.0f} | {one.cpu_s:.1f} | {one.written_mb:.0f}"
+    return f"| {one.operation} | {one.database} | {times} | {costs} |"
 
 
 def _folder_operations(cluster: LocalCluster, options: argparse.Namespace) -> Iterator[_Operation]:
@@ -118,6 +142,11 @@ def _folder_operations(cluster: LocalCluster, options: argparse.Namespace) -> It
     copy = pb.CopyFileRequest(session_token=token, file_id=folder_id, new_name="copy")
     if not options.moves_only:
         yield "copy a folder", partial(files.CopyFile, copy, timeout=TIMEOUT_S)
+        _trash_each_file(owner, "/copy")
+        empty = pb.EmptyTrashRequest(session_token=token)
+        yield "empty a trash of individual files", partial(history.EmptyTrash, empty, timeout=TIMEOUT_S)
+    if options.copy_only:
+        return
     yield (
         "move it to another drive over WebDAV",
         partial(_move, DavClient(member), f"/shared/{owner.email}/shared/photos"),
@@ -132,10 +161,6 @@ def _folder_operations(cluster: LocalCluster, options: argparse.Namespace) -> It
     yield "restore it from the trash", partial(history.RestoreFile, restore, timeout=TIMEOUT_S)
     delete = pb.DeleteFileRequest(session_token=token, file_id=folder_id, permanent=True)
     yield "delete it permanently", partial(files.DeleteFile, delete, timeout=TIMEOUT_S)
-
-    _trash_each_file(owner, "/copy")
-    empty = pb.EmptyTrashRequest(session_token=token)
-    yield "empty a trash of individual files", partial(history.EmptyTrash, empty, timeout=TIMEOUT_S)
 
     _trash_each_file(recipient, "/moved")
     remove = pb.RemoveUserRequest(admin_key=admin_key(cluster), user=recipient.email, confirmation=recipient.email)
@@ -212,9 +237,11 @@ def _measure_one(cluster: LocalCluster, bystander: GrpcUser, name: str, operatio
     with ThreadPoolExecutor(1) as pool:
         longest_wait = pool.submit(_measure_longest_wait_s, bystander, is_finished)
         try:
+            cpu_before_s, written_before = _read_usage(cluster)
             began_s = time.monotonic()
             operation()
             reply_s = time.monotonic() - began_s
+            cpu_s, written_bytes = _read_usage(cluster)
             _wait_until_empty(cluster, BACKGROUND_WORK)
         finally:
             is_finished.set()
@@ -225,7 +252,25 @@ def _measure_one(cluster: LocalCluster, bystander: GrpcUser, name: str, operatio
         longest_wait_s=longest_wait.result(),
         longest_write_cpu_s=max(map(float, write_times.read_text().split())),
         extra_memory_mb=_peak_memory_mb(cluster) - memory_before_mb,
+        cpu_s=cpu_s - cpu_before_s,
+        written_mb=(written_bytes - written_before) / 1_000_000,
     )
+
+
+def _read_usage(cluster: LocalCluster) -> tuple[float, int]:
+    """Return the CPU time of the gateway and PostgreSQL so far, and how much they have written to disk."""
+    processes = [psutil.Process(cluster.gateway.pid)]
+    if cluster.database:
+        ((checkpointer_pid,),) = cluster.rows("SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'")
+        server = psutil.Process(psutil.Process(checkpointer_pid).ppid())
+        processes += [server, *server.children()]
+    cpu_s, written_bytes = 0.0, 0
+    for process in processes:
+        # Once a process has ended, its parent's figures include its own.
+        with suppress(psutil.NoSuchProcess):
+            cpu_s += sum(process.cpu_times()[:4])
+            written_bytes += process.io_counters().write_bytes
+    return cpu_s, written_bytes
 
 
 def _restart_gateway(cluster: LocalCluster, write_times: Path) -> None:

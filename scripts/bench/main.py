@@ -43,6 +43,7 @@ DEFAULT_BASELINES = {
     MAIN_TABLE: "",
     "app-upload": "",
     "latency": "",
+    "large": "",
     "crowd": RELEASE_0_5_0,
     "dav": RELEASE_0_5_0,
     "restore": RELEASE_0_6_0,
@@ -96,6 +97,9 @@ def build_parser() -> argparse.ArgumentParser:
         help="for --only large: measure only the move between drives and the folder transfer",
     )
     parser.add_argument(
+        "--copy-only", action="store_true", help="for --only large: measure only the copy, and emptying its trash"
+    )
+    parser.add_argument(
         "--baseline",
         metavar="COMMIT",
         help="commit to compare against (default: 0.5.0 for crowd and dav, 0.6.0 for restore, otherwise none)",
@@ -139,12 +143,12 @@ def parse_options(words: list[str]) -> argparse.Namespace:
     if options.only != "crowd" and any(getattr(options, name) != parser.get_default(name) for name in crowd_options):
         parser.error(
             "--accounts, --baseline, --no-baseline and --gateways need --only crowd;"
-            " the main table, app-upload, dav, latency and restore also take a baseline"
+            " the main table, app-upload, dav, large, latency and restore also take a baseline"
         )
     if options.with_scans and options.only != "crowd":
         parser.error("--with-scans needs --only crowd")
-    if options.moves_only and options.only != "large":
-        parser.error("--moves-only needs --only large")
+    if (options.moves_only or options.copy_only) and options.only != "large":
+        parser.error(f"--{'moves' if options.moves_only else 'copy'}-only needs --only large")
     if options.baseline is None:
         options.baseline = DEFAULT_BASELINES.get(options.only, "")
     parts_by_benchmark = {
