@@ -449,8 +449,8 @@ class Previews(Struct, frozen=True, forbid_unknown_fields=True):
     """Thumbnails and previews for images, videos and PDFs."""
 
     enabled: bool = True
-    background_workers: Annotated[int, Meta(ge=0, le=32)] = 1
-    background_mib_s: MibPerSecond = 32
+    background_workers: Annotated[int, Meta(ge=-1, le=32)] = -1
+    background_mib_s: Annotated[float, Meta(ge=0, le=100_000)] = 0
     video_copy_mb: Annotated[int, Meta(ge=0, le=100_000)] = 500
 
 

@@ -5,7 +5,6 @@ The first gateway has its own systemd unit. Additional gateways are instances of
 
 from __future__ import annotations
 
-import os
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -14,6 +13,7 @@ from cloudgrpc.errors import SetupFailed
 from cloudgrpc.servers.gateway.proxy_readiness import idle_gateways
 from cloudgrpc.setup import machine, recovery
 from cloudgrpc.setup.service_user import RECORDS
+from cloudgrpc.system import cores
 from cloudgrpc.system.memory import read_usable_bytes
 from cloudgrpc.terminal.language import tr
 
@@ -33,9 +33,8 @@ NODES_TIMEOUT_S = 45
 
 def compute_recommended_count() -> int:
     """Return the recommended number of gateways for this machine, allowing one core and 1 GB for each."""
-    cores = len(os.sched_getaffinity(0))
     gigabytes = round(read_usable_bytes() / GIB)
-    return max(1, min(cores, gigabytes, MAX_RECOMMENDED))
+    return max(1, min(cores.count_usable(), gigabytes, MAX_RECOMMENDED))
 
 
 def has_run() -> bool:

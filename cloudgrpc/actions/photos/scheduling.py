@@ -59,6 +59,7 @@ class PreviewScheduler:
         restore_mode: RestoreMode,
         throttle: Throttle,
         settings: Settings,
+        workers: int,
     ) -> None:
         self._db = database
         self._generator = generator
@@ -66,7 +67,7 @@ class PreviewScheduler:
         self._fingerprint = ""
         self._restore_mode = restore_mode
         self._throttle = throttle
-        self._background = [Decoder() for _ in range(settings.background_workers if settings.enabled else 0)]
+        self._background = [Decoder() for _ in range(workers if settings.enabled else 0)]
         self._on_request = [Decoder() for _ in range(MAX_ON_DEMAND if settings.enabled else 0)]
         self._free = list(self._on_request)
         self.semaphore = FairSemaphore(MAX_ON_DEMAND, MAX_ON_DEMAND_PER_ACCOUNT)

@@ -20,6 +20,9 @@ from cloudgrpc.actions.search.indexing import SearchIndexer
 from cloudgrpc.actions.search.scan_reading import ScanReader
 from cloudgrpc.core import jobs
 from cloudgrpc.core.accounts.site import from_config
+from cloudgrpc.core.photos import preview_workers
+from cloudgrpc.system import cores
+from cloudgrpc.system.memory import read_usable_bytes
 
 if TYPE_CHECKING:
     from cloudgrpc.servers.gateway.components.cluster import ClusterComponents
@@ -38,7 +41,14 @@ class PhotoComponents:
         config = dependencies.config
         downloads = transfers.downloads
         generator = PreviewGenerator(transfers.context, downloads, shared.jobs, config.upkeep)
-        self.throttle = throttle = Throttle(config.previews.background_mib_s, shared.get_transfer_load)
+        workers = preview_workers.choose_count(
+            config.previews.background_workers,
+            cores=cores.count_usable(),
+            memory_bytes=read_usable_bytes(),
+            gateways=config.gateway.processes,
+        )
+        mib_s = preview_workers.choose_mib_s(config.previews.background_mib_s, workers)
+        self.throttle = throttle = Throttle(mib_s, shared.get_transfer_load)
         sidecar_files = SidecarFiles(transfers.context, downloads, shared.jobs, shared.restore_mode)
         self.scheduler = PreviewScheduler(
             dependencies.database,
@@ -47,6 +57,7 @@ class PhotoComponents:
             restore_mode=shared.restore_mode,
             throttle=throttle,
             settings=config.previews,
+            workers=workers,
         )
         registry.add(
             process_tasks={
