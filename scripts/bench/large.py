@@ -193,7 +193,7 @@ def _clone_photo(user: GrpcUser, folder_ids: list[str], count: int, name: str = 
     content = media_files.jpeg(size=(16, 16)) + bytes(padding)
     file_id: str = user.upload(f"{name}first.jpg", content, folder=folder_ids[0]).file_id
     cluster.wait(lambda: not cluster.rows("SELECT 1 FROM job WHERE kind = 'preview'"), what="the preview")
-    large_folder.execute(cluster, large_folder.clone_statements(file_id, folder_ids, count - 1, name))
+    large_folder.execute(cluster, large_folder.clone_statements(file_id, folder_ids, count - 1, name, cluster))
     return file_id
 
 

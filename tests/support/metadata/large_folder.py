@@ -54,10 +54,13 @@ def fill(cluster: LocalCluster, user: GrpcUser, folder: str, count: int) -> None
         )
 
 
-def clone_statements(file_id: str, folder_ids: Sequence[str], count: int, name: str = "clone-") -> list[str]:
+def clone_statements(
+    file_id: str, folder_ids: Sequence[str], count: int, name: str = "clone-", cluster: LocalCluster | None = None
+) -> list[str]:
     """Return the SQL that clones a stored file `count` times, spread evenly over folders of its own drive.
 
     The clones are complete, and share the file's chunks as copies do. Their names are `name`, a number and ".jpg".
+    Pass `cluster` if it may run an older release, whose tables have other columns.
     """
     folders = ", ".join(f"({number}, '{folder_id}')" for number, folder_id in enumerate(folder_ids))
     # Multiplying by a large prime scatters the IDs across the indexes, like random IDs.
@@ -80,7 +83,8 @@ def clone_statements(file_id: str, folder_ids: Sequence[str], count: int, name: 
     statements = []
     for model in (Entry, Version, Extent, Media):
         table = model._meta.table_name
-        columns = [field.column_name for field in get_fields(model) if field.column_name != "entry_number"]
+        columns = _list_columns(cluster, table) if cluster else [field.column_name for field in get_fields(model)]
+        columns = [column for column in columns if column != "entry_number"]
         values = ", ".join(changed.get(column, f"original.{column}") for column in columns)
         is_original = f"entry_id = '{file_id}'" if model is Entry else f"version_id = {version_id}"
         statements.append(
@@ -94,6 +98,12 @@ def clone_statements(file_id: str, folder_ids: Sequence[str], count: int, name: 
         WHERE account_id = (SELECT account_id FROM entry WHERE entry_id = '{file_id}')"""
     )
     return statements
+
+
+def _list_columns(cluster: LocalCluster, table: str) -> list[str]:
+    with cluster.transaction("rw") as cursor:
+        cursor.execute(f"SELECT * FROM {table} LIMIT 0")
+        return [column[0] for column in cursor.description]
 
 
 def trash_each_statement(folder_id: str) -> str:
