@@ -278,7 +278,8 @@ def _select_files(owner_id: str, source: Any, *conditions: ColumnBase) -> ModelS
 def _select_unread_in_drive(owner_id: str) -> ModelSelect[Entry]:
     """Select the unread files that aren't in the trash."""
     root_id = Account.select(Account.root_id).where(Account.account_id == owner_id)
-    is_live = Entry.parent.concat("").in_(hidden_filter.with_subfolders(root_id))
+    # Without COALESCE, PostgreSQL makes this a join, and reads all the drive's entries once for each folder.
+    is_live = fn.COALESCE(Entry.parent.concat("").in_(hidden_filter.with_subfolders(root_id)), False)
     return _select_unread(owner_id).where(Entry.account == owner_id, is_live)
 
 
