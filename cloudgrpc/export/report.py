@@ -40,7 +40,7 @@ def format_plan(plan: ExportPlan, folder: Path, moment: int) -> Iterator[str]:
     if plan.rechecked:
         yield tr("  Checked for damage: {count}", count=current_locale().number(plan.rechecked))
     for path in plan.damaged:
-        yield tr("  Damaged, so it will be written again: {path}", path=path)
+        yield tr("  Damaged file will be exported again: {path}", path=path)
     yield from _describe_omissions(plan)
     for name in plan.former_accounts:
         yield tr(
@@ -224,7 +224,7 @@ def to_json(
 def _describe_omissions(plan: ExportPlan) -> Iterator[str]:
     if plan.previous_versions or plan.trashed_files:
         yield tr(
-            "An export leaves out previous versions ({versions}) and files in the trash ({trashed}).",
+            "Exports don't include previous versions ({versions}) or files in the trash ({trashed}).",
             versions=current_locale().number(plan.previous_versions),
             trashed=current_locale().number(plan.trashed_files),
         )

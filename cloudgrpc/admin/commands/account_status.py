@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from cloudgrpc.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-CREDENTIALS_RETURN = "These will work again, including any that an intruder added:"
+CREDENTIALS_RETURN = "The following will work again, including any that an intruder may have added:"
 
 
 def disable(client: AdminClient, args: argparse.Namespace) -> None:

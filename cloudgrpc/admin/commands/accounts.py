@@ -266,7 +266,7 @@ def _describe_waiting_items(details: pb.UserDetailsResponse, email: str) -> list
     lines += [f"  {share.path}, shared by {share.owner_email}" for share in details.waiting_shares]
     if unlisted := details.waiting_share_count - len(details.waiting_shares):
         lines.append(f"  and {render.count(unlisted, 'other share')}")
-    heading = f"Check that {email} is the right address. This account will take over what is waiting there:"
+    heading = f"Check that {email} is correct. This account will receive these items, which are pending for it:"
     return [heading, *lines] if lines else []
 
 

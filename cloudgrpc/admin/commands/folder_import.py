@@ -48,7 +48,10 @@ def build_parser(_subcommand: str) -> CommandParser:
     parser.add_argument(
         "--trust-times",
         action="store_true",
-        help=tr("for a failing disk: skip files whose size and time match the server's, without reading them"),
+        help=tr(
+            "for a failing disk: skip files without reading them if their size and modification time match the "
+            "copy on the server"
+        ),
     )
     add_ask_nothing(parser)
     parser.add_argument("--dry-run", action="store_true", help=tr("only show what would be copied"))

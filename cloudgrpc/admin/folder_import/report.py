@@ -36,14 +36,14 @@ def describe_plan(
     if plan.present:
         yield tr("Files already on the server: {count}", count=len(plan.present))
     yield from _format_examples(
-        tr("Matched by size and time only, without reading them:"),
+        tr("Files matched by size and time only (contents not read):"),
         [_format_path(plan, file.path) for file in plan.assumed],
     )
     if exported:
         yield tr("This folder is an export, so its albums, favourites and dates will be imported too.")
     folders = {item.path: item for item in skipped if item.is_folder}
     if folders:
-        yield tr("Skipped folders that belong to a system, a server or its export: {count}", count=len(folders))
+        yield tr("Skipped system, server and server export folders: {count}", count=len(folders))
         yield from (f"  {_describe_skipped_folder(plan, folder)}" for folder in folders.values())
     yield from _format_examples(
         tr("Skipped system files:"), [_format_path(plan, path) for path in plan.tree.excluded if path not in folders]

@@ -26,10 +26,10 @@ def test_sign_in_link_asks_before_opening_existing_account(server, console):
     dialog = tab.page.get_by_role("dialog")
     tab.press("Sign-in link")
     tab.answer("Create link", {"Email address or username (for example, lea)": "Lea", "Name (optional)": "Lea Martin"})
-    expect(dialog).to_contain_text("existing account of Lea Ndi")
+    expect(dialog).to_contain_text("existing account for Lea Ndi")
     assert not server.rows("SELECT 1 FROM operator_link")
     tab.answer("Create link for this account")
-    expect(dialog).to_contain_text("existing account of Lea Ndi")
+    expect(dialog).to_contain_text("existing account for Lea Ndi")
     tab.press("Close")
 
     tab.press("Sign-in link")
@@ -61,7 +61,7 @@ def test_taken_over_account_is_disabled_reopened_and_enabled_without_its_keys(se
     tab.press("Enable")
     expect(dialog).to_contain_text("Access key: stolen")
     expect(dialog).not_to_contain_text("permanently deleted")
-    dialog.get_by_label("Revoke them all").check()
+    dialog.get_by_label("Revoke all").check()
     tab.answer("Enable")
     assert server.rows(state) == [(True, True)]
     assert not server.rows("SELECT 1 FROM access_key")
@@ -76,7 +76,7 @@ def test_address_change_asks_before_taking_waiting_shares(server, console):
     tab.answer("Rename", {"Email address": "paul@example.org"})
     expect(tab.page.get_by_role("dialog")).to_contain_text("/Marks, shared by teacher@example.org")
     assert server.rows(address) == [(pupil.email,)]
-    tab.answer("Change address")
+    tab.answer("Change email address")
     assert server.rows(address) == [("paul@example.org",)]
 
 

@@ -454,9 +454,9 @@ def test_download_and_move_take_hidden_sidecar_files_along(visit, user):
     assert user.names(private) == ["a.jpg", "a.jpg.json"]
     move_to_top_folder(tab, "b.jpg", "Public")
     tab.page.get_by_role("dialog").get_by_role("button", name="Move", exact=True).click()
-    expect(tab.page.get_by_text("Sidecar files stayed behind")).to_be_visible()
+    expect(tab.page.get_by_text("Sidecar files weren't moved")).to_be_visible()
     assert (user.names(public), user.names(trip)) == (["b.jpg"], [".DS_Store", "b.xmp"])
     user.delete(trip)
     tab.page.goto(tab.page.url.split("/files")[0] + "/account")
     tab.expand("Export or close account")
-    tab.sees("The download leaves out previous versions (0) and files in the trash (2).")
+    tab.sees("The download doesn't include previous versions (0) or files in the trash (2).")

@@ -20,7 +20,7 @@ export interface Topic {
 }
 
 const HOME_SCREEN_STEP = msg(
-  "On an iPhone, tap Safari's Share button, then “Add to Home Screen”, and sign in from that icon. Otherwise, Safari deletes offline files and scans that are waiting to upload after 7 days without a visit.",
+  "On an iPhone, tap Safari's Share button, then “Add to Home Screen”. Open the app from your Home Screen and sign in. Otherwise, if you don't visit the site for 7 days, Safari will delete your offline files and any scans waiting to upload.",
 );
 
 export const GUIDE: Topic[] = [

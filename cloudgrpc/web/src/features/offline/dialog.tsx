@@ -71,7 +71,7 @@ export function HomeScreenHint(): JSX.Element | null {
   return (
     <p class="hint">
       {t(
-        "Safari deletes offline files after 7 days without a visit. To prevent this, tap Share, then “Add to Home Screen”, and download them in that app.",
+        "Safari deletes offline files if you don't visit this site for 7 days. To prevent this, tap Share, then “Add to Home Screen”. Open the app from your Home Screen and download the files there.",
       )}
     </p>
   );

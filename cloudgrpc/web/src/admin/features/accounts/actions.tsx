@@ -121,10 +121,10 @@ export function renameUser(user: UserInfo): Promise<unknown> {
       if (!waiting.length) return rename();
       return () =>
         confirmAction({
-          title: t("Is {email} the right address?", { email }),
-          warning: <ListWarning title={t("This account will take over what is waiting there:")} lines={waiting} />,
+          title: t("Is {email} the correct email address?", { email }),
+          warning: <ListWarning title={t("This account will receive the following items, which are pending for that email address:")} lines={waiting} />,
           lines: [userSummary(user)],
-          button: t("Change address"),
+          button: t("Change email address"),
           submit: rename,
         });
     },

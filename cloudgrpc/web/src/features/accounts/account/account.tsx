@@ -321,7 +321,7 @@ function ZipOmissions(): JSX.Element | null {
   if (!versions && !trashed) return null;
   return (
     <p class="hint">
-      {t("The download leaves out previous versions ({versions}) and files in the trash ({trashed}).", {
+      {t("The download doesn't include previous versions ({versions}) or files in the trash ({trashed}).", {
         versions,
         trashed,
       })}

@@ -59,7 +59,7 @@ export async function moveTo(entries: Entry[], folder: Destination): Promise<voi
       n: done.length,
       folder: folder.name,
     }),
-    ...isRevealing ? [t("Sidecar files stayed behind, because more people can open that folder.")] : [],
+    ...isRevealing ? [t("Sidecar files weren't moved because more people have access to that folder.")] : [],
   ];
   const outcome = { done: [...done, ...followers.done], failed: [...failed, ...followers.failed] };
   await reportOutcome(outcome, words.join(" "), undo);
