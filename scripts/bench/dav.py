@@ -1,8 +1,8 @@
 """Measure WebDAV: a large file against the web app's routes, and small files via rclone and nextcloudcmd.
 
 The small files are sent in turn to this checkout and the baseline, on both database engines, and to two peers.
-`rclone serve webdav` keeps one plain copy and has no database. SeaweedFS, like us, flushes two copies. Each server is
-measured over loopback, and over a connection with a round trip of 150 ms.
+`rclone serve webdav` keeps one plain copy and has no database. SeaweedFS writes two, but unlike us it doesn't flush
+them. Each server is measured over loopback, and over a connection with a round trip of 150 ms.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Run SeaweedFS on loopback as a WebDAV server that flushes two copies of each file."""
+"""Run SeaweedFS on loopback as a WebDAV server that stores two copies of each file.
+
+It doesn't flush them: strace shows that its WebDAV server ignores `fs.configure -fsync`.
+"""
 
 from __future__ import annotations
 
@@ -57,11 +60,6 @@ def serve_webdav(folder: Path) -> Iterator[int]:
         port = free_port()
         start("webdav", "webdav", f"-port={port}", f"-filer={filer}", "-cacheDir=.", f"-replication={TWO_COPIES}")
         wait_until(lambda: _can_upload(port, "warm-up"), "SeaweedFS", START_TIMEOUT_S)
-        shell = ["weed", "shell", f"-master={master}", f"-filer={filer}"]
-        flushing = "fs.configure -locationPrefix=/ -fsync -apply\n"
-        subprocess.run(
-            shell, input=flushing, env=env, text=True, capture_output=True, check=True, timeout=START_TIMEOUT_S
-        )
         wait_until(lambda: _can_upload_concurrently(port), "SeaweedFS's volumes", START_TIMEOUT_S)
         yield port
 
