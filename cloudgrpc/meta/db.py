@@ -33,7 +33,7 @@ from cloudgrpc.meta.postgres_statements import SqlStatement
 from cloudgrpc.meta.postgres_transactions import TransactionPostponed, TransactionRunner
 from cloudgrpc.meta.read_groups import ReadGroups
 from cloudgrpc.system import clock
-from cloudgrpc.system.fair_semaphore import ACCOUNT, FairSemaphore
+from cloudgrpc.system.fair_semaphore import ACCOUNT, PATIENCE, FairSemaphore
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -163,10 +163,15 @@ class Database:
         return await self._read_quickly(digest, functools.partial(find, digest))
 
     async def _read_quickly(self, credential: str, work: Callable[[], T]) -> T:
-        party = ACCOUNT.get(), credential
+        account = ACCOUNT.get()
         # Callers with neither may be different people, who mustn't wait for each other.
-        if self._read_groups and any(party):
-            return await self._read_groups.read(party, work)
+        if self._read_groups and (account or credential):
+            try:
+                # A group has one priority, so a payment mustn't join a file request's group.
+                return await self._read_groups.read((account, credential, PATIENCE.get()), work)
+            except DatabaseDamaged as error:
+                self._record_damage(error)
+                raise
         engine = self.engine
         if isinstance(engine, peewee.SqliteDatabase) and not self._readers.is_closed:
             # Run it in the event loop, because switching threads costs more than reading a few rows.

@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 from dataclasses import dataclass, field
 from functools import partial
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from cloudgrpc.meta.db_errors import translate_error
 from cloudgrpc.meta.postgres_transactions import is_connection_fault
@@ -35,7 +35,7 @@ MAX_RUNNING_GROUPS = 2
 @dataclass(frozen=True)
 class _Read:
     work: Callable[[], object]
-    result: asyncio.Future[Any]
+    outcome: asyncio.Future[_Outcome]
 
 
 @dataclass
@@ -63,34 +63,35 @@ class ReadGroups:
     async def read(self, party: Hashable, work: Callable[[], T]) -> T:
         """Run `work` with the party's other waiting reads. Other parties' groups run independently."""
         queue = self._queues.setdefault(party, _Queue())
-        result: asyncio.Future[T] = asyncio.get_running_loop().create_future()
-        queue.waiting.append(_Read(work, result))
+        outcome: asyncio.Future[_Outcome] = asyncio.get_running_loop().create_future()
+        queue.waiting.append(_Read(work, outcome))
         if sum(not task.done() for task in queue.tasks) < MAX_RUNNING_GROUPS:
             task = asyncio.create_task(self._run_groups(queue))
             queue.tasks.add(task)
             task.add_done_callback(partial(self._remove, party))
-        return await result
+        result, error = await outcome
+        if error is not None:
+            raise error
+        return cast("T", result)
 
     def _remove(self, party: Hashable, task: asyncio.Task[None]) -> None:
         tasks = self._queues[party].tasks
         tasks.remove(task)
         if not tasks:
-            del self._queues[party]
+            # Reads are only left over if the event loop is shutting down, and has cancelled the tasks.
+            for read in self._queues.pop(party).waiting:
+                read.outcome.cancel()
 
     async def _run_groups(self, queue: _Queue) -> None:
         while queue.waiting:
             with await self._take_turn():
-                wanted = [read for read in queue.waiting if not read.result.cancelled()]
+                wanted = [read for read in queue.waiting if not read.outcome.cancelled()]
                 group, queue.waiting = wanted[:MAX_READS], wanted[MAX_READS:]
                 outcomes = await self._run_group([read.work for read in group]) if group else []
             queue.waiting[:0] = group[len(outcomes) :]
-            for read, (result, error) in zip(group, outcomes, strict=False):
-                if read.result.cancelled():
-                    continue
-                if error is None:
-                    read.result.set_result(result)
-                else:
-                    read.result.set_exception(error)
+            for read, outcome in zip(group, outcomes, strict=False):
+                if not read.outcome.cancelled():
+                    read.outcome.set_result(outcome)
 
     async def _run_group(self, works: Sequence[Callable[[], object]]) -> list[_Outcome]:
         try:

@@ -8,7 +8,7 @@ from contextlib import asynccontextmanager
 
 import pytest
 
-from cloudgrpc.errors import AccessKeyWrong, Missing
+from cloudgrpc.errors import AccessKeyWrong, DatabaseDamaged, Missing
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import access_key_auth
 from cloudgrpc.meta.accounts.models import AccessKey
@@ -16,7 +16,8 @@ from cloudgrpc.meta.db import disable_timeouts, now, read_clock
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.models import DATABASE
 from cloudgrpc.meta.postgres_statements import SqlStatement
-from cloudgrpc.system.fair_semaphore import ACCOUNT
+from cloudgrpc.meta.read_groups import MAX_RUNNING_GROUPS
+from cloudgrpc.system.fair_semaphore import ACCOUNT, PATIENCE, QueueDelay
 from support.processes.program import PATIENCE_S
 from support.runs.waiting import async_wait_until
 
@@ -33,8 +34,8 @@ def db(database):
 
 
 @asynccontextmanager
-async def running_read(start):
-    """Hold a read's snapshot open, so that the reads requested in the block have to wait."""
+async def running_reads(start):
+    """Hold all of a party's snapshots open, so that the reads requested in the block have to wait."""
     has_begun, release = threading.Event(), threading.Event()
 
     def hold(*_):
@@ -42,22 +43,25 @@ async def running_read(start):
         has_begun.set()
         release.wait(PATIENCE_S)
 
-    held = asyncio.create_task(start(hold))
-    await async_wait_until(has_begun.is_set)
+    held = []
     try:
+        for _ in range(MAX_RUNNING_GROUPS):
+            has_begun.clear()
+            held.append(asyncio.create_task(start(hold)))
+            await async_wait_until(has_begun.is_set)
         yield
         await asyncio.sleep(0)
     finally:
         release.set()
-        await held
+        await asyncio.gather(*held)
 
 
 def run_as_group(db, *works):
     async def scenario():
         ACCOUNT.set("alice")
-        async with running_read(db.quick_read):
+        async with running_reads(db.quick_read):
             reads = [asyncio.create_task(db.quick_read(work)) for work in works]
-        return await asyncio.gather(*reads, return_exceptions=True)
+        return await asyncio.wait_for(asyncio.gather(*reads, return_exceptions=True), PATIENCE_S)
 
     return asyncio.run(scenario())
 
@@ -74,7 +78,7 @@ def test_equal_queries_run_once_per_snapshot(db):
 
 def test_clock_of_every_read_matches_the_snapshot(db):
     after_first_query, second = run_as_group(db, read_clock, now)
-    assert second <= after_first_query
+    assert second < after_first_query
 
 
 def test_key_revoked_while_its_reads_wait_is_rejected(db, database, alice):
@@ -86,7 +90,7 @@ def test_key_revoked_while_its_reads_wait_is_rejected(db, database, alice):
 
     async def scenario():
         assert (await check_key()).account_id == alice.account_id
-        async with running_read(lambda hold: db.quick_read_credential(hold, "digest")):
+        async with running_reads(lambda hold: db.quick_read_credential(hold, "digest")):
             checks = [check_key()]
             await db.run(DATABASE.execute_sql, "DELETE FROM access_key")
             checks.append(check_key())
@@ -99,25 +103,41 @@ def test_one_read_does_not_pass_its_error_or_settings_to_the_others(db, alice):
     def get_timeout():
         return DATABASE.execute_sql("SHOW statement_timeout").fetchone()[0]
 
-    missing, _, timeout, broken, root = run_as_group(
+    missing, stopped, _, timeout, broken, root = run_as_group(
         db,
         lambda: tree.resolve_entry(alice, "0" * 32),
+        iter(()).__next__,
         disable_timeouts,
         get_timeout,
         lambda: DATABASE.execute_sql("SELECT 1 / 0"),
         lambda: tree.resolve_entry(alice, ""),
     )
     assert isinstance(missing, Missing)
+    assert isinstance(stopped, RuntimeError)
     assert timeout != "0"
     assert "division by zero" in str(broken)
     assert root.entry_id == alice.root_id
+
+
+def test_damage_found_by_grouped_read_is_recorded(db):
+    """Chunks are only safe from garbage collection once it is."""
+    sql = "DO $$ BEGIN RAISE 'invalid page' USING ERRCODE = 'data_corrupted'; END $$"
+    (error,) = run_as_group(db, lambda: DATABASE.execute_sql(sql))
+    assert isinstance(error, DatabaseDamaged)
+    assert "invalid page" in db.damage
+
+
+def test_group_is_retried_when_its_connection_breaks(db):
+    statements = iter(["SELECT pg_terminate_backend(pg_backend_pid())", "SELECT 1"])
+    outcomes = run_as_group(db, draw, lambda: DATABASE.execute_sql(next(statements)).fetchone(), draw)
+    assert outcomes == [outcomes[0], (1,), outcomes[0]]
 
 
 def test_cancelled_read_does_not_stop_its_group(db):
     async def scenario():
         ACCOUNT.set("alice")
         loop = asyncio.get_running_loop()
-        async with running_read(db.quick_read):
+        async with running_reads(db.quick_read):
             waiting = asyncio.create_task(db.quick_read(draw))
             running = asyncio.create_task(db.quick_read(lambda: loop.call_soon_threadsafe(running.cancel)))
             last = asyncio.create_task(db.quick_read(lambda: "read"))
@@ -132,11 +152,22 @@ def test_cancelled_read_does_not_stop_its_group(db):
 def test_slow_read_delays_no_other_account_key_or_visitor(db, account):
     async def scenario():
         ACCOUNT.set(account)
-        async with running_read(db.quick_read), asyncio.timeout(PATIENCE_S / 2):
-            await db.quick_read_credential(str, "digest")
+        async with running_reads(db.quick_read), asyncio.timeout(PATIENCE_S / 2):
             for other in ("bob", ""):
                 ACCOUNT.set(other)
                 await db.quick_read(draw)
+            await db.quick_read_credential(str, "digest")
+
+    asyncio.run(scenario())
+
+
+@pytest.mark.parametrize(("digest", "delay"), [("other", QueueDelay.FILES), ("digest", QueueDelay.NONE)])
+def test_slow_checks_for_file_requests_delay_no_other_key_or_urgent_request(db, digest, delay):
+    async def scenario():
+        PATIENCE.set(QueueDelay.FILES)
+        async with running_reads(lambda hold: db.quick_read_credential(hold, "digest")):
+            PATIENCE.set(delay)
+            await asyncio.wait_for(db.quick_read_credential(str, digest), PATIENCE_S / 2)
 
     asyncio.run(scenario())
 
