@@ -49,6 +49,11 @@ def new_id_prefix() -> str:
     return secrets.token_hex(2)
 
 
+def new_nearby_ids(prefix: str, count: int) -> list[str]:
+    """Return IDs that share a prefix, but differ in the next four digits, because short IDs must stay distinct."""
+    return [new_id(f"{prefix}{number:04x}") for number in secrets.SystemRandom().sample(range(1 << 16), count)]
+
+
 class Table(Model):
     class Meta:
         database = DATABASE

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import itertools
 from functools import partial
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
@@ -270,11 +271,25 @@ def test_copied_entries_share_index_pages(database: Meta, alice: Caller) -> None
     assert len({(entry_id[:4], version_id[:4]) for entry_id, version_id in ids}) == 1
 
 
+def test_copied_entries_have_different_short_ids(
+    database: Meta, alice: Caller, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The shell's trash and a folder's history identify an entry by the start of its ID."""
+    source_id = make_folder(database, alice, 50)
+    numbers = itertools.count()
+    # The worst luck: random values only differ in their last digits.
+    monkeypatch.setattr("secrets.token_hex", lambda size: f"{next(numbers):0{2 * size}x}")
+    copy(database, alice, source_id)
+    ids = database.rows(f"SELECT entry_id FROM entry WHERE parent_id = '{find(database, alice.root_id, 'copy')}'")
+    assert len({entry_id[:8] for (entry_id,) in ids}) == len(ids) > 1
+
+
 @pytest.mark.lengthy
 def test_sweep_pauses_but_continues_while_trash_is_emptied(
     database: Meta, alice: Caller, bob: Caller, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     database.run(changes.drop_entries, bob.account_id, [make_folder(database, bob, 600)])
+    later_id = database.put(bob, "later", 5)
     database.sql(large_folder.trash_each_statement(make_folder(database, alice, MANY)))
     is_emptying, is_swept, pauses = asyncio.Event(), asyncio.Event(), []
 
@@ -291,12 +306,16 @@ def test_sweep_pauses_but_continues_while_trash_is_emptied(
         actions = Trash(SimpleNamespace(run=run, read=database.database.read), config.Drive())
         emptying = asyncio.create_task(actions.empty(alice))
         await is_emptying.wait()
-        await actions.sweep()
+        # Bob's upload may be waiting for this.
+        await actions.sweep(bob.account_id)
+        assert not pauses
+        database.run(changes.drop_entries, bob.account_id, [later_id])
+        await actions.sweep_in_background()
         is_swept.set()
         assert pauses
         assert (await emptying).entries >= MANY - 1
         pauses.clear()
-        await actions.sweep()
+        await actions.sweep_in_background()
         assert not pauses
 
     monkeypatch.setattr(asyncio, "sleep", pause)

@@ -36,7 +36,7 @@ DELETE_BATCH_SIZE = 100
 # Emptying needs no event for each entry, and `large_deletions.limit_batch` shortens a batch of large folders.
 EMPTY_BATCH_SIZE = 1000
 
-# While a trash is being emptied, the sweep pauses after each batch. Someone is waiting for the one, but not the other.
+# How long the background sweep pauses after each batch while a trash is being emptied.
 SWEEP_PAUSE_S = 1.0
 
 # Entries restored per transaction. Kept small because the transaction blocks other writers.
@@ -179,11 +179,14 @@ class Trash:
                 pass
 
     async def sweep(self, owner_id: str = "") -> None:
-        """Remove the rows of permanently deleted entries, in one drive or all drives.
-
-        Called on every maintenance run.
-        """
+        """Remove the rows of permanently deleted entries, in one drive or all drives. An upload may be waiting."""
         await finish_deletions(self._db, owner_id)
         while await self._db.run(purging.sweep, SWEEP_BATCH_SIZE, owner_id):
+            pass
+
+    async def sweep_in_background(self) -> None:
+        """Like `sweep`, but give way to anyone who is emptying their trash. Called on every maintenance run."""
+        await finish_deletions(self._db, "")
+        while await self._db.run(purging.sweep, SWEEP_BATCH_SIZE):
             if self._emptying_count:
                 await asyncio.sleep(SWEEP_PAUSE_S)

@@ -31,7 +31,7 @@ from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.names import name_columns
 from cloudgrpc.meta.files.new_versions import EntryClone, add_copies, add_transferred
 from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.models import DATABASE, new_id, new_id_prefix
+from cloudgrpc.meta.models import DATABASE, new_id, new_id_prefix, new_nearby_ids
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -298,14 +298,14 @@ def _choose_twins(draft: Draft, originals: Sequence[Original]) -> tuple[list[Ent
     prefix = new_id_prefix()
     clones = []
     size_bytes = 0
-    for original in originals:
+    for original, entry_id in zip(originals, new_nearby_ids(prefix, len(originals)), strict=True):
         if original.entry_id not in kept:
             continue
         key = keys.get((original.entry_id, original.version_id)) if original.version_id else ""
         if key is None or original.parent_id not in folder_ids:
             raise CopyInterrupted(name=source.name)
         clone = EntryClone(
-            entry_id=new_id(prefix),
+            entry_id=entry_id,
             like_version_id=original.version_id,
             version_id=new_id(prefix) if original.version_id else None,
             wrapped_key=rewrapper.rewrap(key),

@@ -39,7 +39,7 @@ class FileComponents:
         registry.add(
             {
                 "old trash": MaintenanceTask(self.trash.delete_expired),
-                "purged trash": MaintenanceTask(self.trash.sweep, jobs=(jobs.DELETION,)),
+                "purged trash": MaintenanceTask(self.trash.sweep_in_background, jobs=(jobs.DELETION,)),
             }
         )
         self.rewinds = Rewinds(database, config.drive, shared.jobs)
