@@ -28,7 +28,7 @@ from cloudgrpc.meta.lanes import Call, Lane
 from cloudgrpc.meta.models import DATABASE
 from cloudgrpc.meta.postgres_pool import PostgresPool
 from cloudgrpc.meta.postgres_session import UNLIMITED, PostgresTransaction
-from cloudgrpc.meta.postgres_slots import MAX_CONNECTIONS, compute_read_limit
+from cloudgrpc.meta.postgres_slots import MAX_CONNECTIONS, MIN_CONNECTIONS, compute_read_limit
 from cloudgrpc.meta.postgres_statements import SqlStatement
 from cloudgrpc.meta.postgres_transactions import TransactionPostponed, TransactionRunner
 from cloudgrpc.meta.read_groups import ReadGroups
@@ -102,8 +102,12 @@ class Database:
         self._writers = writers
         self._readers = readers
         self.reads = FairSemaphore(MAX_SQLITE_READS, MAX_READS_PER_ACCOUNT)
+        # On PostgreSQL, a read then needs one of these, as does a group of quick reads.
+        self._snapshots = FairSemaphore(MAX_CONNECTIONS, MAX_READS_PER_ACCOUNT)
         self._read_groups = (
-            ReadGroups(engine, self._take_read_turn, self._run_snapshot) if isinstance(engine, PostgresPool) else None
+            ReadGroups(engine, self._take_snapshot_turn, self._run_snapshot)
+            if isinstance(engine, PostgresPool)
+            else None
         )
 
     @property
@@ -120,7 +124,8 @@ class Database:
     @property
     def queued(self) -> int:
         """Return the number of waiting calls. An account's reads count as one, as they only delay that account."""
-        return sum(lane.waiting for lane in self.lanes.values()) + self.reads.waiting_parties
+        waiting_reads = self.reads.waiting_parties + self._snapshots.waiting_parties
+        return sum(lane.waiting for lane in self.lanes.values()) + waiting_reads
 
     async def run(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
         """Run `function` as a single transaction and return its result.
@@ -148,8 +153,14 @@ class Database:
 
         Accounts take turns using the reader threads.
         """
-        with await self._take_read_turn():
-            return await self._run_snapshot(functools.partial(function, *args, **kwargs))
+        work = functools.partial(function, *args, **kwargs)
+        if not isinstance(self.engine, PostgresPool):
+            with await self.reads.take():
+                return await self._run_snapshot(work)
+        # Leave a snapshot for quick reads, because a request that writes has its key or session checked first.
+        self.reads.resize(max(MIN_CONNECTIONS, compute_read_limit(self.engine.size) - 1))
+        with await self.reads.take(), await self._take_snapshot_turn():
+            return await self._run_snapshot(work)
 
     async def quick_read(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
         """Like `read`, but `function` must fetch only a few rows by index, or call `rerun_in_thread_if`.
@@ -173,6 +184,9 @@ class Database:
                 self._record_damage(error)
                 raise
         engine = self.engine
+        if isinstance(engine, PostgresPool):
+            with await self._take_snapshot_turn():
+                return await self._run_snapshot(work)
         if isinstance(engine, peewee.SqliteDatabase) and not self._readers.is_closed:
             # Run it in the event loop, because switching threads costs more than reading a few rows.
             token = _IS_IN_LOOP.set(True)
@@ -187,10 +201,10 @@ class Database:
                 _IS_IN_LOOP.reset(token)
         return await self.read(work)
 
-    async def _take_read_turn(self) -> Share:
+    async def _take_snapshot_turn(self) -> Share:
         if isinstance(self.engine, PostgresPool):
-            self.reads.resize(compute_read_limit(self.engine.size))
-        return await self.reads.take()
+            self._snapshots.resize(compute_read_limit(self.engine.size))
+        return await self._snapshots.take()
 
     async def _run_snapshot(self, work: Callable[[], T]) -> T:
         return await self._await_result(self._readers.submit(work, is_read=True))
