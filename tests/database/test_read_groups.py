@@ -183,6 +183,8 @@ def test_slow_reads_leave_connections_for_writes_in_a_small_pool(db, monkeypatch
         reads = [asyncio.create_task(db.read(release.wait, PATIENCE_S)) for _ in range(8)]
         try:
             await async_wait_until(lambda: pool._slots.taken + db.reads.waiting == 8)
+            # Two connections are kept for writes, and one for quick reads.
+            assert db.reads.waiting == 3
             await asyncio.wait_for(db.quick_read_credential(str, "digest"), PATIENCE_S / 2)
             await asyncio.wait_for(db.quick_read(str), PATIENCE_S / 2)
             await db.run(read_clock)
