@@ -122,7 +122,12 @@ export function renameUser(user: UserInfo): Promise<unknown> {
       return () =>
         confirmAction({
           title: t("Is {email} the correct email address?", { email }),
-          warning: <ListWarning title={t("This account will receive the following items, which are pending for that email address:")} lines={waiting} />,
+          warning: (
+            <ListWarning
+              title={t("This account will receive the following items, which are pending for that email address:")}
+              lines={waiting}
+            />
+          ),
           lines: [userSummary(user)],
           button: t("Change email address"),
           submit: rename,

@@ -69,7 +69,10 @@ function describeLink(): string {
 }
 
 function describeExistingAccount(name = "", email = ""): string {
-  return t("This link gives access to the existing account for {name} ({email}), including all its files.", { name, email });
+  return t("This link gives access to the existing account for {name} ({email}), including all its files.", {
+    name,
+    email,
+  });
 }
 
 function SignInLinkDetails(

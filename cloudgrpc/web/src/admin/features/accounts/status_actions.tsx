@@ -69,7 +69,10 @@ export async function enableUser(userId?: string): Promise<unknown> {
 function RevokeCredentialsField({ credentials }: { credentials: string[] }): JSX.Element {
   return (
     <>
-      <ListWarning title={t("The following will work again, including any that an intruder may have added:")} lines={credentials} />
+      <ListWarning
+        title={t("The following will work again, including any that an intruder may have added:")}
+        lines={credentials}
+      />
       <Check name="revoke" label={t("Revoke all (recommended if the account was compromised)")} />
     </>
   );
@@ -96,9 +99,12 @@ export function reopenUser(user: UserInfo): Promise<unknown> {
     title: t("Reopen this account?"),
     lines: [
       userSummary(user),
-      t("Its files are scheduled for deletion on {date}. Reopening the account will cancel the deletion and notify the owner, who closed it.", {
-        date: day(user.closesAt!),
-      }),
+      t(
+        "Its files are scheduled for deletion on {date}. Reopening the account will cancel the deletion and notify the owner, who closed it.",
+        {
+          date: day(user.closesAt!),
+        },
+      ),
       t(user.disabledAt ? "The account will stay disabled." : "Its shares, links and access keys will work again."),
     ],
     button: t("Reopen account"),
