@@ -40,7 +40,7 @@ class Phone:
     def count_responses(self):
         return sum(map(len, self.ranges.values()))
 
-    def count_most_downloads_of_one_byte(self):
+    def count_max_downloads_of_one_byte(self):
         return max(sum(one.start in other for other in sent) for sent in self.ranges.values() for one in sent)
 
     def open(self, path):
@@ -77,7 +77,7 @@ def test_offline_class_folder_is_current_or_dated_all_month(visit, user):
         add_large_file_and_small_changes(phone, teacher, folder)
         fill_phone(phone)
         add_video_and_cut_its_download(phone, teacher, folder)
-        assert phone.count_most_downloads_of_one_byte() <= 2
+        assert phone.count_max_downloads_of_one_byte() <= 2
         replace_exam_with_large_version(phone, teacher, folder)
         follow_link_to_folder_that_is_not_kept(phone, teacher, user)
 
