@@ -172,7 +172,11 @@ def test_slow_checks_for_file_requests_delay_no_other_key_or_urgent_request(db, 
     asyncio.run(scenario())
 
 
-def test_slow_reads_leave_connections_for_writes_in_a_small_pool(db, monkeypatch):
+def test_slow_reads_leave_connections_for_writes_in_a_small_pool(new_database, monkeypatch):
+    # In the shared pool, an earlier test's thread may still have a connection.
+    db = new_database.database
+    if not new_database.is_postgres:
+        pytest.skip("SQLite has no pool")
     pool = db.engine
     db.call(read_clock)
     monkeypatch.setattr(pool, "_resize", lambda _: None)
