@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from msgspec import Struct, structs
 
 import cloudgrpc
+from cloudgrpc.about.crates import choose_licences, describe_crate, find_crates
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -56,8 +57,14 @@ SCRIPTS = {
     "mammoth": "BSD-2-Clause AND MIT AND Zlib",
     "saxen": "MIT",
 }
-# Licences whose full text is needed, because other licence texts refer to them.
-REFERENCED_LICENCES = ("Apache-2.0", "GPL-2", "GPL-3", "LGPL-2.1", "LGPL-3", "MPL-2.0")
+# The licences that we use Rust crates under, and their files in texts/. Wheels don't include the crates' own texts.
+CRATE_LICENCES = {
+    **{name: name for name in ("Apache-2.0", "BSD-2-Clause", "BSD-3-Clause", "CC0-1.0", "ISC", "MIT")},
+    "Unicode-3.0": "unicode-cldr",
+    "Zlib": "Zlib-licence",  # zlib.txt is the C library's, and some disks ignore case
+}
+# Licences whose full text is needed, because crates or other licence texts refer to them.
+REFERENCED_LICENCES = CRATE_LICENCES | {name: name for name in ("GPL-2", "GPL-3", "LGPL-2.1", "LGPL-3", "MPL-2.0")}
 
 
 class Licence(Struct, frozen=True):
@@ -74,17 +81,16 @@ class Licence(Struct, frozen=True):
 
 
 def gather() -> list[Licence]:
-    """Return the licences for CloudGrpc, Python, required packages, their C libraries and web app libraries."""
+    """Return the licences for CloudGrpc, Python, required packages, the libraries in them and the web app's."""
     licences = [_read_own_licence(), _read_python_licence()]
-    licences += sorted(
-        (_read_package_licence(package) for package in find_runtime_packages()),
-        key=lambda licence: licence.name.lower(),
-    )
+    for package in sorted(find_runtime_packages(), key=lambda package: package.name.lower()):
+        licences += [_read_package_licence(package), *_read_crate_licences(package)]
     licences += [Licence(name, "", licence, _read_text(TEXTS / f"{name}.txt")) for name, licence in LIBRARIES.items()]
     licences += [Licence(name, "", licence, _read_text(TEXTS / f"{name}.txt")) for name, licence in DATA.items()]
     licences += [Licence(name, "", licence, _read_text(TEXTS / f"{name}.txt")) for name, licence in SCRIPTS.items()]
     licences += [
-        Licence(f"{name} (full text)", "", name, _read_text(TEXTS / f"{name}.txt")) for name in REFERENCED_LICENCES
+        Licence(f"{name} (full text)", "", name, _read_text(TEXTS / f"{file}.txt"))
+        for name, file in sorted(REFERENCED_LICENCES.items())
     ]
     return licences
 
@@ -152,6 +158,20 @@ def _read_package_licence(package: metadata.Distribution) -> Licence:
     paths = [Path(str(package.locate_file(file))) for file in texts] or TEXTS.glob(f"{package.name}.txt")
     short_name = STRICTER_LICENCES.get(package.name) or _get_short_name(package.metadata)
     return Licence(package.name, package.version, short_name, "\n\n".join(map(_read_text, paths)))
+
+
+def _read_crate_licences(package: metadata.Distribution) -> list[Licence]:
+    """Return one entry that covers all the Rust crates in a package, or none if it has no crates."""
+    crates = find_crates(package)
+    if not crates:
+        return []
+    chosen = {name for crate in crates for name in choose_licences(crate.licence, CRATE_LICENCES)}
+    introduction = (
+        f"{package.name} contains these Rust crates. Each is the copyright of its authors,\n"
+        "and its source has its own notices. The licences' full texts are at the end."
+    )
+    text = "\n".join([introduction, "", *map(describe_crate, crates)])
+    return [Licence(f"{package.name} (Rust crates)", "", " AND ".join(sorted(chosen)), text)]
 
 
 def _get_short_name(fields: metadata.PackageMetadata) -> str:

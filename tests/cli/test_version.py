@@ -11,16 +11,15 @@ from importlib import metadata
 from typing import TYPE_CHECKING
 
 import msgspec
+import pytest
 from packaging.requirements import Requirement
 
 from cloudgrpc import __version__, cli
-from cloudgrpc.about import bundle, licences
+from cloudgrpc.about import bundle, crates, licences
 from support.processes.program import HOST, ROOT, free_port
 
 if TYPE_CHECKING:
     from pathlib import Path
-
-    import pytest
 
     from support.servers.postgres import Database
 
@@ -90,6 +89,37 @@ def test_every_bundled_shared_library_has_licence() -> None:
     unknown = {name for name in bundled if LIBRARIES.get(re.split(r"[-.]", name)[0]) not in report}
     assert unknown == set()
     assert bundled
+
+
+def test_every_package_built_with_rust_lists_its_crates_and_their_licence_texts() -> None:
+    report = {entry.name: entry for entry in licences.gather()}
+    built_with_rust = {
+        package.name
+        for package in licences.find_runtime_packages()
+        for file in package.files or []
+        # The compiler leaves the path of its standard library in every binary.
+        if file.suffix == ".so" and b"/rustc/" in file.read_binary()
+    }
+    assert built_with_rust >= {"blake3", "cryptography", "obstore", "python-calamine"}
+    for name in built_with_rust:
+        entry = report[f"{name} (Rust crates)"]
+        assert re.search(r"(?m)^pyo3 [\d.]+ \(MIT OR Apache-2.0\), by \w", entry.text), name
+        assert [licence for licence in entry.licence.split(" AND ") if f"{licence} (full text)" not in report] == []
+    assert "BSD-3-Clause" in report["cryptography (Rust crates)"].licence  # its ASN.1 parser has no other licence
+    assert "\npyo3-build-config " not in report["blake3 (Rust crates)"].text
+
+
+@pytest.mark.parametrize(
+    ("expression", "chosen"),
+    [
+        ("GPL-2.0-only OR Apache-2.0", {"Apache-2.0"}),
+        ("(Unlicense OR MIT) AND Unicode-3.0", {"MIT", "Unicode-3.0"}),
+        ("ISC AND (BSL-1.0 OR (Zlib AND MIT))", {"ISC", "Zlib", "MIT"}),
+        ("MIT AND GPL-3.0-only", {"MIT", "GPL-3.0-only"}),
+    ],
+)
+def test_crate_is_used_under_a_permissive_licence_only_if_it_offers_one(expression: str, chosen: set[str]) -> None:
+    assert crates.choose_licences(expression, licences.CRATE_LICENCES) == chosen
 
 
 def test_licences_flag_shows_list_and_full_texts(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
