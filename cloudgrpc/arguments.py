@@ -221,7 +221,7 @@ def _format_overview(
 {DESCRIPTION}
 {format_groups(groups)}
 
-Add --help to any command for details.
+Add --help to any command for details. Manual: docs/ in the source code.
 
 {EXIT_CODES}"""
 

@@ -133,7 +133,8 @@ jobs:
           mv release-*/*.tar.gz release-x86_64/*.whl .
           sha256sum cloudgrpc-* > SHA256SUMS
           cat > notes.md << END
-          [What's new, and how to upgrade]($GITHUB_SERVER_URL/$GH_REPO/blob/$GITHUB_REF_NAME/CHANGELOG.md)
+          [What's new, and how to upgrade]($GITHUB_SERVER_URL/$GH_REPO/blob/$GITHUB_REF_NAME/CHANGELOG.md) ·
+          [Manual]($GITHUB_SERVER_URL/$GH_REPO/blob/$GITHUB_REF_NAME/docs/README.md)
 
           The image is \`ghcr.io/${GH_REPO,,}:${GITHUB_REF_NAME#v}\`. It contains ffmpeg and x265, which are under the
           GPL, version 2 or later. See \`/opt/LICENCE.txt\` in the image, and \`LICENCES.txt\` in each archive.

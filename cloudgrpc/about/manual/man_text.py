@@ -66,6 +66,7 @@ cloudgrpc shell upload -r holidays
 cloudgrpc admin --status
 cloudgrpc doctor
 """
+SEE_ALSO = "The full manual is in the docs folder of CloudGrpc's source code. Start with docs/README.md."
 
 
 def render_page(root: CommandNode, build_date: date) -> str:
@@ -84,6 +85,7 @@ def render_page(root: CommandNode, build_date: date) -> str:
             "FILES", (line for name, description in FILES.items() for line in entry(italic(name), description))
         ),
         _format_section("EXAMPLES", format_example(EXAMPLES)),
+        _format_section("SEE ALSO", format_paragraphs(SEE_ALSO)),
     )
     return roff.join_lines(lines)
 
