@@ -82,6 +82,7 @@ def list_checks() -> dict[str, list[str]]:
         "import laws": [str(BIN / "lint-imports"), "--no-logo"],
         "generated code": [str(environment.PYTHON), "scripts/generate.py", "--check"],
         "generated docs": [str(environment.PYTHON), "scripts/docs.py", "--check"],
+        "manual site": [str(environment.PYTHON), "scripts/manual.py", "--check"],
         "translations": [str(environment.PYTHON), "scripts/languages.py", "--check"],
         "page bundle": [str(environment.PYTHON), "scripts/page.py", "--check"],
         "page types": [*deno_task, "check:types"],

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import io
 import os
+import re
 import termios
 import time
 from contextlib import closing
@@ -175,9 +176,14 @@ def _transfer(user: GrpcUser, megabytes: int) -> None:
         user.download(file.file_id)
 
 
+def _remove_web_fonts(svg: str) -> str:
+    """Remove the addresses of rich's fonts, because the manual loads nothing from other hosts."""
+    return re.sub(r',\s*url\("https:[^;]*', "", svg)
+
+
 def take(folder: Path) -> dict[str, bytes]:
     """Return the screenshots, keyed by file name. The temporary clusters store their data in `folder`."""
     return {
-        "shell.svg": draw_shell(folder / "shell").encode(),
-        "dashboard.svg": draw_dashboard(folder / "dashboard").encode(),
+        "shell.svg": _remove_web_fonts(draw_shell(folder / "shell")).encode(),
+        "dashboard.svg": _remove_web_fonts(draw_dashboard(folder / "dashboard")).encode(),
     }

@@ -45,7 +45,11 @@ def test_workflow_is_read_only_by_default(path: Path) -> None:
 def test_only_publishing_jobs_can_write_and_they_have_no_checkout() -> None:
     jobs = {name: job for path in WORKFLOWS for name, job in read_jobs(path.name).items() if "permissions:" in job}
     permissions = {name: re.findall(r"(\S+): (?:write|read)", job) for name, job in jobs.items()}
-    assert permissions == {"publish-image": ["packages"], "publish-release": ["contents"]}
+    assert permissions == {
+        "publish-image": ["packages"],
+        "publish-release": ["contents"],
+        "publish-manual": ["pages", "id-token"],
+    }
     assert not any("checkout" in job for job in jobs.values())
 
 

@@ -1,0 +1,116 @@
+"""Test the builder of the manual's website on small manuals. The "manual site" check builds the real one."""
+
+from __future__ import annotations
+
+import json
+import re
+from typing import TYPE_CHECKING
+
+import pytest
+
+import manual
+import manual_checks
+import manual_pages
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+pytestmark = pytest.mark.quick
+
+INDEX = """# Manual
+
+## About
+
+See the [Overview](../README.md), [Changelog](../CHANGELOG.md) and [Security
+policy](../.github/SECURITY.md), or [the steps](using/guide.md#copy--paste).
+
+## Using it
+
+### Basics
+
+| Page | Topics |
+|---|---|
+| [Guide](using/guide.md) | More than the [Overview](../README.md) |
+"""
+GUIDE = """# Guide
+
+## Copy & paste
+
+1. [Install it](../../README.md#install), and run:
+
+   ```sh
+   cloudgrpc zebra
+   ```
+
+2. Check the result. ![The result](../pictures/result.svg)
+"""
+POLICY = """<meta http-equiv="Content-Security-Policy" content="default-src 'self'">"""
+
+
+def write_files(root: Path, files: dict[str, str]) -> Path:
+    for name, text in files.items():
+        (root / name).parent.mkdir(parents=True, exist_ok=True)
+        (root / name).write_text(text, encoding="utf-8")
+    return root
+
+
+@pytest.fixture
+def checkout(tmp_path: Path) -> Path:
+    files = {
+        "README.md": "# Product\n\n## Install\n",
+        "CHANGELOG.md": "# Changelog\n",
+        ".github/SECURITY.md": "# Security policy\n",
+        "docs/README.md": INDEX,
+        "docs/using/guide.md": GUIDE,
+        "docs/pictures/result.svg": "<svg/>",
+    }
+    return write_files(tmp_path / "checkout", files)
+
+
+def test_sidebar_follows_the_index(checkout: Path, tmp_path: Path) -> None:
+    navigation, problems = manual_pages.write_pages(checkout, tmp_path / "pages")
+    about = [
+        {"Overview": "overview.md"},
+        {"Changelog": "changelog.md"},
+        {"Security policy": "report-a-vulnerability.md"},
+    ]
+    assert navigation == [
+        {"Contents": "index.md"},
+        {"About": about},
+        {"Using it": [{"Basics": [{"Guide": "using/guide.md"}]}]},
+    ]
+    assert problems == []
+
+
+@pytest.mark.lengthy
+def test_site_keeps_numbered_steps_is_searchable_and_reports_only_real_problems(checkout: Path, tmp_path: Path) -> None:
+    new_page = "# New\n\n[a](guide.md#gone) [b](../../LICENSE) ![c](https://example.org/c.png) [d](https://example.org)"
+    write_files(checkout, {"docs/using/new.md": new_page, "LICENSE": "MIT"})
+    assert manual.build(tmp_path, checkout) == [
+        "docs/using/new.md: add a link to this page in docs/README.md",
+        "using/new.html: loads https://example.org/c.png from another host",
+        "using/new.html: guide.html#gone doesn't match a heading",
+        "using/new.html: ../LICENSE isn't part of the manual",
+    ]
+    guide = (tmp_path / "site/using/guide.html").read_text(encoding="utf-8")
+    (steps,) = re.findall(r"(?s)<ol>.*?</ol>", guide)
+    assert re.findall(r"<(li|pre|img)\b", steps) == ["li", "pre", "li", "img"]
+    sections = json.loads((tmp_path / "site/search.json").read_text(encoding="utf-8"))["items"]
+    assert [item["location"] for item in sections if "zebra" in item["text"]] == ["using/guide.html#copy--paste"]
+
+
+@pytest.mark.parametrize(
+    ("name", "text"),
+    [
+        ("page.html", f'{POLICY}<script src="//example.org/a.js"></script>'),
+        ("page.html", f'{POLICY}<link rel="preconnect" href="https://example.org">'),
+        ("page.html", "<p>No policy</p>"),
+        ("page.html", POLICY.replace("'self'", "'self'; font-src https:")),
+        ("page.html", POLICY.replace("default-src", "script-src")),
+        ("style.css", '@import "https://example.org/a.css";'),
+        ("picture.svg", '<style>@font-face { src: url("https://example.org/a.woff") }</style>'),
+    ],
+)
+def test_site_check_rejects_loading_from_other_hosts(name: str, text: str, tmp_path: Path) -> None:
+    (problem,) = manual_checks.find_problems(write_files(tmp_path, {name: text}))
+    assert re.fullmatch(rf"{name}: .*other hosts?", problem)
