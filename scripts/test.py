@@ -280,7 +280,7 @@ def build_parser() -> argparse.ArgumentParser:
     )
     parser.set_defaults(tiers=[])
     changed = "the checks, and all tests for topics with uncommitted changes, or with any changes since BASE"
-    part = "with --release, run only this part; each takes less than an hour"
+    part = "with --release, run only this part; setup takes two hours, and each other part up to one"
     parser.add_argument("--part", choices=topics.RELEASE_PARTS, help=part)
     parser.add_argument("--changed", nargs="?", const="HEAD", metavar="BASE", help=changed)
     minutes = "with --samples, stop after this time and list the files that were left"

@@ -55,8 +55,8 @@ EXTRA_TOPICS = {
     "zip_downloads.py": ["downloads"],
 }
 
-# The release tests run in parts, each of which should take less than an hour. One part has all unlisted topics, so a
-# new topic can't be left out.
+# The release tests run in parts, whose time limits are in docs/developing/testing.md. One part has all unlisted topics,
+# so a new topic can't be left out.
 OTHER_TOPICS_PART = "cluster"
 RELEASE_PARTS = {
     OTHER_TOPICS_PART: [],

@@ -18,7 +18,8 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    # The setup part takes nearly two hours.
+    timeout-minutes: ${{ inputs.part == 'setup' && 180 || 90 }}
     container:
       # .ci/run uses Debian 12 package names. This image includes git, which is needed for a checkout with history.
       image: python:3.11-bookworm
