@@ -10,8 +10,6 @@ import ssl
 from contextlib import suppress
 from pathlib import Path
 
-import certifi
-
 from cloudgrpc.network import rpc
 
 
@@ -22,6 +20,9 @@ def find_ca_file() -> str:
         with suppress(OSError):
             if path and b"CERTIFICATE-----" in Path(path).read_bytes():
                 return str(path)
+    # Imported lazily, because few systems need it and it slows down every start.
+    import certifi
+
     return certifi.where()
 
 
