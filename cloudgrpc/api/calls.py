@@ -16,8 +16,7 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.core.accounts.access_keys import is_access_key
 from cloudgrpc.core.accounts.admin_roles import AdminIdentity, AdminRole
 from cloudgrpc.core.nodes.peers import CURRENT_PEER, PeerInfo
-from cloudgrpc.errors import CloudError, ImportSessionLimited, Internal, NotOffered
-from cloudgrpc.meta.db_errors import hide_connection_details
+from cloudgrpc.errors import CloudError, DatabaseUnavailable, ImportSessionLimited, Internal, NotOffered
 from cloudgrpc.network.rpc_rules import load_rules, method_name, needs_next_role
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.system import clock
@@ -195,6 +194,11 @@ def report_error(method: str, error: Exception, on_error: OnError) -> CloudError
     if isinstance(error, CloudError):
         log.debug("%s: %s: %s", method, error.code, error)
         on_error(method, error)
+        if not isinstance(error, DatabaseUnavailable):
+            return error
+        # Imported lazily, because nodes also use this module and don't need the database drivers.
+        from cloudgrpc.meta.db_errors import hide_connection_details
+
         return hide_connection_details(error)
     reference = secrets.token_hex(4)
     log.error("%s failed, reference %s", method, reference, exc_info=error)

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.single_flight import SingleFlight
 from cloudgrpc.core.monitoring.admin_warnings import WriteQuorumLost
+from cloudgrpc.core.monitoring.readiness import ReadinessResult
 from cloudgrpc.errors import CloudError, MasterKeyMissing
 from cloudgrpc.meta.db_errors import hide_connection_details
 
@@ -17,18 +17,6 @@ if TYPE_CHECKING:
 
 # How long the readiness check waits for the database.
 PATIENCE_S = 3.0
-
-
-@dataclass(frozen=True)
-class ReadinessResult:
-    """The result of a readiness check.
-
-    `troubles` lists the reasons why the gateway can't respond or write. It's empty if the gateway can do both.
-    """
-
-    can_answer: bool
-    can_write: bool
-    troubles: list[str] = field(default_factory=list)
 
 
 class ReadinessCheck:

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
     import grpc
 
-    from cloudgrpc.actions.monitoring.readiness import ReadinessResult
+    from cloudgrpc.core.monitoring.readiness import ReadinessResult
 
 log = logging.getLogger(__name__)
 

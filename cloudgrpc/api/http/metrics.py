@@ -22,8 +22,9 @@ if TYPE_CHECKING:
     from prometheus_client import Metric
 
     from cloudgrpc.actions.monitoring.overview import ClusterStatus, NodeView, StatusCollector
-    from cloudgrpc.actions.monitoring.readiness import ReadinessCheck, ReadinessResult
+    from cloudgrpc.actions.monitoring.readiness import ReadinessCheck
     from cloudgrpc.chunks.base import NodeStore
+    from cloudgrpc.core.monitoring.readiness import ReadinessResult
     from cloudgrpc.meta.db import Database
     from cloudgrpc.system.fair_semaphore import FairSemaphore
     from cloudgrpc.system.meters import ProcessMetrics

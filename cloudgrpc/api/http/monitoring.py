@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from prometheus_client import CollectorRegistry
     from starlette.requests import Request
 
-    from cloudgrpc.actions.monitoring.readiness import ReadinessResult
+    from cloudgrpc.core.monitoring.readiness import ReadinessResult
 
 
 class MonitoredServer(Protocol):

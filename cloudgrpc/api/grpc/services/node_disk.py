@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Any, NoReturn
 
 import grpc
 
-from cloudgrpc.actions.monitoring.readiness import ReadinessResult
 from cloudgrpc.actions.nodes.node_disk import MAX_PUT, MAX_VERIFY
 from cloudgrpc.chunks.base import ChunkData
+from cloudgrpc.core.monitoring.readiness import ReadinessResult
 from cloudgrpc.errors import NodeUnavailable
 from cloudgrpc.network.rpc import NODE_KEY
 from cloudgrpc.network.wire import pack_retrieve_response, split_data
