@@ -20,6 +20,7 @@ from cloudgrpc.errors.nodes import *
 from cloudgrpc.errors.payments import *
 from cloudgrpc.errors.quota import *
 from cloudgrpc.errors.running import *
+from cloudgrpc.errors.s3 import *
 from cloudgrpc.errors.sharing import *
 from cloudgrpc.errors.transfers import *
 from cloudgrpc.errors.trust import *

@@ -8,7 +8,7 @@ from cloudgrpc.meta.models import Cluster, Lease, NamedLock, Table
 
 TOPICS = (
     "clock backups monitoring accounts nodes replication files sharing jobs photos links webdav "
-    "transfers payments events search encryption retention"
+    "transfers s3 payments events search encryption retention"
 )
 
 

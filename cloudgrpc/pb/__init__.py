@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 5ba7d59b96e6bc6614d2968ebfbeab59afec065f356d53391cfa4d512d76a907
+# sha256 of the proto: 760e1556f40e5c02cab759cb9e623fcbc202b5cdd5ca839be0089cd67827bff6

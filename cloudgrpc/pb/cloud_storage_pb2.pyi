@@ -1380,9 +1380,14 @@ class AddAccessKeyResponse(_message.Message):
     SUCCESS_FIELD_NUMBER: _builtins.int
     KEY_FIELD_NUMBER: _builtins.int
     INFO_FIELD_NUMBER: _builtins.int
+    S3_ACCESS_KEY_ID_FIELD_NUMBER: _builtins.int
+    S3_SECRET_ACCESS_KEY_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     key: _builtins.str
     """the secret key; only returned in this response"""
+    s3_access_key_id: _builtins.str
+    """The same key's credentials for S3. Only returned in this response, and empty for a sync app's key."""
+    s3_secret_access_key: _builtins.str
     @_builtins.property
     def info(self) -> Global___AccessKeyInfo: ...
     def __init__(
@@ -1391,10 +1396,12 @@ class AddAccessKeyResponse(_message.Message):
         success: _builtins.bool = ...,
         key: _builtins.str = ...,
         info: Global___AccessKeyInfo | None = ...,
+        s3_access_key_id: _builtins.str = ...,
+        s3_secret_access_key: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["info", b"info"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["info", b"info", "key", b"key", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["info", b"info", "key", b"key", "s3_access_key_id", b"s3_access_key_id", "s3_secret_access_key", b"s3_secret_access_key", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -13827,8 +13834,12 @@ class AddUserKeyResponse(_message.Message):
     SUCCESS_FIELD_NUMBER: _builtins.int
     KEY_FIELD_NUMBER: _builtins.int
     INFO_FIELD_NUMBER: _builtins.int
+    S3_ACCESS_KEY_ID_FIELD_NUMBER: _builtins.int
+    S3_SECRET_ACCESS_KEY_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     key: _builtins.str
+    s3_access_key_id: _builtins.str
+    s3_secret_access_key: _builtins.str
     @_builtins.property
     def info(self) -> Global___AccessKeyInfo: ...
     def __init__(
@@ -13837,10 +13848,12 @@ class AddUserKeyResponse(_message.Message):
         success: _builtins.bool = ...,
         key: _builtins.str = ...,
         info: Global___AccessKeyInfo | None = ...,
+        s3_access_key_id: _builtins.str = ...,
+        s3_secret_access_key: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["info", b"info"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["info", b"info", "key", b"key", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["info", b"info", "key", b"key", "s3_access_key_id", b"s3_access_key_id", "s3_secret_access_key", b"s3_secret_access_key", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -32,7 +32,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--until", metavar="DATE", default="never", help="when the key expires: 2027-12-31, 90d or never (default)"
     )
-    parser.add_argument("--json", action="store_true", help="print as JSON")
+    parser.add_argument("--json", action="store_true", help="print as JSON, including the key's S3 ID and secret")
 
 
 def parse_options(args: argparse.Namespace, now: Callable[[], datetime]) -> pb.AccessKeyOptions:
@@ -49,11 +49,22 @@ def parse_options(args: argparse.Namespace, now: Callable[[], datetime]) -> pb.A
 def print_added(added: pb.AddAccessKeyResponse | pb.AddUserKeyResponse, *, is_json: bool) -> None:
     """Print a new key. Only the key goes to stdout, so that it can be redirected to a file."""
     if is_json:
-        render.print_json({**_key_to_json(added.info), "key": added.key})
+        secrets = {
+            "key": added.key,
+            # An older gateway has no S3.
+            "s3_access_key_id": added.s3_access_key_id or None,
+            "s3_secret_access_key": added.s3_secret_access_key or None,
+        }
+        render.print_json(_key_to_json(added.info) | secrets)
         return
     print(render.printable(added.key))
     print(f"This key won't be shown again. It can {_describe_access(added.info)}.", file=sys.stderr)
     print("To use it in the shell, set CLOUDGRPC_KEY or pass --key-file FILE.", file=sys.stderr)
+    # Scripts capture one output as the key, and write the other to a log.
+    if added.s3_access_key_id and sys.stdout.isatty() and sys.stderr.isatty():
+        print("For S3 apps, use the web app's address as the endpoint, with:", file=sys.stderr)
+        print(f"  Access key ID      {render.printable(added.s3_access_key_id)}", file=sys.stderr)
+        print(f"  Secret access key  {render.printable(added.s3_secret_access_key)}", file=sys.stderr)
 
 
 def print_all(keys: Sequence[pb.AccessKeyInfo], empty_message: str, *, is_json: bool) -> None:

@@ -112,7 +112,7 @@ def pick_random_change(
     entry_id, folder_id, name = get_entry_id(resource), get_entry_id(folder), rng.choice("abcde")
     request, to = (
         DavRequest(person, resource.names),
-        write_operations.DavDestination((*folder.names, name), True, "text/plain"),
+        write_operations.DavDestination((*folder.names, name), True),
     )
     terms = sharing.Terms(rng.choice(["read", "write"]), None)
     sizes = {item: rng.randint(1, 99) for item in rng.sample("abcde", rng.randint(1, 3))}

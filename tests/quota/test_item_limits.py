@@ -55,13 +55,13 @@ def double_folder(database: Meta, person: Caller, times: int) -> None:
     for turn in range(times):
         database.run_copying(
             lambda draft: write_operations.copy(
-                dav(person, "f"), write_operations.DavDestination(("g",), False, MIME, draft=draft), LIMITS
+                dav(person, "f"), write_operations.DavDestination(("g",), False, draft=draft), LIMITS
             )
         )
         database.run(
             write_operations.move,
             dav(person, "g"),
-            write_operations.DavDestination(("f", f"{turn}"), False, MIME),
+            write_operations.DavDestination(("f", f"{turn}"), False),
             LIMITS,
         )
 
@@ -89,7 +89,7 @@ def test_entry_limit_stops_doubling_of_folder_until_quota_grows(database: Meta, 
     with pytest.raises(TooManyEntries, match="10512 files and folders"):
         double_folder(database, alice, 8)
     database.sql(f"UPDATE account SET quota_bytes = {2 * QUOTA}")
-    database.run(write_operations.copy, dav(alice, "f"), write_operations.DavDestination(("g",), False, MIME), LIMITS)
+    database.run(write_operations.copy, dav(alice, "f"), write_operations.DavDestination(("g",), False), LIMITS)
 
 
 @pytest.mark.lengthy

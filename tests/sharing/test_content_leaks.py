@@ -75,7 +75,7 @@ class Drive:
                 put_file(self.alice, names[0], size, parent_id=file.parent_id or "")
             elif verb == "MOVE":
                 write_operations.move(
-                    request, write_operations.DavDestination((*request.names[:-1], names[1]), True, "a/b"), LIMITS
+                    request, write_operations.DavDestination((*request.names[:-1], names[1]), True), LIMITS
                 )
             else:
                 write_operations.delete(request, LIMITS)

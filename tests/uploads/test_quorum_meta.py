@@ -84,10 +84,10 @@ def test_multipart_upload_stores_chunk_again_if_it_fell_below_quorum(database: M
 
         database.run(lambda: Receipt.get().delete_instance())
         with pytest.raises(UploadBusy):
-            await uploads.finish(upload, upload.parts, request, content)
+            await uploads.finish(upload, upload.parts, content, lambda commit: commit(request))
 
         content = await uploads.assemble(upload, upload.parts, request)
-        result = await uploads.finish(upload, upload.parts, request, content)
+        result = await uploads.finish(upload, upload.parts, content, lambda commit: commit(request))
         assert await downloaded(gateway, alice, result.file_id) == data
 
     asyncio.run(work())

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import secrets
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.accounts.access_keys import KEY_BYTES, PREFIX
@@ -24,6 +25,16 @@ if TYPE_CHECKING:
 CHECK_INTERVAL_S = 600
 
 
+@dataclass(frozen=True)
+class NewKey:
+    """A key that has just been created, with its secrets. A sync app's key has no S3 credentials."""
+
+    key: str
+    listed: ListedKey
+    s3_access_key_id: str = ""
+    s3_secret_access_key: str = ""
+
+
 class AccessKeys:
     """Creates, lists and revokes access keys, and monitors device backups.
 
@@ -32,15 +43,22 @@ class AccessKeys:
     """
 
     def __init__(
-        self, database: Database, digest: Callable[[str], str], limits: DriveLimits, *, is_at_home: bool
+        self,
+        database: Database,
+        digest: Callable[[str], str],
+        derive_s3_secret: Callable[[str], str],
+        limits: DriveLimits,
+        *,
+        is_at_home: bool,
     ) -> None:
         self._is_at_home = is_at_home
         self._db = database
         self._digest = digest
+        self._derive_s3_secret = derive_s3_secret
         self._limits = limits
         self._next_check_s = 0.0
 
-    async def add(self, user: str, options: AccessKeyOptions, operator: str) -> tuple[str, ListedKey]:
+    async def add(self, user: str, options: AccessKeyOptions, operator: str) -> NewKey:
         """Create a key as an admin, and return it with its details. Raises: see `access_keys.create`."""
         key = PREFIX + secrets.token_hex(KEY_BYTES)
         listed = await self._db.run(
@@ -52,15 +70,15 @@ class AccessKeys:
             peer=CURRENT_PEER.get(),
             operator=operator,
         )
-        return key, listed
+        return self._add_s3_credentials(key, listed)
 
-    async def add_own(self, caller: Caller, options: AccessKeyOptions) -> tuple[str, ListedKey]:
+    async def add_own(self, caller: Caller, options: AccessKeyOptions) -> NewKey:
         """Create a key for the caller, and return it with its details. Raises: see `access_keys.create_own`."""
         key = PREFIX + secrets.token_hex(KEY_BYTES)
         listed = await self._db.run(
             access_keys.create_own, caller, options, self._digest(key), self._limits, peer=CURRENT_PEER.get()
         )
-        return key, listed
+        return self._add_s3_credentials(key, listed)
 
     async def list(self, user: str) -> list[ListedKey]:
         return await self._db.read(access_keys.list_all, user)
@@ -85,3 +103,8 @@ class AccessKeys:
         await self._db.run(
             access_keys.revoke, user, name, with_links=with_links, peer=CURRENT_PEER.get(), operator=operator
         )
+
+    def _add_s3_credentials(self, key: str, listed: ListedKey) -> NewKey:
+        if listed.is_for_device:
+            return NewKey(key, listed)
+        return NewKey(key, listed, listed.key_id, self._derive_s3_secret(self._digest(key)))

@@ -20,7 +20,7 @@ import pyotp
 from cloudgrpc.actions.accounts.rate_limiter import PeerLimiter, RateLimiter
 from cloudgrpc.core import field_errors
 from cloudgrpc.core.accounts import anonymous_limits
-from cloudgrpc.core.accounts.access_keys import is_access_key
+from cloudgrpc.core.accounts.access_keys import S3_SECRET_LENGTH, is_access_key
 from cloudgrpc.core.accounts.devices import DeviceKey
 from cloudgrpc.core.accounts.otp import CodeVerdict, check_email, sign_in_link
 from cloudgrpc.core.accounts.rate_limit import RateLimit, ceil_seconds
@@ -67,6 +67,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.accounts.site import SiteSettings
     from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
     from cloudgrpc.core.nodes.peers import PeerInfo
+    from cloudgrpc.core.s3.signature import SignatureChain
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
     from cloudgrpc.meta.db import Database
@@ -391,7 +392,21 @@ class Accounts:
 
     async def authenticate_key(self, key: str) -> Caller:
         """Authenticate an access key, and return its holder. Raises: TooManyCalls, and see `access_key_auth.find`."""
-        digest = self.hash_access_key(key)
+        return await self._authenticate_key_digest(self.hash_access_key(key))
+
+    async def authenticate_s3(
+        self, key_id: str, verify: Callable[[str], SignatureChain]
+    ) -> tuple[Caller, SignatureChain]:
+        """Authenticate an S3 request. `verify` checks its signature with the key's secret, and its result is returned.
+
+        A key's ID isn't secret, so nothing is revealed about the key or counted against it until the signature is
+        verified. Raises: the same errors as `authenticate_key` and `verify`.
+        """
+        digest = await self._db.quick_read_credential(access_key_auth.find_s3_digest, key_id)
+        chain = verify(self.derive_s3_secret(digest))
+        return await self._authenticate_key_digest(digest), chain
+
+    async def _authenticate_key_digest(self, digest: str) -> Caller:
         peer = CURRENT_PEER.get()
         caller = await self._admit_caller(access_key_auth.find, digest)
         self._record_use(f"{digest} {peer.host}", access_key_auth.touch, digest, peer)
@@ -474,6 +489,10 @@ class Accounts:
 
     def hash_access_key(self, key: str) -> str:
         return self._hash_secret("access key", key)
+
+    def derive_s3_secret(self, key_digest: str) -> str:
+        """Return an access key's S3 secret. Checking a signature needs the secret itself, so it must be derivable."""
+        return self._hash_secret("s3 secret", key_digest)[:S3_SECRET_LENGTH]
 
     def hash_sign_in_link(self, code: str) -> str:
         return self._hash_secret("operator link", code)

@@ -30,7 +30,7 @@ from cloudgrpc.errors import ChecksumWrong, CloudError, DataLost, UploadEnded, U
 from cloudgrpc.meta.transfers import multipart, uploads
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Iterable, Sequence
+    from collections.abc import AsyncIterator, Callable, Iterable, Sequence
 
     from cloudgrpc.actions.transfers.downloads import Downloads
     from cloudgrpc.actions.transfers.upload_receiver import Read, TransferContext
@@ -42,6 +42,8 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.transfers.multipart import MultipartLayout, MultipartUpload
     from cloudgrpc.meta.transfers.uploads import UploadRequest, UploadResult
 
+    RunCommit = Callable[[Callable[[UploadRequest], UploadResult]], UploadResult]
+
 
 class MultipartUploads:
     def __init__(
@@ -50,6 +52,7 @@ class MultipartUploads:
         self._context = context
         self._db = context.db
         self._sessions = sessions
+        self.lease_us = sessions.lease_us
         self._downloads = downloads
         self._limits = limits_from_settings(settings)
         # The running digests of uploads, kept in memory so that finishing doesn't have to read all the chunks back.
@@ -62,7 +65,7 @@ class MultipartUploads:
 
         Raises: the same errors as `multipart.begin`.
         """
-        await self._db.run(multipart.begin, name, request, self._sessions.lease_us, self._limits)
+        await self._db.run(multipart.begin, name, request, self.lease_us, self._limits)
 
     async def find(self, principal: Principal, name: str) -> MultipartUpload:
         """Return an upload, even if it has finished. Raises: UploadUnknown."""
@@ -85,6 +88,7 @@ class MultipartUploads:
         *,
         read: Read,
         defer_md5: bool = False,
+        get_s3_metadata: Callable[[], str] = str,
     ) -> None:
         """Store a part. On error, none of it is kept, and any earlier part with the same number remains.
 
@@ -107,7 +111,15 @@ class MultipartUploads:
             with contextlib.suppress(CloudError):
                 await run(multipart.finish_part, principal, upload.upload_id, part, is_whole=False, keep=keep)
             raise
-        await run(multipart.finish_part, principal, upload.upload_id, part, is_whole=True, keep=keep)
+        await run(
+            multipart.finish_part,
+            principal,
+            upload.upload_id,
+            part,
+            is_whole=True,
+            keep=keep,
+            s3_metadata=get_s3_metadata(),
+        )
 
     async def assemble(
         self, upload: MultipartUpload, parts: Sequence[PartAttempt], request: UploadRequest
@@ -144,29 +156,29 @@ class MultipartUploads:
         return content
 
     async def finish(
-        self, upload: MultipartUpload, parts: Sequence[PartAttempt], request: UploadRequest, content: ContentDigest
+        self, upload: MultipartUpload, parts: Sequence[PartAttempt], content: ContentDigest, run_commit: RunCommit
     ) -> UploadResult:
         """Commit the file that `assemble` prepared. The parts are kept if this fails.
 
+        `run_commit` is the transaction. It's given a function that commits the file to a destination of its choice.
+
         Raises: the same errors as `multipart.finish`.
         """
-        result = await self._db.run(
-            multipart.finish,
-            upload,
-            parts,
-            request,
-            content,
-            quorum=await self._sessions.get_quorum(),
-            lease_us=self._sessions.lease_us,
-            limits=self._limits,
-        )
+        quorum = await self._sessions.get_quorum()
+
+        def commit(request: UploadRequest) -> UploadResult:
+            return multipart.finish(
+                upload, parts, request, content, quorum=quorum, lease_us=self.lease_us, limits=self._limits
+            )
+
+        result = await self._db.run(run_commit, commit)
         # Only drop the running digests on success, because a retry needs them.
         self._digests.discard(upload.upload_id)
         return result
 
     async def reset_over_quota(self, upload: MultipartUpload, refused_part_bytes: int) -> None:
         """Drop the parts of an upload that exceeds the quota, and block a restart until there's enough space."""
-        await self._db.run(multipart.reset_over_quota, upload.upload_id, refused_part_bytes, self._sessions.lease_us)
+        await self._db.run(multipart.reset_over_quota, upload.upload_id, refused_part_bytes, self.lease_us)
         self._digests.discard(upload.upload_id)
 
     async def cancel(self, upload: MultipartUpload) -> None:
@@ -205,7 +217,7 @@ class MultipartUploads:
             principal.account_id,
             part.end_bytes,
             positions,
-            self._sessions.lease_us,
+            self.lease_us,
             is_kept=False,
             wrong_size=UploadSizeWrong,
             start_bytes=part.start_bytes - part.lead_bytes,

@@ -238,7 +238,14 @@ class SmallUploads:
 
     async def _commit(self, uploads: Sequence[_Upload]) -> None:
         stored_uploads = [
-            StoredUpload(upload.plan.upload_id, upload.stored, upload.digest, upload.quorum, checksums=upload.checksums)
+            StoredUpload(
+                upload.plan.upload_id,
+                upload.stored,
+                upload.digest,
+                upload.quorum,
+                checksums=upload.checksums,
+                s3_metadata=upload.file.request.get_s3_metadata(),
+            )
             for upload in uploads
         ]
         for upload, outcome in zip(

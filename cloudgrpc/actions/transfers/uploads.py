@@ -88,7 +88,12 @@ class Uploads:
             await receiver.run()
             content.verify_checksums(request.name)
             stored_upload = upload_commit.StoredUpload(
-                upload_id, receiver.pending_acks, content.digest, receiver.quorum, checksums=content.checksums
+                upload_id,
+                receiver.pending_acks,
+                content.digest,
+                receiver.quorum,
+                checksums=content.checksums,
+                s3_metadata=request.get_s3_metadata(),
             )
             return await run(commit, stored_upload, self.limits.keep_versions)
         except BaseException as error:

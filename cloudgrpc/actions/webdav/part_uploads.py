@@ -63,7 +63,8 @@ class PartUploads:
         content = await self.multipart_uploads.assemble(upload, upload.parts, final_request)
         # Look up the target again, because assembly can take a long time.
         target = await self._paths.resolve_target(request)
+        final_request = make_upload_request(request, target, file)
         result = await self.multipart_uploads.finish(
-            upload, upload.parts, make_upload_request(request, target, file), content
+            upload, upload.parts, content, lambda commit: commit(final_request)
         )
         return result, target.is_new

@@ -23,6 +23,7 @@ from cloudgrpc.system import clock
 from cloudgrpc.system.fair_semaphore import ACCOUNT, Share
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
     from pathlib import Path
 
     from cloudgrpc.actions.transfers.budget import MemoryBudget
@@ -53,6 +54,8 @@ class IncomingFile:
     attributes: FileAttributes
     read: Read
     stated_checksums: DeclaredChecksums | None = None
+    # Only set for an S3 object. See `UploadRequest`.
+    get_s3_metadata: Callable[[], str] | None = None
 
 
 def make_upload_request(request: DavRequest, target: DavUploadTarget, file: IncomingFile) -> UploadRequest:
@@ -65,9 +68,11 @@ def make_upload_request(request: DavRequest, target: DavUploadTarget, file: Inco
         request_id="",
         expected_version=target.expected_version,
         attributes=file.attributes,
-        only_if_changed=True,
+        # An object gets a new date and new metadata even if its content is the same.
+        only_if_changed=file.get_s3_metadata is None,
         stated_checksums=file.stated_checksums,
         defer_md5=request.is_by_app,
+        get_s3_metadata=file.get_s3_metadata or str,
     )
 
 
@@ -102,6 +107,10 @@ class PathUploads:
         target = await self.resolve_target(request)
         store = self._spool if file.size_bytes is None else self._store
         return await store(request, target, file, started), target.is_new
+
+    async def store(self, request: DavRequest, target: DavUploadTarget, file: IncomingFile) -> UploadResult:
+        """Store a file of known size at a target that the caller has resolved. Raises: see `Uploads.upload`."""
+        return await self._store(request, target, file, clock.monotonic())
 
     async def resolve_target(self, request: DavRequest) -> DavUploadTarget:
         """Return the upload target. Raises: see `read_operations.find_upload_target`."""

@@ -19,6 +19,11 @@ POLICY = f"sandbox; {_NO_SCRIPT}; img-src 'self' data:; media-src 'self'"
 # Safari's PDF viewer is a plug-in, which a sandbox would disable. The content type and `nosniff` ensure that a PDF is
 # never treated as HTML.
 PDF_POLICY = f"{_NO_SCRIPT}; object-src 'self'; form-action 'none'; base-uri 'none'"
+SANDBOX_HEADERS = {
+    "Content-Security-Policy": POLICY,
+    "X-Content-Type-Options": "nosniff",
+    "Cross-Origin-Resource-Policy": "same-origin",
+}
 PDF = "application/pdf"
 TEXT = "text/plain; charset=utf-8"
 
@@ -52,9 +57,8 @@ def build_content_headers(name: str, kind: str, *, download: bool = False) -> Ma
     return {
         "Content-Type": kind,
         "Content-Disposition": f"{disposition}; {_format_filename_params(name)}",
+        **SANDBOX_HEADERS,
         "Content-Security-Policy": PDF_POLICY if (kind, disposition) == (PDF, "inline") else POLICY,
-        "X-Content-Type-Options": "nosniff",
-        "Cross-Origin-Resource-Policy": "same-origin",
     }
 
 

@@ -87,9 +87,9 @@ class FileDownloadRoute:
         if isinstance(selection, Response):
             return selection
         part = replace(opened, offset=selection.part.start, length=len(selection.part))
-        return await self._send(request, part, selection.headers, selection.status)
+        return await self.send(request, part, selection.headers, selection.status)
 
-    async def _send(self, request: Request, opened: OpenDownload, headers: dict[str, str], status: int) -> Response:
+    async def send(self, request: Request, opened: OpenDownload, headers: dict[str, str], status: int) -> Response:
         """Return a response for the opened range: from memory for a small file, otherwise streamed."""
         content = await self._downloads.read_small(opened) if request.method != "HEAD" else None
         if content is not None:

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import asyncio
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
 
 from starlette.responses import Response
 
@@ -13,6 +14,11 @@ if TYPE_CHECKING:
     from starlette.types import Receive, Scope, Send
 
     Buffer = bytes | memoryview
+
+T = TypeVar("T")
+
+# The interval between the newlines that stop a client from timing out during slow work.
+KEEP_ALIVE_S = 2.0
 
 
 @dataclass(frozen=True)
@@ -56,3 +62,14 @@ class StreamedResponse(Response):
         if scope["method"] != "HEAD":
             await self._write_body(BodyWriter(write, scope["cloudgrpc.delivered_bytes"]))
         await send({"type": "http.response.body", "body": b"", "more_body": False})
+
+
+async def await_with_keep_alive(work: Awaitable[T], write: BodyWriter) -> T:
+    """Await `work` and return its result, sending newlines in the meantime to keep the connection alive."""
+    task = asyncio.ensure_future(work)
+    try:
+        while not (await asyncio.wait({task}, timeout=KEEP_ALIVE_S))[0]:
+            await write(b"\n")
+        return task.result()
+    finally:
+        task.cancel()

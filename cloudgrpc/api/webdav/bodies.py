@@ -103,7 +103,15 @@ def serialize(element: Element) -> str:
 
 
 def parse(body: bytes, root_name: str) -> Element:
-    """Parse an XML body and check the name of its root element.
+    """Parse an XML body and check the name of its root element."""
+    root = parse_xml(body, MAX_ELEMENTS)
+    if root.tag != root_name:
+        _reject(f"must be a {root_name.rpartition('}')[2]} element")
+    return root
+
+
+def parse_xml(body: bytes, max_elements: int) -> Element:
+    """Parse an XML body that has no entities.
 
     This uses expat directly, because ElementTree's parser can't be stopped before it expands entities.
     """
@@ -114,8 +122,8 @@ def parse(body: bytes, root_name: str) -> Element:
     def start(name: str, attributes: dict[str, str]) -> None:
         nonlocal elements
         elements += 1 + len(attributes)
-        if elements > MAX_ELEMENTS:
-            _reject(f"must not have more than {MAX_ELEMENTS} elements")
+        if elements > max_elements:
+            _reject(f"must not have more than {max_elements} elements")
         open_names.append(_qualify_name(name))
         if len(open_names) > MAX_LEVELS:
             _reject(f"must not be nested more than {MAX_LEVELS} levels deep")
@@ -131,10 +139,7 @@ def parse(body: bytes, root_name: str) -> Element:
     except (expat.ExpatError, LookupError, ValueError) as error:
         # An unknown encoding raises LookupError or ValueError.
         raise InvalidField(field="body", reason=f"isn't valid XML ({error})") from error
-    root = builder.close()
-    if root.tag != root_name:
-        _reject(f"must be a {root_name.rpartition('}')[2]} element")
-    return root
+    return builder.close()
 
 
 def _qualify_name(name: str) -> str:

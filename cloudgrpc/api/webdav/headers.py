@@ -14,7 +14,6 @@ from cloudgrpc.api.http.request_body import get_content_length
 from cloudgrpc.api.webdav import mounts
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, TIME_RANGE_NS, FileAttributes
-from cloudgrpc.core.files.mime_types import guess_type
 from cloudgrpc.core.webdav import phones
 from cloudgrpc.core.webdav.conditions import NO_CONDITIONS, DavRequestConditions, parse_if_header
 from cloudgrpc.core.webdav.locks import MAX_TIMEOUT_S
@@ -131,7 +130,7 @@ def parse_destination(request: Request, public_url: str, *, is_deep: bool = True
     own_hosts = {"", _get_host(f"http://{request.headers.get('host', '')}/"), _get_host(f"{public_url}/")}
     if names is None or _get_host(url) not in own_hosts:
         raise DavRefused(path=url, reason="it's outside your drive")
-    return DavDestination(names, overwrite == "T", guess_type(names[-1] if names else ""), is_deep)
+    return DavDestination(names, overwrite == "T", is_deep)
 
 
 def parse_lock_timeout(request: Request) -> int:

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import asyncio
 import re
 from contextlib import suppress
 from dataclasses import replace
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from starlette.responses import Response
 
@@ -18,7 +17,7 @@ from cloudgrpc.api.http.compression import CompressedResponse
 from cloudgrpc.api.http.content_headers import TEXT
 from cloudgrpc.api.http.http_calls import read_body
 from cloudgrpc.api.http.request_body import RequestBody
-from cloudgrpc.api.http.streamed_response import StreamedResponse
+from cloudgrpc.api.http.streamed_response import StreamedResponse, await_with_keep_alive
 from cloudgrpc.api.webdav import app_properties, bodies, headers, properties, replies
 from cloudgrpc.api.webdav.headers import INFINITY
 from cloudgrpc.core.files.mime_types import guess_type
@@ -32,7 +31,7 @@ from cloudgrpc.meta.webdav.app_queries import WrittenEntry, get_entry_id
 from cloudgrpc.meta.webdav.checks import get_etags, get_modified_s
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Sequence
+    from collections.abc import Sequence
 
     from starlette.requests import Request
 
@@ -50,15 +49,10 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.webdav.path_lookup import DavRequest
     from cloudgrpc.meta.webdav.read_operations import DavResource
 
-T = TypeVar("T")
-
 # The timeout for receiving a request's XML body.
 BODY_TIMEOUT_S = 30.0
 
 ENTRIES_PER_WRITE = 100
-
-# The interval between the newlines that stop the client from timing out while checksums are computed.
-KEEP_ALIVE_S = 2.0
 
 FOLDER_TEXT = "This is a WebDAV folder. Open this URL in a file manager or another WebDAV client.\n"
 _ARCHIVE = re.compile(r"(?:application/)?(?:x-)?(zip|tar)")
@@ -290,7 +284,7 @@ class DavMethods:
         files = [(resource.entry, resource) for resource in resources if isinstance(resource.entry, File)]
         if not files:
             return
-        checksums = await _await_with_keep_alive(
+        checksums = await await_with_keep_alive(
             self._checksums.get_or_compute(dav.caller.account_id, [file.version_id for file, _ in files]), write
         )
         for file, resource in files:
@@ -350,17 +344,6 @@ def build_incoming_file(request: Request, dav: DavRequest, size_bytes: int | Non
 
 def _build_id_header(dav: DavRequest, written: WrittenEntry) -> dict[str, str]:
     return {"OC-FileId": app_properties.format_id(written.number, dav.names, is_own=written.is_own)}
-
-
-async def _await_with_keep_alive(work: Awaitable[T], write: BodyWriter) -> T:
-    """Await `work` and return its result, sending newlines in the meantime to keep the connection alive."""
-    task = asyncio.ensure_future(work)
-    try:
-        while not (await asyncio.wait({task}, timeout=KEEP_ALIVE_S))[0]:
-            await write(b"\n")
-        return task.result()
-    finally:
-        task.cancel()
 
 
 async def read_xml_body(request: Request) -> bytes:

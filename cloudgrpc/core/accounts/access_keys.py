@@ -14,6 +14,9 @@ PREFIX = "cgk_"
 # Keys are written in hexadecimal, which is URL-safe and can be typed on a phone.
 KEY_BYTES = 16
 
+# The length of Amazon's secrets, which some apps insist on. In hexadecimal, that's 160 bits.
+S3_SECRET_LENGTH = 40
+
 SESSION_TOKEN_LENGTH = 43
 MAX_NAME_LENGTH = 60
 

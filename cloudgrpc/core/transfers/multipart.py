@@ -39,6 +39,8 @@ class PartAttempt:
     # stored, and is never reused within the upload.
     first_slot: int
     is_whole: bool = False
+    # In the same form as `Version.s3_metadata`. Only set once the part is whole.
+    s3_metadata: str = ""
 
     @property
     def end_bytes(self) -> int:

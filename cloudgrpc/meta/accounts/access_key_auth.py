@@ -52,6 +52,14 @@ def find_by_id(key_id: str) -> Caller:
     return _authenticate(_find_by_id(key_id))
 
 
+def find_s3_digest(key_id: str) -> str:
+    """Return the digest from which a key's S3 secret is derived. Raises: AccessKeyWrong, DatabaseUnavailable."""
+    digest = _find_s3_digest(key_id)
+    if digest is None:
+        raise _build_unknown_key_error()
+    return digest
+
+
 def touch(digest: str, peer: PeerInfo) -> None:
     """Record a use of the key. On a device's first use, clear the key's expiry and notify the owner."""
     usage: Columns = {AccessKey.last_used_at: now(), AccessKey.peer: peer.host, AccessKey.client: peer.client}
@@ -73,10 +81,7 @@ def _authenticate(row: _KeyRow | None) -> Caller:
     If the key is restricted to a folder, that folder becomes the caller's root. Raises: same as `find`.
     """
     if row is None:
-        # Restoring the backup may bring the key back, but an app would sign out if we told it that its key is wrong.
-        if restore_mode.is_awaiting_backup():
-            raise DatabaseUnavailable(reason="it's waiting for a backup to be restored")
-        raise AccessKeyWrong
+        raise _build_unknown_key_error()
     now_us = row.read_at or now()
     if row.until_at is not None and row.until_at <= now_us:
         raise AccessKeyExpired(name=row.name, until=format_minute(row.until_at))
@@ -107,6 +112,13 @@ def _authenticate(row: _KeyRow | None) -> Caller:
     )
 
 
+def _build_unknown_key_error() -> DatabaseUnavailable | AccessKeyWrong:
+    # Restoring the backup may bring the key back, but an app would sign out if we told it that its key is wrong.
+    if restore_mode.is_awaiting_backup():
+        return DatabaseUnavailable(reason="it's waiting for a backup to be restored")
+    return AccessKeyWrong()
+
+
 def _keys_query() -> ModelSelect[AccessKey]:
     return AccessKey.select(
         AccessKey.key_id,
@@ -129,3 +141,8 @@ def _find_by_digest(digest: str) -> ModelSelect[AccessKey]:
 @prepared.row(_KeyRow)
 def _find_by_id(key_id: str) -> ModelSelect[AccessKey]:
     return _keys_query().where(AccessKey.key_id == key_id)
+
+
+@prepared.row(str)
+def _find_s3_digest(key_id: str) -> ModelSelect[AccessKey]:
+    return AccessKey.select(AccessKey.digest).where(AccessKey.key_id == key_id, AccessKey.has_s3_access)

@@ -112,6 +112,7 @@ def create(
         is_read_only=options.is_read_only,
         is_for_backups=options.is_for_backups,
         is_for_device=options.is_for_device,
+        has_s3_access=not options.is_for_device,
         is_by_operator=is_by_admin,
         created_at=now(),
         # A device key expires unless it's used in time. Its first use clears the expiry.

@@ -245,6 +245,8 @@ class AccessKey(Table):
     is_for_backups = BooleanField(default=False)
     # Whether the key belongs to a sync app. If so, its first use clears `until_at`.
     is_for_device = BooleanField(default=False)
+    # Whether the key's owner was given an S3 secret for it. Keys for sync apps and from before 0.10.0 have none.
+    has_s3_access = BooleanField(default=False)
     is_by_operator = BooleanField()
     created_at = BigIntegerField()
     # Null if the key never expires.

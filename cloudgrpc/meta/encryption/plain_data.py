@@ -106,6 +106,7 @@ class _RelatedVersion:
 
     version_id: str
     digest: str
+    s3_metadata: str
     wrapped_key: str
     owner_id: str
     owners_key: str
@@ -172,8 +173,10 @@ def assign_data_key(version_id: str) -> int:
                 related_version.owner_id, related_version.owners_key, is_owned=related_version.is_owned
             )
         wrapped = keys[related_version.owner_id].wrap(data_key)
-        digest = ContentCipher(data_key).encrypt_digest(related_version.digest)
-        assigned += _set_version_key(related_version.version_id, wrapped_key=wrapped, digest=digest)
+        cipher = ContentCipher(data_key)
+        digest = cipher.encrypt_digest(related_version.digest)
+        s3_metadata = sealing.encrypt_digest(cipher, related_version.s3_metadata)
+        assigned += _set_version_key(related_version.version_id, wrapped, digest, s3_metadata)
         # Delete the thumbnail, because it isn't encrypted.
         drop_thumbnail(related_version.version_id)
     return assigned
@@ -291,8 +294,8 @@ def _find_sharers(version_id: str) -> list[_RelatedVersion]:
     ids = {version_id, *_find_sharer_ids(version_id)}
     version_rows = _list_sharer_rows(sorted(ids))
     return [
-        _RelatedVersion(sharer_id, digest, wrapped_key, owner_id, owners_key, root_id != "")
-        for sharer_id, digest, wrapped_key, owner_id, owners_key, root_id in version_rows
+        _RelatedVersion(sharer_id, digest, s3_metadata, wrapped_key, owner_id, owners_key, root_id != "")
+        for sharer_id, digest, s3_metadata, wrapped_key, owner_id, owners_key, root_id in version_rows
     ]
 
 
@@ -386,11 +389,17 @@ def _add_copy(chunk_id: str, node_id: str, moment: int) -> ModelInsert:
     )
 
 
-@prepared.rows(tuple[str, str, str, str, str, str])
+@prepared.rows(tuple[str, str, str, str, str, str, str])
 def _list_sharer_rows(ids: Sequence[str]) -> ModelSelect[Version]:
     return (
         Version.select(
-            Version.version_id, Version.digest, Version.wrapped_key, Entry.account, Account.wrapped_key, Account.root_id
+            Version.version_id,
+            Version.digest,
+            Version.s3_metadata,
+            Version.wrapped_key,
+            Entry.account,
+            Account.wrapped_key,
+            Account.root_id,
         )
         .join(Entry)
         .join(Account)
@@ -399,8 +408,8 @@ def _list_sharer_rows(ids: Sequence[str]) -> ModelSelect[Version]:
 
 
 @prepared.change
-def _set_version_key(version_id: str, wrapped_key: str, digest: str) -> ModelUpdate:
-    query = Version.update(wrapped_key=wrapped_key, digest=digest, checksums="")
+def _set_version_key(version_id: str, wrapped_key: str, digest: str, s3_metadata: str) -> ModelUpdate:
+    query = Version.update(wrapped_key=wrapped_key, digest=digest, checksums="", s3_metadata=s3_metadata)
     return query.where((Version.version_id == version_id) & (Version.wrapped_key == ""))
 
 

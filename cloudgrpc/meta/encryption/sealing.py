@@ -201,6 +201,11 @@ def get_seal(account_wrapped: str, wrapped: str) -> ContentCipher | None:
     return keyring().seal(account_wrapped, wrapped) if wrapped else None
 
 
+def encrypt_digest(cipher: ContentCipher | None, digest: str) -> str:
+    """Return a digest, or other text that could identify some content, in the form that it's stored in."""
+    return cipher.encrypt_digest(digest) if cipher and digest else digest
+
+
 def decrypt_digest(account_wrapped: str, wrapped: str, digest: str) -> str:
     """Return the decrypted digest of a version or an upload. Raises: as `unwrap_data_key`."""
     cipher = get_seal(account_wrapped, wrapped)

@@ -105,7 +105,7 @@ def store_computed(version_id: str, digest: str, checksums: str) -> None:
     """
     row = _get_row(version_id)
     cipher = sealing.get_seal(row.owners_key, row.wrapped_key)
-    stored_digest, stored_checksums = (cipher.encrypt_digest(text) if cipher else text for text in (digest, checksums))
+    stored_digest, stored_checksums = (sealing.encrypt_digest(cipher, text) for text in (digest, checksums))
     # In the meantime, another gateway may have verified the version or given it a key.
     is_unchanged = (Version.wrapped_key == row.wrapped_key) & (Version.claimed_by == row.claimed_by)
     update = Version.update(

@@ -39,7 +39,7 @@ def heal_from(version_id: str) -> set[str]:
     same_content = _filter_same_content(source, unreachable_ids)
     matches = [version for version in same_content if damage.is_more_available(version_id, version.version_id)]
     for version in matches:
-        _replace_content(version.version_id, source)
+        _replace_content(version, source)
     return {version.entry_id for version in matches}
 
 
@@ -68,13 +68,20 @@ def _filter_same_content(source: Version, version_ids: list[str]) -> Iterator[Ve
             yield version
 
 
-def _replace_content(version_id: str, source: Version) -> None:
+def _replace_content(version: Version, source: Version) -> None:
+    version_id = version.version_id
+    owners_key = sealing.get_wrapped_key(source.owner_id)
+    s3_metadata = sealing.decrypt_digest_or_empty(owners_key, version.wrapped_key, version.s3_metadata)
     purging.release_content(version_id)
     extents = Extent.select(Value(version_id), Extent.position, Extent.chunk, Extent.length)
     extents = extents.where(Extent.version == source.version_id, IS_CONTENT)
     Extent.insert_from(extents, [Extent.version, Extent.position, Extent.chunk, Extent.length]).execute()
     Version.update(
-        wrapped_key=source.wrapped_key, digest=source.digest, checksums=source.checksums, claimed_by=source.claimed_by
+        wrapped_key=source.wrapped_key,
+        digest=source.digest,
+        checksums=source.checksums,
+        claimed_by=source.claimed_by,
+        s3_metadata=sealing.encrypt_digest(sealing.get_seal(owners_key, source.wrapped_key), s3_metadata),
     ).where(Version.version_id == version_id).execute()
 
     # These were encrypted with the old data key, so they have to be made again.

@@ -190,6 +190,9 @@ class Version(Table):
     # The MD5 may be missing until a client asks for it.
     checksums = TextField(default="")
 
+    # A `core.s3.metadata.ObjectMetadata`, encrypted like the digest. Empty unless the content came through S3.
+    s3_metadata = TextField(default="")
+
     # Whether the version is kept beyond the version limit (see `core.files.retention`). An extra version doesn't count
     # towards the account's `used_bytes`, and is never the newest version.
     is_extra = BooleanField(default=False)

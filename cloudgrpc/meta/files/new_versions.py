@@ -72,6 +72,7 @@ def add_uploaded(
     is_hidden_on_arrival: bool,
     claimed_by: str,
     checksums: str,
+    s3_metadata: str,
     is_extra: bool,
 ) -> ModelInsert:
     """Insert a version. Fails if the model has a column with no matching parameter."""

@@ -116,6 +116,7 @@ class UploadPart(Table):
     start_bytes = BigIntegerField()
     lead_id = TextField()
     is_whole = BooleanField()
+    s3_metadata = TextField(default="")
 
     class Meta:
         primary_key = CompositeKey("upload", "first_slot")

@@ -184,7 +184,9 @@ def check_part(upload_id: str, part: PartAttempt) -> None:
         raise UploadEnded
 
 
-def finish_part(principal: Principal, upload_id: str, part: PartAttempt, *, is_whole: bool, keep: int) -> None:
+def finish_part(
+    principal: Principal, upload_id: str, part: PartAttempt, *, is_whole: bool, keep: int, s3_metadata: str = ""
+) -> None:
     """Finish an attempt to upload a part.
 
     A fully received part replaces any earlier part with the same number. An incomplete part is dropped.
@@ -201,7 +203,8 @@ def finish_part(principal: Principal, upload_id: str, part: PartAttempt, *, is_w
         dropped = [part]
     _drop_parts(upload_id, dropped)
     # If the part has just been dropped, this updates no rows.
-    UploadPart.update(is_whole=True).where(_is_part(upload_id, part)).execute()
+    stored_metadata = sealing.encrypt_digest(sealing.get_seal(row.owners_key, row.wrapped_key), s3_metadata)
+    UploadPart.update(is_whole=True, s3_metadata=stored_metadata).where(_is_part(upload_id, part)).execute()
     remaining = [other for other in parts if other not in dropped]
     _reserve(principal, row, remaining, keep)
 
@@ -292,7 +295,15 @@ def finish(
         prepared.update_row(UploadChunk.chunk_id, chunk.chunk_id, upload=final_id, position=chunk.position)
     unused_chunks.discard(row.upload_id)
     Upload.delete().where(Upload.upload_id == row.upload_id).execute()
-    return upload_commit.commit(final_id, [], content.digest, quorum, limits.keep_versions, checksums=content.checksums)
+    return upload_commit.commit(
+        final_id,
+        [],
+        content.digest,
+        quorum,
+        limits.keep_versions,
+        checksums=content.checksums,
+        s3_metadata=request.get_s3_metadata(),
+    )
 
 
 def _has_target(principal: Principal, row: UploadRow) -> bool:

@@ -20,7 +20,7 @@ from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.files.attributes import FileAttributes
 from cloudgrpc.core.files.saves import inherits_mode
 from cloudgrpc.core.files.temporary_names import is_temporary
-from cloudgrpc.errors import CloudError, Missing, UploadEnded
+from cloudgrpc.errors import CloudError, Missing, NameTaken, UploadEnded
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import access_key_auth, devices, quota
 from cloudgrpc.meta.accounts.accounts import check_enabled
@@ -69,6 +69,8 @@ class StoredUpload:
     is_placeholder: bool = False
     # "" if the gateway hasn't computed the checksums.
     checksums: str = ""
+    # "" unless the content came through S3.
+    s3_metadata: str = ""
     # Who reported the digest, if the gateway didn't compute it.
     claimed_by: str = ""
     # The chunks of an existing version, if no data was sent. See `deduplication`.
@@ -168,6 +170,7 @@ class _CheckedUpload:
     stored_digest: str
     version_write: saves.VersionWrite
     stored_checksums: str
+    stored_s3_metadata: str
     claimed_by: str
     is_deduplicated: bool
     is_overdrawn: bool
@@ -222,6 +225,7 @@ def commit(
     *,
     expected_version: int | None = None,
     checksums: str = "",
+    s3_metadata: str = "",
     claimed_by: str = "",
 ) -> UploadResult:
     """Call `commit_all` for a single upload, and raise the error if it fails.
@@ -232,7 +236,14 @@ def commit(
     `digest`, or "" if the gateway computed it.
     """
     stored_upload = StoredUpload(
-        upload_id, stored, digest, quorum, expected_version, checksums=checksums, claimed_by=claimed_by
+        upload_id,
+        stored,
+        digest,
+        quorum,
+        expected_version,
+        checksums=checksums,
+        s3_metadata=s3_metadata,
+        claimed_by=claimed_by,
     )
     return commit_one(stored_upload, keep)
 
@@ -361,6 +372,9 @@ def _validate(
     except Missing as error:
         # The destination was deleted, or the uploader lost access to it.
         raise UploadEnded from error
+    # To S3, a name with its accents encoded differently is another object's key.
+    if stored_upload.s3_metadata and target.is_spelt_differently:
+        raise NameTaken(name=upload.name)
     # An expected version given with the commit overrides the one given when the upload began.
     target.check_version(
         upload.expected_version if stored_upload.expected_version is None else stored_upload.expected_version
@@ -379,18 +393,15 @@ def _validate(
         raise UploadEnded
     cipher = sealing.get_seal(upload.owners_key, upload.wrapped_key)
     version_write = saves.VersionWrite(upload.created_at, stored_upload.is_placeholder, upload.only_if_changed)
-    stored_digest, stored_checksums = (
-        cipher.encrypt_digest(text) if cipher and text else text
-        for text in (stored_upload.digest, stored_upload.checksums)
-    )
     return _CheckedUpload(
         upload=upload,
         target=target,
         chunks=chunks,
         digest=stored_upload.digest,
-        stored_digest=stored_digest,
+        stored_digest=sealing.encrypt_digest(cipher, stored_upload.digest),
         version_write=version_write,
-        stored_checksums=stored_checksums,
+        stored_checksums=sealing.encrypt_digest(cipher, stored_upload.checksums),
+        stored_s3_metadata=sealing.encrypt_digest(cipher, stored_upload.s3_metadata),
         claimed_by=stored_upload.claimed_by,
         is_deduplicated=bool(stored_upload.shared),
         is_overdrawn=is_overdrawn,
@@ -473,7 +484,8 @@ def _write_versions(checked: Sequence[_CheckedUpload], keep: int) -> dict[str, U
 def _heal_versions(checked: _CheckedUpload) -> _CheckedUpload:
     """Repair unreachable versions that have this upload's content. A repaired file needs no new version."""
     healed_ids = healing.heal_from(checked.version_id) if checked.upload.may_have_unreachable else set()
-    if checked.target.existing_id not in healed_ids:
+    # An object still needs its new metadata and date.
+    if checked.target.existing_id not in healed_ids or checked.stored_s3_metadata:
         return checked
     return replace(checked, version_write=replace(checked.version_write, only_if_changed=True))
 
@@ -544,6 +556,7 @@ def _add_version(checked: _CheckedUpload, committed_at: int) -> tuple[str, int]:
         # Who reported the digest, or "" if the gateway computed it.
         claimed_by=checked.claimed_by,
         checksums=checked.stored_checksums,
+        s3_metadata=checked.stored_s3_metadata,
         modified_ns=upload.modified_ns,
         creation_s=upload.creation_s,
         mode=mode,
@@ -573,9 +586,10 @@ def _merge_with_save(
     recently moved or deleted any file. Most new files aren't part of such a save, and don't need a query here.
     """
     upload = checked.upload
+    may_be_editor = upload.key_id and not checked.stored_s3_metadata
     # A placeholder is an empty version that only reserves a new name.
     is_save_step = checked.version_write.is_placeholder or (
-        upload.key_id and (is_temporary(upload.name) or has_freed_name(upload.key_id))
+        may_be_editor and (is_temporary(upload.name) or has_freed_name(upload.key_id))
     )
     if checked.target.existing_id or is_save_step:
         file_id, number = saves.reconcile_version(upload, upload.owner_id, file_id, checked.version_write)

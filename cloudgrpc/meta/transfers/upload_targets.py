@@ -42,6 +42,7 @@ class TargetedUpload(Protocol):
 
 @dataclass(frozen=True)
 class _Child:
+    name: str
     name_key: str
     entry_id: str
     kind: str
@@ -63,6 +64,8 @@ class UploadTarget:
     seen_path: str
     # The chain of folders down to the file's parent.
     parent_path: EntryPath
+    # Whether the existing file's name has its accents encoded differently from `name`.
+    is_spelt_differently: bool = False
 
     @property
     def folder_id(self) -> str:
@@ -143,7 +146,14 @@ class UploadTargetResolver:
         seen_path = join_path(accessible.seen_path, name)
         existing_id = existing.entry_id if existing else None
         return UploadTarget(
-            accessible, existing_id, name, accessible.owner_id, owner_path, seen_path, accessible.path_entries
+            accessible,
+            existing_id,
+            name,
+            accessible.owner_id,
+            owner_path,
+            seen_path,
+            accessible.path_entries,
+            is_spelt_differently=existing is not None and existing.name != name,
         )
 
     def get_destination(self, upload: TargetedUpload) -> tuple[str, str] | None:
@@ -202,5 +212,5 @@ def split_into_groups(uploads: Sequence[TargetedUpload]) -> Iterator[tuple[slice
 # The condition on trashed_at makes SQLite use the index of live names.
 @prepared.rows(_Child)
 def _list_children(ids: Sequence[str], folder_id: str) -> ModelSelect[Entry]:
-    query = Entry.select(Entry.name_key, Entry.entry_id, Entry.kind)
+    query = Entry.select(Entry.name, Entry.name_key, Entry.entry_id, Entry.kind)
     return query.where(Entry.parent == folder_id, Entry.name_key.in_(ids), Entry.trashed_at.is_null())

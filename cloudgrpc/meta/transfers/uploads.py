@@ -63,6 +63,8 @@ class UploadRequest:
     defer_md5: bool = False
     # Only for files that the server had already accepted on another timeline.
     ignores_quota: bool = False
+    # Returns the text for `Version.s3_metadata`. Its checksums are only known once the content has arrived.
+    get_s3_metadata: Callable[[], str] = str
 
     @property
     def stored_request_id(self) -> str:

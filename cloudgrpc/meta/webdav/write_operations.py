@@ -10,13 +10,21 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
-from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE
 from cloudgrpc.core.transfers.content import ContentDigest
 from cloudgrpc.core.webdav.conditions import NO_CONDITIONS
 from cloudgrpc.errors import ConditionFailed, DavRefused, DeleteAfterFailedUpload, LockUnknown, NameTaken, PathLocked
-from cloudgrpc.meta.files import change_tokens, changes, copying, favourites, files, folder_copies, freed_names, saves
+from cloudgrpc.meta.files import (
+    change_tokens,
+    changes,
+    copying,
+    favourites,
+    files,
+    folder_copies,
+    freed_names,
+    missing_types,
+    saves,
+)
 from cloudgrpc.meta.files.attributes import set_attributes
-from cloudgrpc.meta.files.models import Version
 from cloudgrpc.meta.links import access_check
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.sharing import past_transfers, share_names, share_tombstones
@@ -51,8 +59,6 @@ PLACEHOLDER_LEASE_US = 60_000_000
 class DavDestination:
     names: Names
     may_replace: bool
-    # The MIME type guessed from the destination's name.
-    mime_type: str
     # Whether a folder is copied with its contents.
     is_deep: bool = True
     # The finished copy of a large folder, when the request runs for the second time.
@@ -182,7 +188,9 @@ def move(request: DavRequest, destination: DavDestination, limits: DriveLimits) 
     else:
         move_target = changes.MoveTarget(_folder_id(target), target.name)
         saves.move(request.caller, _release(request, source).entry_id, move_target, limits, only_if_changed=True)
-    _fill_mime_type(request, destination)
+    moved = locate(request.caller, destination.names).entry
+    if moved and not moved.is_folder:
+        missing_types.fill_from_name(moved)
     _stop_tracking_save(request, source)
     return target.exists
 
@@ -339,14 +347,6 @@ def _release(request: DavRequest, resolved: ResolvedDavPath) -> AccessibleEntry:
     check_unlocked(request, resolved, removes=True)
     locks.remove_within(resolved)
     return entry
-
-
-def _fill_mime_type(request: DavRequest, destination: DavDestination) -> None:
-    """Set the MIME type of a file uploaded under a temporary name from its final name, as previews need it."""
-    moved = locate(request.caller, destination.names).entry
-    if moved and moved.version_id:
-        is_unknown = (Version.version_id == moved.version_id) & (Version.mime_type == UNKNOWN_TYPE)
-        Version.update(mime_type=destination.mime_type).where(is_unknown).execute()
 
 
 def _is_leaving_share(source: ResolvedDavPath, target: ResolvedDavPath) -> bool:

@@ -292,6 +292,7 @@ def _format_startup_message(plan: DemoPlan, certificates: DemoCertificates | Non
             f"CloudGrpc {__version__}: local demo cluster",
             "",
             *([f"  web       {cluster.page}   open in your browser"] if cluster.page else []),
+            *([f"  S3        {cluster.page.rstrip('/')}   endpoint for access keys"] if cluster.page else []),
             *(
                 [f"  console   {cluster.console}   key: secrets/admin.key in the data folder"]
                 if cluster.console

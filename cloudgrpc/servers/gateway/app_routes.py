@@ -1,4 +1,4 @@
-"""Connect the WebDAV and sync app routes to the gateway's components."""
+"""Connect the WebDAV, sync app and S3 routes to the gateway's components."""
 
 from __future__ import annotations
 
@@ -14,6 +14,10 @@ from cloudgrpc.api.apps.search import AppSearch
 from cloudgrpc.api.apps.server_info import ServerInfo
 from cloudgrpc.api.apps.trash_and_versions import TrashFolder, VersionFolders
 from cloudgrpc.api.http.zip_downloads import ZipDownloadRoute
+from cloudgrpc.api.s3.app import S3App, list_operations
+from cloudgrpc.api.s3.buckets import BucketOperations
+from cloudgrpc.api.s3.multipart import MultipartOperations
+from cloudgrpc.api.s3.objects import ObjectOperations
 from cloudgrpc.api.webdav.app import DavApp
 from cloudgrpc.api.webdav.chunking import ChunkedUploadRoutes
 from cloudgrpc.api.webdav.key_calls import AccessKeyRequestRunner
@@ -68,3 +72,16 @@ def with_webdav(
     ]
     apps = AppsApp(web_app, routes if config.apps.enabled else [])
     return DavApp(apps, keys, dav, failed_uploads, put=chunking.put, report=search.report, has_apps=config.apps.enabled)
+
+
+def with_s3(
+    others: ASGIApp, components: GatewayComponents, runner: HttpRequestRunner, files: FileDownloadRoute
+) -> ASGIApp:
+    """Return an app that handles signed S3 requests, whatever their path, and passes the rest to `others`."""
+    objects = components.transfers.s3_objects
+    operations = list_operations(
+        BucketOperations(objects),
+        ObjectOperations(objects, files),
+        MultipartOperations(components.transfers.s3_uploads),
+    )
+    return S3App(others, runner, components.users.accounts, operations)

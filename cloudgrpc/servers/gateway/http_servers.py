@@ -190,7 +190,7 @@ def _build_web_listener(
     from cloudgrpc.api.http.private_responses import PrivateResponseMiddleware
     from cloudgrpc.api.http.session_cookie import SessionCookie
     from cloudgrpc.api.http.web_app import build_app
-    from cloudgrpc.servers.gateway.app_routes import with_webdav
+    from cloudgrpc.servers.gateway.app_routes import with_s3, with_webdav
     from cloudgrpc.servers.http_listener import HttpListener
 
     is_secure = get_web_app_url(config, certificates).startswith("https:")
@@ -260,6 +260,7 @@ def _build_web_listener(
         ],
     )
     app = with_webdav(app, config, components, runner, files)
+    app = with_s3(app, components, runner, files)
     if config.web.other_urls:
         app = OtherUrlMiddleware(app, config.web.other_urls)
     is_plain_http_for_all = tls is None and (config.web.has_home_http_url or config.cluster.allow_plaintext)

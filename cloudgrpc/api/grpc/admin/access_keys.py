@@ -18,8 +18,14 @@ class AdminAccessKeys:
     access_keys: AccessKeys
 
     async def AddUserKey(self, request: pb.AddUserKeyRequest, admin: AdminIdentity) -> pb.AddUserKeyResponse:
-        key, listed = await self.access_keys.add(request.user, parse_key_options(request.options), admin.name)
-        return pb.AddUserKeyResponse(success=True, key=key, info=serialize_key_info(listed))
+        new = await self.access_keys.add(request.user, parse_key_options(request.options), admin.name)
+        return pb.AddUserKeyResponse(
+            success=True,
+            key=new.key,
+            info=serialize_key_info(new.listed),
+            s3_access_key_id=new.s3_access_key_id,
+            s3_secret_access_key=new.s3_secret_access_key,
+        )
 
     async def ListUserKeys(self, request: pb.ListUserKeysRequest, _admin: AdminIdentity) -> pb.ListUserKeysResponse:
         return pb.ListUserKeysResponse(

@@ -27,8 +27,14 @@ class AccessKeyRpcs:
     _devices: DeviceSignIn
 
     async def AddAccessKey(self, request: pb.AddAccessKeyRequest, caller: Caller) -> pb.AddAccessKeyResponse:
-        key, listed = await self._access_keys.add_own(caller, parse_key_options(request.options))
-        return pb.AddAccessKeyResponse(success=True, key=key, info=serialize_key_info(listed))
+        new = await self._access_keys.add_own(caller, parse_key_options(request.options))
+        return pb.AddAccessKeyResponse(
+            success=True,
+            key=new.key,
+            info=serialize_key_info(new.listed),
+            s3_access_key_id=new.s3_access_key_id,
+            s3_secret_access_key=new.s3_secret_access_key,
+        )
 
     async def ListAccessKeys(self, _request: pb.ListAccessKeysRequest, caller: Caller) -> pb.ListAccessKeysResponse:
         keys = await self._access_keys.list(caller.account_id)

@@ -75,7 +75,11 @@ class AccountComponents:
         self.self_service = AccountSelfService(database, config.upkeep)
         registry.add({"closed accounts": MaintenanceTask(self.self_service.clean_up)})
         self.access_keys = AccessKeys(
-            database, self.accounts.hash_access_key, tree_limits, is_at_home=config.web.has_home_http_url
+            database,
+            self.accounts.hash_access_key,
+            self.accounts.derive_s3_secret,
+            tree_limits,
+            is_at_home=config.web.has_home_http_url,
         )
         registry.add({"device backups": MaintenanceTask(self.access_keys.watch_backups)})
         # `DeviceLinks` signs tokens: app links, passkey challenges and OpenID Connect tokens.

@@ -16,6 +16,8 @@ from cloudgrpc.actions.links.visits import LinkVisits
 from cloudgrpc.actions.maintenance import MaintenanceTask, make_periodic_task
 from cloudgrpc.actions.nodes.direct_nodes import DirectNodes
 from cloudgrpc.actions.replication.chunk_copier import Throttle
+from cloudgrpc.actions.s3.multipart import S3MultipartUploads
+from cloudgrpc.actions.s3.objects import S3Objects
 from cloudgrpc.actions.transfers import cache_maintenance
 from cloudgrpc.actions.transfers.archiving import ArchiveSource
 from cloudgrpc.actions.transfers.cache_maintenance import CacheMaintenance
@@ -137,9 +139,14 @@ class TransferComponents:
         self.path_uploads = PathUploads(
             database, self.uploads, groups, context.budget, settings=drive, folder=config.data_folder
         )
-        self.part_uploads = PartUploads(
-            MultipartUploads(context, self.sessions, self.downloads, drive), self.path_uploads
+        multipart_uploads = MultipartUploads(context, self.sessions, self.downloads, drive)
+        self.part_uploads = PartUploads(multipart_uploads, self.path_uploads)
+        limits = self.uploads.limits
+        self.s3_objects = S3Objects(
+            database, self.path_uploads, shared.access_check, database_components.listing_guard, limits
         )
+        self.s3_uploads = S3MultipartUploads(database, multipart_uploads, self.s3_objects, self.downloads, limits)
+        registry.add(close=self.s3_uploads.close)
         self.direct_nodes = DirectNodes(nodes)
         self.direct_downloads = DirectDownloads(context, self.direct_nodes)
         self.direct_uploads = DirectUploads(context, self.direct_nodes, drive)

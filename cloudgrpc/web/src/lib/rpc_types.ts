@@ -314,6 +314,8 @@ export interface AddAccessKeyResponse {
   success?: boolean;
   key?: string;
   info?: AccessKeyInfo;
+  s3AccessKeyId?: string;
+  s3SecretAccessKey?: string;
 }
 
 export interface AccessKeyInfo {
@@ -3171,6 +3173,8 @@ export interface AddUserKeyResponse {
   success?: boolean;
   key?: string;
   info?: AccessKeyInfo;
+  s3AccessKeyId?: string;
+  s3SecretAccessKey?: string;
 }
 
 export interface ListUserKeysRequest {

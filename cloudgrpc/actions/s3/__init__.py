@@ -1,0 +1,1 @@
+"""Drive operations for S3 clients."""

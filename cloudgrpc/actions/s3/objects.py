@@ -1,0 +1,121 @@
+"""Read, store, copy, list and delete buckets and objects. See `meta.s3` for the errors raised."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
+
+from cloudgrpc.actions.transfers.downloads import OpenDownload
+from cloudgrpc.actions.webdav.path_uploads import IncomingFile
+from cloudgrpc.core.files.attributes import FileAttributes
+from cloudgrpc.core.files.mime_types import guess_type
+from cloudgrpc.core.s3 import metadata
+from cloudgrpc.errors import UploadEnded
+from cloudgrpc.meta.s3 import listing, lookup, targets, write_operations
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from cloudgrpc.actions.backups.listing_guard import ListingGuard
+    from cloudgrpc.actions.s3.content import IncomingContent
+    from cloudgrpc.actions.visitors.access_check import DownloadAccessCheck
+    from cloudgrpc.actions.webdav.path_uploads import PathUploads
+    from cloudgrpc.core.s3.listing import ListingPage, ListingQuery
+    from cloudgrpc.core.s3.metadata import ObjectMetadata
+    from cloudgrpc.errors import CloudError
+    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.files.tree import AccessibleEntry, DriveLimits
+    from cloudgrpc.meta.s3.lookup import ObjectRequest, ReadableObject, StoredObject
+
+# Other users' writes wait for each transaction of a batch deletion.
+DELETIONS_PER_TRANSACTION = 50
+
+
+class S3Objects:
+    def __init__(
+        self,
+        database: Database,
+        uploads: PathUploads,
+        access_check: DownloadAccessCheck,
+        listing_guard: ListingGuard,
+        limits: DriveLimits,
+    ) -> None:
+        self._db = database
+        self._uploads = uploads
+        self._access_check = access_check
+        self._listing_guard = listing_guard
+        self._limits = limits
+
+    async def list_buckets(self, caller: Caller, query: ListingQuery) -> ListingPage[int]:
+        """Raises: DatabaseUnchecked."""
+        await self._listing_guard.check()
+        return await self._db.read(listing.list_buckets, caller, query)
+
+    async def list_objects(self, request: ObjectRequest, query: ListingQuery) -> ListingPage[StoredObject]:
+        """List a bucket, unless the database may be outdated: a mirror deletes whatever a listing lacks.
+
+        Raises: DatabaseUnchecked.
+        """
+        await self._listing_guard.check()
+        return await self._db.read(listing.list_objects, request.caller, request.bucket, query)
+
+    async def create_bucket(self, request: ObjectRequest) -> None:
+        await self._db.run(write_operations.create_bucket, request, self._limits)
+
+    async def delete_bucket(self, request: ObjectRequest) -> None:
+        await self._db.run(write_operations.delete_bucket, request)
+
+    async def find(self, request: ObjectRequest) -> AccessibleEntry:
+        """Return the request's file or folder, or its bucket if it has no key."""
+        return await self._db.quick_read(lookup.find_entry, request)
+
+    async def open(self, request: ObjectRequest) -> tuple[ReadableObject, OpenDownload]:
+        # A date condition needs all of the file's versions.
+        read = self._db.read if request.conditions.has_dates else self._db.quick_read
+        found = await read(lookup.open_file, request)
+        payer = await self._access_check.admit(request.caller, found.file)
+        return found, OpenDownload(request.caller, found.file, 0, found.file.size_bytes, payer, found.first_chunk)
+
+    async def put(self, request: ObjectRequest, content: IncomingContent, headers: Mapping[str, str]) -> ObjectMetadata:
+        """Store an object and its headers together. Raises: also anything `PathUploads.store` raises."""
+
+        def describe() -> ObjectMetadata:
+            return replace(content.hashes.describe(), headers=dict(headers))
+
+        if request.key.endswith("/") and not content.size_bytes:
+            await content.expect_end()
+            await self._db.run(write_operations.make_folder, request, self._limits)
+            return describe()
+        read = self._db.read if request.conditions.has_dates else self._db.quick_read
+        target = await read(targets.find, request)
+        if target is None:
+            target = await self._db.run(targets.prepare, request, self._limits)
+        file = IncomingFile(
+            content.size_bytes,
+            guess_type(target.name),
+            FileAttributes(metadata.parse_modified_ns(headers)),
+            content.read,
+            get_s3_metadata=lambda: describe().encode(),
+        )
+        try:
+            await self._uploads.store(target.dav_request, target.upload_target, file)
+        except UploadEnded:
+            # Give the reason if the bucket has been deleted, or a condition no longer holds.
+            await self._db.read(targets.find, request)
+            raise
+        return describe()
+
+    async def copy(
+        self, source: ObjectRequest, destination: ObjectRequest, headers: Mapping[str, str] | None
+    ) -> StoredObject:
+        return await self._db.run(write_operations.copy, source, destination, headers, self._limits)
+
+    async def delete(self, requests: Sequence[ObjectRequest]) -> list[CloudError | None]:
+        """Move objects to the trash, and return each one's error, if any."""
+        outcomes = []
+        for start in range(0, len(requests), DELETIONS_PER_TRANSACTION):
+            batch = requests[start : start + DELETIONS_PER_TRANSACTION]
+            outcomes += await self._db.run(write_operations.delete_objects, batch)
+        return outcomes

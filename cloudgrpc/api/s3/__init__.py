@@ -1,0 +1,1 @@
+"""The S3 API, served for signed requests on the [web] port."""

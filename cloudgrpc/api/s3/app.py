@@ -1,0 +1,158 @@
+"""Recognise S3 requests by their signature, authenticate them, and route each to its operation.
+
+S3 shares the web app's address. Only the Authorization header tells the two apart, so a bucket can have any name.
+"""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from functools import partial
+from typing import TYPE_CHECKING
+
+from starlette.requests import Request
+
+from cloudgrpc.api.calls import is_write
+from cloudgrpc.api.s3 import features, replies
+from cloudgrpc.api.s3.objects import RESPONSE_PARAMETERS
+from cloudgrpc.api.s3.requests import COPY_SOURCE, S3Request, check_version_id, split_path, to_signed_request
+from cloudgrpc.core.s3 import signature
+from cloudgrpc.errors import AccessKeyReadOnly, CloudError, S3NotImplemented
+from cloudgrpc.system import clock
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Mapping
+
+    from starlette.responses import Response
+    from starlette.types import ASGIApp, Receive, Scope, Send
+
+    from cloudgrpc.actions.accounts.accounts import Accounts
+    from cloudgrpc.api.http.http_calls import HttpRequestRunner
+    from cloudgrpc.api.s3.buckets import BucketOperations
+    from cloudgrpc.api.s3.multipart import MultipartOperations
+    from cloudgrpc.api.s3.objects import ObjectOperations
+    from cloudgrpc.core.s3.signature import SignedRequest
+
+PRESIGNED_URL_REASON = "Presigned URLs aren't supported. To share a file, create a public link in the web app."
+
+_PRESIGNED_QUERY = re.compile(rb"(?:^|&)(?:X-Amz-Signature|AWSAccessKeyId)=")
+
+# The operation's name, which some SDKs add to every URL.
+_IGNORED_PARAMETERS = {"x-id"}
+_LISTING = ("prefix", "delimiter", "encoding-type")
+
+
+@dataclass(frozen=True)
+class Operation:
+    method: str
+    # "service", "bucket" or "object".
+    level: str
+    # The query parameter that distinguishes this operation from the plain method, or "".
+    selector: str
+    handler: Callable[[S3Request], Awaitable[Response]]
+    # The equivalent RPC, which determines whether it's a write, and its name in metrics.
+    rpc: str
+    parameters: tuple[str, ...] = ()
+    is_copy: bool = False
+
+    def matches(self, query: Mapping[str, str], *, is_copy: bool) -> bool:
+        """Return whether the query has the selector and no unknown parameter. Any other might change its meaning."""
+        is_known = query.keys() <= {self.selector, *self.parameters, *_IGNORED_PARAMETERS}
+        return is_known and is_copy == self.is_copy and (not self.selector or self.selector in query)
+
+
+def list_operations(
+    buckets: BucketOperations, objects: ObjectOperations, parts: MultipartOperations
+) -> list[Operation]:
+    list_files, describe = "FileService/ListFiles", "FileService/GetFileMetadata"
+    reading = "versionId", "partNumber", *RESPONSE_PARAMETERS
+    bucket_listing = "prefix", "max-buckets", "continuation-token", "bucket-region"
+    listing = *_LISTING, "max-keys", "marker"
+    listing_v2 = *_LISTING, "max-keys", "continuation-token", "start-after", "fetch-owner"
+    version_listing = *_LISTING, "max-keys", "key-marker", "version-id-marker"
+    upload_listing = *_LISTING, "max-uploads", "key-marker", "upload-id-marker"
+    part_listing = "max-parts", "part-number-marker", "encoding-type"
+    return [
+        Operation("GET", "service", "", buckets.list_buckets, list_files, bucket_listing),
+        Operation("PUT", "bucket", "", buckets.create, "FileService/CreateFolder"),
+        Operation("HEAD", "bucket", "", buckets.head, describe),
+        Operation("DELETE", "bucket", "", buckets.delete, "FileService/DeleteFile"),
+        Operation("GET", "bucket", "", buckets.list_objects, list_files, listing),
+        Operation("GET", "bucket", "list-type", buckets.list_objects_v2, list_files, listing_v2),
+        Operation("GET", "bucket", "versions", buckets.list_versions, list_files, version_listing),
+        Operation("GET", "bucket", "location", buckets.get_location, describe),
+        Operation("GET", "bucket", "versioning", buckets.get_versioning, describe),
+        Operation("GET", "bucket", "tagging", buckets.get_tags, describe),
+        Operation("GET", "bucket", "uploads", parts.list_uploads, "UploadService/GetUpload", upload_listing),
+        Operation("POST", "bucket", "delete", objects.delete_many, "FileService/DeleteFile"),
+        Operation("GET", "object", "", objects.get, "FileService/DownloadFile", reading),
+        Operation("HEAD", "object", "", objects.get, describe, reading),
+        Operation("PUT", "object", "", objects.put, "FileService/UploadFile"),
+        Operation("PUT", "object", "", objects.copy, "FileService/CopyFile", is_copy=True),
+        Operation("DELETE", "object", "", objects.delete, "FileService/DeleteFile", ("versionId",)),
+        Operation("GET", "object", "tagging", buckets.get_tags, describe, ("versionId",)),
+        Operation("POST", "object", "uploads", parts.create, "UploadService/BeginUpload"),
+        Operation("PUT", "object", "uploadId", parts.put_part, "UploadService/PutChunks", ("partNumber",)),
+        Operation(
+            "PUT", "object", "uploadId", parts.copy_part, "UploadService/PutChunks", ("partNumber",), is_copy=True
+        ),
+        Operation("POST", "object", "uploadId", parts.complete, "UploadService/FinishUpload"),
+        Operation("DELETE", "object", "uploadId", parts.abort, "UploadService/CancelUpload"),
+        Operation("GET", "object", "uploadId", parts.list_parts, "UploadService/GetUpload", part_listing),
+    ]
+
+
+class S3App:
+    """An ASGI app that serves S3 and passes all other requests to `others`."""
+
+    def __init__(
+        self, others: ASGIApp, runner: HttpRequestRunner, accounts: Accounts, operations: list[Operation]
+    ) -> None:
+        self._others = others
+        self._runner = runner
+        self._accounts = accounts
+        self._operations = operations
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        is_presigned = _PRESIGNED_QUERY.search(scope["query_string"]) is not None
+        if not (is_presigned or _is_signed(scope)):
+            await self._others(scope, receive, send)
+            return
+        request = Request(scope, receive, send)
+        try:
+            if is_presigned:
+                raise S3NotImplemented(reason=PRESIGNED_URL_REASON)
+            signed = to_signed_request(request)
+            operation = self._find_operation(signed)
+        except CloudError as error:
+            await replies.build_error_response(error)(scope, receive, send)
+            return
+        respond = partial(self._respond, operation, signed)
+        await self._runner.run(request, operation.rpc, respond, send, replies.build_error_response)
+
+    def _find_operation(self, signed: SignedRequest) -> Operation:
+        """Raises: S3NotImplemented, S3RequestInvalid."""
+        bucket, key = split_path(signed.path)
+        level = "object" if key else "bucket" if bucket else "service"
+        for operation in self._operations:
+            is_candidate = (operation.method, operation.level) == (signed.method, level)
+            if is_candidate and operation.matches(signed.query, is_copy=COPY_SOURCE in signed.headers):
+                return operation
+        parameters = f" with ?{'&'.join(signed.query)[:200]}" if signed.query else ""
+        raise S3NotImplemented(reason=f"This {level} operation isn't supported: {signed.method[:20]}{parameters}.")
+
+    async def _respond(self, operation: Operation, signed: SignedRequest, request: Request) -> Response:
+        authorization = signature.parse_authorization(signed.headers, clock.wall_us() // 10**6)
+        verify = partial(signature.verify, signed, authorization)
+        caller, chain = await self._accounts.authenticate_s3(authorization.key_id, verify)
+        if caller.key and caller.key.is_read_only and is_write(operation.rpc):
+            raise AccessKeyReadOnly
+        features.check_headers(signed.headers)
+        check_version_id(signed.query.get("versionId"))
+        bucket, key = split_path(signed.path)
+        return await operation.handler(S3Request(request, caller, bucket, key, signed.query, signed.headers, chain))
+
+
+def _is_signed(scope: Scope) -> bool:
+    """Return whether a request has an AWS signature. Any version counts, so that old clients get a clear error."""
+    return any(name == b"authorization" and value.startswith(b"AWS") for name, value in scope["headers"])

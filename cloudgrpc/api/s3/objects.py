@@ -1,0 +1,143 @@
+"""Handlers for the operations on objects."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from dataclasses import replace
+from http import HTTPStatus
+from typing import TYPE_CHECKING
+
+from starlette.responses import Response
+
+from cloudgrpc.api.http import conditional, content_headers
+from cloudgrpc.api.s3 import bodies, replies
+from cloudgrpc.api.s3.replies import format_document, format_element, format_fields
+from cloudgrpc.core.s3 import metadata
+from cloudgrpc.core.transfers.preconditions import Preconditions
+from cloudgrpc.core.units import format_rfc3339
+from cloudgrpc.errors import ConditionFailed, S3RequestInvalid
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from cloudgrpc.actions.s3.objects import S3Objects
+    from cloudgrpc.api.http.conditional import ByteSelection
+    from cloudgrpc.api.http.downloads import FileDownloadRoute
+    from cloudgrpc.api.s3.requests import S3Request
+    from cloudgrpc.core.transfers.preconditions import Validators
+    from cloudgrpc.meta.s3.lookup import ObjectRequest
+
+# The parameters with which a GET chooses its response's headers. The last one is accepted, but has no effect.
+RESPONSE_PARAMETERS = (*(f"response-{name}" for name in metadata.STANDARD_HEADERS), "response-cache-control")
+
+# Objects share the web app's origin. "no-transform" stops a proxy from compressing one, which would change its ETag.
+SECURITY_HEADERS = {**content_headers.SANDBOX_HEADERS, "Cache-Control": "private, no-store, no-transform"}
+
+_ATTACHMENT = re.compile(r"attachment\s*(;|$)", re.IGNORECASE)
+
+
+class ObjectOperations:
+    def __init__(self, objects: S3Objects, files: FileDownloadRoute) -> None:
+        self._objects = objects
+        self._files = files
+
+    async def get(self, request: S3Request) -> Response:
+        if request.key.endswith("/"):
+            folder = await self._objects.find(request.target)
+            validators = metadata.make_folder_validators(folder.created_at)
+            selection = _select(request, validators, 0, _build_headers(request, {}, "application/x-directory"))
+            return selection if isinstance(selection, Response) else Response(b"", headers=selection.headers)
+
+        found, opened = await self._objects.open(request.target)
+        described = found.stored.metadata
+        size_bytes = found.file.size_bytes
+        headers = _build_headers(request, described.headers, found.file.mime_type)
+        selection = _select(request, found.validators, size_bytes, headers)
+        if isinstance(selection, Response):
+            return selection
+        if "partNumber" in request.query:
+            selection = _select_part(request, selection, described, size_bytes)
+        # A client verifies what it receives against the checksum, so it mustn't get one with a range.
+        if request.headers.get("x-amz-checksum-mode", "").upper() == "ENABLED" and selection.status == HTTPStatus.OK:
+            selection.headers.update(replies.build_checksum_headers(described))
+        part = replace(opened, offset=selection.part.start, length=len(selection.part))
+        return await self._files.send(request.http, part, selection.headers, selection.status)
+
+    async def put(self, request: S3Request) -> Response:
+        headers = metadata.select_headers(request.headers)
+        return replies.build_upload_response(await self._objects.put(request.target, request.open_content(), headers))
+
+    async def copy(self, request: S3Request) -> Response:
+        directive = request.headers.get("x-amz-metadata-directive", "COPY")
+        if directive not in {"COPY", "REPLACE"}:
+            raise S3RequestInvalid(s3_code="InvalidArgument", reason="The metadata directive must be COPY or REPLACE.")
+        headers = metadata.select_headers(request.headers) if directive == "REPLACE" else None
+        copied = await self._objects.copy(request.parse_copy_source(), request.target, headers)
+        modified = format_fields(LastModified=format_rfc3339(copied.modified_at // 10**6 * 10**6))
+        return replies.build_response("CopyObjectResult", modified, replies.format_etag_and_checksum(copied.metadata))
+
+    async def delete(self, request: S3Request) -> Response:
+        (error,) = await self._objects.delete([request.target])
+        if error:
+            raise error
+        return Response(status_code=204)
+
+    async def delete_many(self, request: S3Request) -> Response:
+        objects, is_quiet = await asyncio.to_thread(bodies.parse_deletions, await bodies.read(request))
+
+        def to_request(fields: Mapping[str, str]) -> ObjectRequest:
+            return replace(request.target, key=fields["Key"], conditions=Preconditions(match=fields.get("ETag", "")))
+
+        async def delete() -> str:
+            outcomes = await self._objects.delete([to_request(fields) for fields in objects])
+            results = []
+            for fields, error in zip(objects, outcomes, strict=True):
+                key = format_fields(Key=fields["Key"], VersionId=fields.get("VersionId") or None)
+                if error:
+                    results.append(format_element("Error", key, replies.format_error_fields(error)))
+                elif not is_quiet:
+                    results.append(format_element("Deleted", key))
+            return format_document("DeleteResult", *results)
+
+        return await replies.build_slow_response(delete())
+
+
+def _build_headers(request: S3Request, stored: Mapping[str, str], mime_type: str) -> dict[str, str]:
+    """Return an object's headers with the request's overrides. Neither can make a browser display or cache it."""
+    headers = {"content-type": mime_type, **stored}
+    for name in metadata.STANDARD_HEADERS:
+        if value := request.query.get(f"response-{name}", "").strip():
+            if not value.isprintable():
+                raise S3RequestInvalid(s3_code="InvalidArgument", reason=f"response-{name} has a control character.")
+            headers[name] = value.encode().decode("latin-1")
+    if not _ATTACHMENT.match(headers.get("content-disposition", "")):
+        headers["content-disposition"] = "attachment"
+    return headers | SECURITY_HEADERS
+
+
+def _select(
+    request: S3Request, current: Validators, size_bytes: int, headers: Mapping[str, str]
+) -> ByteSelection | Response:
+    """Like `conditional.select`, but raise errors, so that they're sent in S3's format."""
+    selection = conditional.select(request.http, current, size_bytes, headers)
+    status = selection.status_code if isinstance(selection, Response) else selection.status
+    if status == HTTPStatus.PRECONDITION_FAILED:
+        raise ConditionFailed(path=request.target.path)
+    if status == HTTPStatus.REQUESTED_RANGE_NOT_SATISFIABLE:
+        raise S3RequestInvalid(s3_code="InvalidRange", reason=f"The object only has {size_bytes} bytes.")
+    return selection
+
+
+def _select_part(
+    request: S3Request, whole: ByteSelection, described: metadata.ObjectMetadata, size_bytes: int
+) -> ByteSelection:
+    """Select the bytes that were uploaded as the requested part."""
+    if "range" in request.headers:
+        raise S3RequestInvalid(s3_code="InvalidRequest", reason="A request can't have both a range and a part number.")
+    part, count = described.find_part(request.parse_number("partNumber", 0), size_bytes)
+    headers = whole.headers | ({"x-amz-mp-parts-count": str(count)} if described.part_runs else {})
+    if not part:
+        return replace(whole, part=part, headers=headers)
+    headers["Content-Range"] = f"bytes {part.start}-{part.stop - 1}/{size_bytes}"
+    return replace(whole, part=part, status=HTTPStatus.PARTIAL_CONTENT, headers=headers)

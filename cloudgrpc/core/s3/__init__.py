@@ -1,0 +1,1 @@
+"""S3 rules: signatures, request bodies, object keys, metadata and listings."""

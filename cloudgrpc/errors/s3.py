@@ -1,0 +1,39 @@
+"""S3-specific errors. S3 clients act on Amazon's error codes, so each error includes one."""
+
+from cloudgrpc.catalogue import Shown
+from cloudgrpc.errors.base import BadInput, CloudError, Exit, Missing, NotNow, NotSignedIn, Status
+
+
+class S3Error(CloudError):
+    words = "{reason}"
+    shown_in = Shown.IN_ENGLISH
+    s3_code: str
+    reason: str
+
+
+class S3RequestInvalid(S3Error, BadInput):
+    code = "s3_request_invalid"
+    hint = "Nothing was changed."
+
+
+class S3SignatureInvalid(S3Error, NotSignedIn):
+    code = "s3_signature_invalid"
+    hint = "Check the app's access key ID and secret access key, and the computer's clock."
+
+
+class S3Missing(S3Error, Missing):
+    code = "s3_not_found"
+    hint = "Names must match exactly, including their case."
+
+
+class S3Conflict(S3Error, NotNow):
+    code = "s3_conflict"
+    hint = "Buckets and prefixes are folders, which you can manage in the web app."
+
+
+class S3NotImplemented(S3Error):
+    code = "s3_not_implemented"
+    hint = "The manual's S3 page lists what's supported."
+    status = Status.UNIMPLEMENTED
+    exit_code = Exit.FAILED
+    s3_code: str = "NotImplemented"

@@ -1,0 +1,132 @@
+"""Decide where an object is written, and check that writing it replaces no folder and no differently spelt key."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.s3 import keys
+from cloudgrpc.core.transfers.preconditions import NO_PRECONDITIONS, Validators
+from cloudgrpc.errors import ConditionFailed, S3Conflict, S3RequestInvalid
+from cloudgrpc.meta.files import changes, tree, versions
+from cloudgrpc.meta.s3 import lookup
+from cloudgrpc.meta.sharing.share_names import DEFAULT_FOLDER_NAME
+from cloudgrpc.meta.webdav import checks, path_lookup
+from cloudgrpc.meta.webdav.path_lookup import DavRequest, ResolvedDavPath
+from cloudgrpc.meta.webdav.read_operations import DavUploadTarget
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from cloudgrpc.meta.files.tree import AccessibleEntry, DriveLimits
+    from cloudgrpc.meta.s3.lookup import ObjectRequest
+
+
+@dataclass(frozen=True)
+class ObjectTarget:
+    folder: AccessibleEntry
+    # The file that the object replaces, if any.
+    file: AccessibleEntry | None
+    # The same destination, as the code for uploads by path describes it.
+    dav_request: DavRequest
+    upload_target: DavUploadTarget
+
+    @property
+    def name(self) -> str:
+        return self.dav_request.names[-1]
+
+
+def find(request: ObjectRequest) -> ObjectTarget | None:
+    """Return an object's target, or None if `prepare` must create its folder first. Raises: see `prepare`."""
+    _, name = _split_file_key(request.key)
+    folder = lookup.find_below(lookup.find_bucket(request.caller, request.bucket), request.key.removesuffix(name))
+    return _check_target(request, folder, name) if folder else None
+
+
+def prepare(request: ObjectRequest, limits: DriveLimits) -> ObjectTarget:
+    """Lock the drive, create an object's missing folders and return its target.
+
+    Raises: S3RequestInvalid, S3Missing, S3Conflict, ConditionFailed, PathLocked, and see `changes.make_folder`.
+    """
+    folder_names, name = _split_file_key(request.key)
+    target = _check_target(request, make_folders(request, folder_names, limits), name)
+    if target.file is None:
+        tree.check_path_limits(target.folder, name, limits)
+    return target
+
+
+def make_folders(request: ObjectRequest, names: Sequence[str], limits: DriveLimits) -> AccessibleEntry:
+    """Lock the drive, create any of these nested folders that the bucket lacks, and return the innermost."""
+    tree.lock([request.caller.account_id])
+    folder = lookup.find_bucket(request.caller, request.bucket)
+    for name in names:
+        child = _find_same_kind(folder, name, "folder")
+        if child is None:
+            check_unlocked(request, folder, name)
+            created = changes.make_folder(request.caller, folder.entry_id, name, limits)
+            child = tree.resolve_folder(request.caller, created.folder_id)
+        folder = child
+    return folder
+
+
+def check_conditions(request: ObjectRequest, file: AccessibleEntry | None) -> None:
+    """Check a write's conditions against the file that has its key. Raises: ConditionFailed, S3Missing."""
+    if request.conditions == NO_PRECONDITIONS:
+        return
+    if file is None and request.conditions.match:
+        raise request.build_missing_error()
+    current = lookup.get_validators(request, file, lookup.describe(file)) if file else Validators(exists=False)
+    if request.conditions.evaluate(current, is_read=False):
+        raise ConditionFailed(path=request.path)
+
+
+def check_unlocked(
+    request: ObjectRequest, nearest: AccessibleEntry, new_name: str = "", *, removes: bool = False
+) -> None:
+    """Check that no WebDAV client has locked an entry, or a new name in a folder. Raises: PathLocked."""
+    names = nearest.owner_names[nearest.hidden :]
+    resolved = ResolvedDavPath((*names, new_name), folder=nearest) if new_name else ResolvedDavPath(names, nearest)
+    checks.check_unlocked(DavRequest(request.caller, resolved.names), resolved, removes=removes)
+
+
+def _split_file_key(key: str) -> tuple[list[str], str]:
+    folder_names, name = keys.split_new_key(key)
+    if not name:
+        reason = "A key that ends in a slash is a folder, so it can't have any content."
+        raise S3RequestInvalid(s3_code="InvalidArgument", reason=reason)
+    return folder_names, name
+
+
+def _check_target(request: ObjectRequest, folder: AccessibleEntry, name: str) -> ObjectTarget:
+    file = _find_same_kind(folder.check_writable(), name, "file")
+    check_conditions(request, file)
+    if file:
+        check_unlocked(request, file)
+    else:
+        check_unlocked(request, folder, name)
+
+    # An upload is normally bound to its key, so that it succeeds even if the object is deleted in the meantime. A
+    # conditional one is bound to the file and version that met its conditions.
+    parent_id, expected_version = folder.entry_id, None
+    if request.conditions != NO_PRECONDITIONS:
+        expected_version = versions.get_newest_number(file.entry_id) if file else 0
+        parent_id = (file or folder).entry_id
+    upload_target = DavUploadTarget(parent_id, folder.owner_id, file is None, expected_version)
+
+    folder_names = folder.owner_names[folder.hidden :]
+    if request.bucket.startswith(DEFAULT_FOLDER_NAME):
+        # WebDAV uses an alias for a folder that has the same name as its virtual folder of shares.
+        folder_names = path_lookup.locate_entry(request.caller, folder).names
+    return ObjectTarget(folder, file, DavRequest(request.caller, (*folder_names, name)), upload_target)
+
+
+def _find_same_kind(folder: AccessibleEntry, name: str, kind: str) -> AccessibleEntry | None:
+    """Return the file or folder with this exact name, or None if the name is free. Raises: S3Conflict."""
+    child = tree.resolve_own_child(folder, name)
+    if child is None or (child.name, child.kind) == (name, kind):
+        return child
+    if child.kind == kind:
+        reason = f"{child.path} already exists, with its accents encoded differently."
+    else:
+        reason = f"{child.path} is a {child.kind}, so there can't be a {kind} with the same name."
+    raise S3Conflict(s3_code="KeyConflict", reason=reason)

@@ -1,0 +1,141 @@
+"""Create and delete buckets, and copy and delete objects. Each change is checked in its own transaction."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
+
+from cloudgrpc.core.files.attributes import FileAttributes
+from cloudgrpc.core.s3 import keys, metadata
+from cloudgrpc.core.transfers.preconditions import Validators
+from cloudgrpc.errors import CloudError, ConditionFailed, S3Conflict, S3RequestInvalid
+from cloudgrpc.meta.accounts.models import AccessKey
+from cloudgrpc.meta.db import prefer_indexes
+from cloudgrpc.meta.encryption import sealing
+from cloudgrpc.meta.files import changes, copying, missing_types, tree
+from cloudgrpc.meta.files.attributes import set_attributes
+from cloudgrpc.meta.files.models import Entry, Version
+from cloudgrpc.meta.links.models import AlbumMember, Link
+from cloudgrpc.meta.s3 import listing, lookup, targets
+from cloudgrpc.meta.sharing.models import Share
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from cloudgrpc.meta.files.tree import AccessibleEntry, DriveLimits
+    from cloudgrpc.meta.s3.lookup import ObjectRequest, StoredObject
+
+
+def create_bucket(request: ObjectRequest, limits: DriveLimits) -> None:
+    """Create a bucket unless it exists. Raises: S3RequestInvalid, S3Conflict, and see `changes.make_folder`."""
+    root = changes.lock_entry(request.caller, "")
+    existing = lookup.find_child(root, request.bucket)
+    if existing is None:
+        keys.check_new_bucket_name(request.bucket)
+        targets.check_unlocked(request, root, request.bucket)
+        changes.make_folder(request.caller, root.entry_id, request.bucket, limits)
+    elif not existing.is_folder:
+        raise S3Conflict(s3_code="BucketAlreadyExists", reason="A file already has this name.")
+
+
+def delete_bucket(request: ObjectRequest) -> None:
+    """Delete a bucket that contains only empty folders. Raises: S3Missing, S3Conflict, PathLocked."""
+    tree.lock([request.caller.account_id])
+    bucket = lookup.find_bucket(request.caller, request.bucket)
+    prefer_indexes()
+    if listing.has_files(bucket.entry_id):
+        raise S3Conflict(s3_code="BucketNotEmpty", reason="The bucket isn't empty.")
+    if _grants_access(bucket.entry_id):
+        reason = "The bucket or a folder in it has a share, a link or an access key. Delete it in the web app."
+        raise S3Conflict(s3_code="BucketNotEmpty", reason=reason)
+    targets.check_unlocked(request, bucket, removes=True)
+    changes.trash(request.caller, bucket.entry_id)
+
+
+def make_folder(request: ObjectRequest, limits: DriveLimits) -> None:
+    """Create the folders in a key that ends in a slash. Raises: see `targets.prepare`."""
+    folder_names, _ = keys.split_new_key(request.key)
+    tree.lock([request.caller.account_id])
+    folder = lookup.find_below(lookup.find_bucket(request.caller, request.bucket), request.key)
+    current = metadata.make_folder_validators(folder.created_at) if folder else Validators(exists=False)
+    if request.conditions.evaluate(current, is_read=False):
+        raise ConditionFailed(path=request.path)
+    targets.make_folders(request, folder_names, limits)
+
+
+def delete_objects(requests: Sequence[ObjectRequest]) -> list[CloudError | None]:
+    """Delete objects from one bucket, and return each one's error, if any. Raises: S3Missing for the bucket.
+
+    As in S3, deleting a key that doesn't exist succeeds. Folders are never deleted.
+    """
+    caller = requests[0].caller
+    tree.lock([caller.account_id])
+    bucket = lookup.find_bucket(caller, requests[0].bucket)
+    return [_delete_object(request, bucket) for request in requests]
+
+
+def copy(
+    source: ObjectRequest, destination: ObjectRequest, headers: Mapping[str, str] | None, limits: DriveLimits
+) -> StoredObject:
+    """Copy an object without reading it, and return the copy. `headers` replace its metadata, unless they're None.
+
+    Raises: ConditionFailed, and see `targets.prepare` and `copying.copy`.
+    """
+    caller = source.caller
+    tree.lock([caller.account_id])
+    original = lookup.find_file(source)
+    check_source(source, lookup.get_validators(source, original, lookup.describe(original)))
+    target = targets.prepare(destination, limits)
+    if target.file and target.file.entry_id == original.entry_id:
+        # Clients change metadata by copying an object onto itself. A new version would double the storage it uses.
+        if headers is None:
+            reason = "An object can only be copied onto itself to replace its metadata."
+            raise S3RequestInvalid(s3_code="InvalidRequest", reason=reason)
+        copied = original
+    else:
+        copy_target = copying.CopyTarget(target.folder.entry_id, target.name, replace=True)
+        result = copying.copy(caller, original.entry_id, copy_target, limits, limits.keep_versions)
+        copied = tree.resolve_file(caller, result.entry_id)
+        missing_types.fill_from_name(copied)
+    if headers is not None:
+        _replace_headers(copied, headers)
+        set_attributes(caller, copied.entry_id, FileAttributes(metadata.parse_modified_ns(headers)), None)
+    return lookup.describe(copied)
+
+
+def check_source(source: ObjectRequest, current: Validators) -> None:
+    """Check a copy's conditions on its source. Raises: ConditionFailed."""
+    if source.conditions.evaluate(current, is_read=True):
+        raise ConditionFailed(path=source.path)
+
+
+def _delete_object(request: ObjectRequest, bucket: AccessibleEntry) -> CloudError | None:
+    file = lookup.find_below(bucket, request.key)
+    if file is None or file.is_folder:
+        return None
+    try:
+        targets.check_conditions(request, file.check_writable())
+        targets.check_unlocked(request, file, removes=True)
+    except CloudError as error:
+        return error
+    changes.trash(request.caller, file.entry_id)
+    return None
+
+
+def _replace_headers(file: AccessibleEntry, headers: Mapping[str, str]) -> None:
+    text = replace(lookup.describe(file).metadata, headers=dict(headers)).encode()
+    version = Version.get_by_id(file.version_id)
+    cipher = sealing.get_seal(sealing.get_wrapped_key(file.owner_id), version.wrapped_key)
+    version.s3_metadata = sealing.encrypt_digest(cipher, text)
+    version.save(only=version.dirty_fields)
+
+
+def _grants_access(folder_id: str) -> bool:
+    """Return whether a share, link, album or access key refers to this folder or one below it."""
+    folders = tree.subfolders_cte(Entry.entry_id == folder_id)
+    folder_ids = folders.select(folders.c.entry_id)
+    return any(
+        column.model.select(column).where(column.in_(folder_ids)).with_cte(folders).first()
+        for column in (Share.entry, Link.entry, AlbumMember.entry, AccessKey.folder_id)
+    )
