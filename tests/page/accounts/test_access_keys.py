@@ -6,10 +6,12 @@ import shlex
 from dataclasses import replace
 
 import pytest
+from botocore.credentials import Credentials
 from playwright.sync_api import expect
 
 from support.clients.grpc_user import rejected
 from support.clients.mounts import run
+from support.clients.s3_client import connect
 
 pytestmark = pytest.mark.slow
 
@@ -61,5 +63,10 @@ def test_backup_key_gets_new_folder_and_working_commands(visit, user, tmp_path, 
     for label in ("rclone command", "restic command"):
         command = tab.page.get_by_label(label).input_value()
         run(tmp_path, *shlex.split(command), RESTIC_PASSWORD="secret")
-    tab.assert_accessible()
     assert user.resolve("/Backups 2/restic/config").file.file_id
+
+    tab.page.get_by_text("Use with an S3 app").click()
+    labels = "Endpoint", "Access key ID", "Secret access key"
+    endpoint, *credentials = (tab.page.get_by_label(label, exact=True).input_value() for label in labels)
+    connect(endpoint, Credentials(*credentials)).head_object(Bucket="restic", Key="config")
+    tab.assert_accessible()

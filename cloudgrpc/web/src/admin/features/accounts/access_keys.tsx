@@ -1,11 +1,11 @@
 /** An account's access keys. Admins can only create keys for accounts that no one has signed in to. */
 import type { JSX } from "preact";
 import { t } from "../../../lib/language.ts";
-import type { AccessKeyInfo, UserInfo } from "../../../lib/rpc_types.ts";
+import type { AccessKeyInfo, AddUserKeyResponse, UserInfo } from "../../../lib/rpc_types.ts";
 import { call } from "../../lib/api.ts";
 import { useLive } from "../../lib/live_updates.ts";
 import { formatTimestamp } from "../../lib/texts.ts";
-import { Check, Field } from "../../ui/fields.tsx";
+import { Check, Copyable, Field } from "../../ui/fields.tsx";
 import { Live, Section, Table } from "../../ui/parts.tsx";
 import { ActionButton, confirmAction } from "../../ui/confirmations.tsx";
 import { showKey } from "./admin_keys.tsx";
@@ -59,10 +59,20 @@ function createKey(user: UserInfo): Promise<unknown> {
     button: t("Create"),
     submit: async ({ name, folder, last, readOnly }) => {
       const options = { name, folder, readOnly: !!readOnly, until: last && new Date(`${last}T23:59:59`).toISOString() };
-      const { key } = await call("AddUserKey", { user: user.userId, options });
-      return () => showKey(name, key!);
+      const added = await call("AddUserKey", { user: user.userId, options });
+      return () => showKey(name, added.key!, <S3Credentials added={added} />);
     },
   });
+}
+
+function S3Credentials({ added }: { added: AddUserKeyResponse }): JSX.Element {
+  return (
+    <>
+      <p>{t("To connect an S3 app, use the web app's address as the endpoint and enter these credentials:")}</p>
+      <Copyable text={added.s3AccessKeyId!} button={t("Copy access key ID")} />
+      <Copyable isSecret text={added.s3SecretAccessKey!} button={t("Copy secret access key")} />
+    </>
+  );
 }
 
 function revokeKey(user: UserInfo, { name, keyId }: AccessKeyInfo): Promise<unknown> {

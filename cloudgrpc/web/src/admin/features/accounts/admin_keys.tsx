@@ -77,12 +77,13 @@ function createKey(): Promise<unknown> {
   });
 }
 
-export function showKey(name: string, key: string): void {
+export function showKey(name: string, key: string, below?: JSX.Element): void {
   showInfoDialog(
     name,
     <>
       <p>{t("Copy this key now. You won't be able to see it again.")}</p>
       <Copyable isSecret text={key} button={t("Copy")} />
+      {below}
     </>,
   );
 }

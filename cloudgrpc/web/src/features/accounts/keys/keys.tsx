@@ -12,6 +12,7 @@ import { submitHandler, useAsyncAction } from "../../../ui/forms.ts";
 import { FieldError, Icon } from "../../../ui/parts.tsx";
 import { WebDavInstructions } from "./webdav_setup.tsx";
 import { RcloneInstructions } from "./rclone_setup.tsx";
+import { S3Instructions } from "./s3_setup.tsx";
 import { revokeKeys } from "./revoke_keys.tsx";
 import { KeyFields, KeyList, readKeyOptions, showKey } from "./parts.tsx";
 
@@ -63,10 +64,12 @@ function NewKeyDialog({ close }: { close: () => void }): JSX.Element {
   const submit = submitHandler((fields) =>
     work.run(async () => {
       const options = readKeyOptions(fields);
-      const { key = "" } = await call("AuthService/AddAccessKey", { options });
+      const added = await call("AuthService/AddAccessKey", { options });
+      const { key = "" } = added;
       const instructions = (
         <>
           {!options.forBackups && <WebDavInstructions />}
+          <S3Instructions added={added} />
           <RcloneInstructions accessKey={key} options={options} />
         </>
       );
