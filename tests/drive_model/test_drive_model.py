@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from drive_model.runner import ModelTestRunner, choose_focus, list_topic_names
-from drive_model.steps import backup_keys, folder_transfers, trash
+from drive_model.steps import backup_keys, files, folder_transfers, trash
 from support.processes.program import ROOT
 
 SOAK_STEPS = 100_000
@@ -22,6 +22,7 @@ SOAK_STEPS = 100_000
 # The steps that a history on a topic must take.
 REQUIRED_STEPS = {
     "backup_keys": [step.take.__name__ for step in backup_keys.REQUIRED_STEPS],
+    "files": ["upload_through_s3", "delete_through_s3"],
     "folder_transfers": folder_transfers.SCENARIOS,
 }
 
@@ -43,6 +44,8 @@ def test_invariants_hold_for_history(tmp_path: Path, topic: str) -> None:
     runner = make_runner(tmp_path)
     if topic == "backup_keys":
         runner.required_steps = list(backup_keys.REQUIRED_STEPS)
+    if topic == "files":
+        runner.required_steps = [files.upload_through_s3, files.delete_through_s3]
     if topic == "trash":
         runner.required_steps = list(trash.REQUIRED_STEPS)
     runner.run(seed, step_count=1)

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import hashlib
 from typing import TYPE_CHECKING
+from xml.etree import ElementTree
 
 from grpc import StatusCode
 
 from drive_model import editor_restores, eviction
 from drive_model.history import step
 from drive_model.invariants import require
-from drive_model.model import KEPT_VERSIONS, TEXT_EXTENSION, Entry, Version
+from drive_model.model import KEPT_VERSIONS, TEXT_EXTENSION, TOP_FOLDER, Entry, Version
+from drive_model.s3_requests import use_s3
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -38,6 +41,50 @@ def exceed_version_limit(history: ModelHistory) -> None:
     file = history.pick(history.model.files(history.owner()))
     for _ in range(KEPT_VERSIONS + 1):
         write(history, file)
+
+
+@step(0, focused=8)
+def upload_through_s3(history: ModelHistory) -> None:
+    model = history.model
+    file = _pick_object(history)
+    if history.pick([True, False]) and len(model.live_entries(file.owner)) < MAX_ENTRIES:
+        file = Entry(
+            "", file.owner, file.parent_id, history.pick_unused_name(file.owner, file.parent_id, TEXT_EXTENSION)
+        )
+    content = history.new_content()
+    history.skip_unless(model.surely_fits(file.owner, len(content)))
+    is_multipart = history.pick([True, False])
+    history.say(f"{file.owner} uploads {model.path(file)} through S3{' in parts' if is_multipart else ''}")
+    with use_s3(history, file) as send:
+        if is_multipart:
+            upload = "?uploadId=" + ElementTree.fromstring(send("POST", "?uploads")).findtext("{*}UploadId", "")
+            send("PUT", f"{upload}&partNumber=1", content)
+            part = f"<Part><PartNumber>1</PartNumber><ETag>{hashlib.md5(content).hexdigest()}</ETag></Part>"
+            send("POST", upload, f"<CompleteMultipartUpload>{part}</CompleteMultipartUpload>".encode())
+        else:
+            send("PUT", "", content)
+        require(send("GET") == content, 1, f"S3 returns other content for {file.name}")
+    stored = history.users[file.owner].resolve(model.path(file)).file
+    require(file.entry_id in {"", stored.file_id}, 1, f"{file.name} was replaced by a different file")
+    file.entry_id = stored.file_id
+    add_version(history, file, content, lambda: stored.version)
+    history.check()
+
+
+@step(0, focused=3)
+def delete_through_s3(history: ModelHistory) -> None:
+    file = _pick_object(history)
+    history.say(f"{file.owner} deletes {history.model.path(file)} through S3")
+    with use_s3(history, file) as send:
+        send("DELETE")
+    file.trashed_at_s = history.drive.now_s
+    history.check()
+
+
+def _pick_object(history: ModelHistory) -> Entry:
+    """Pick a text file that's in a bucket."""
+    files = history.model.files(history.owner())
+    return history.pick([file for file in files if file.parent_id != TOP_FOLDER and file.ending == TEXT_EXTENSION])
 
 
 def write(history: ModelHistory, file: Entry, writer: str = "") -> None:
