@@ -23,7 +23,7 @@ class S3SignatureInvalid(S3Error, NotSignedIn):
 
 class S3Missing(S3Error, Missing):
     code = "s3_not_found"
-    hint = "Names must match exactly, including their case."
+    hint = "Names are case-sensitive and must match exactly."
 
 
 class S3Conflict(S3Error, NotNow):
@@ -33,7 +33,7 @@ class S3Conflict(S3Error, NotNow):
 
 class S3NotImplemented(S3Error):
     code = "s3_not_implemented"
-    hint = "The manual's S3 page lists what's supported."
+    hint = "See the S3 page in the manual for supported features."
     status = Status.UNIMPLEMENTED
     exit_code = Exit.FAILED
     s3_code: str = "NotImplemented"

@@ -62,7 +62,7 @@ def print_added(added: pb.AddAccessKeyResponse | pb.AddUserKeyResponse, *, is_js
     print("To use it in the shell, set CLOUDGRPC_KEY or pass --key-file FILE.", file=sys.stderr)
     # Scripts capture one output as the key, and write the other to a log.
     if added.s3_access_key_id and sys.stdout.isatty() and sys.stderr.isatty():
-        print("For S3 apps, use the web app's address as the endpoint, with:", file=sys.stderr)
+        print("To connect an S3 app, use the web app's address as the endpoint and enter:", file=sys.stderr)
         print(f"  Access key ID      {render.printable(added.s3_access_key_id)}", file=sys.stderr)
         print(f"  Secret access key  {render.printable(added.s3_secret_access_key)}", file=sys.stderr)
 

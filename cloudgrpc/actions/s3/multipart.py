@@ -98,7 +98,7 @@ class S3MultipartUploads:
         write_operations.check_source(source, found.validators)
         size_bytes = found.file.size_bytes
         if part and part.stop > size_bytes:
-            raise S3RequestInvalid(s3_code="InvalidRange", reason=f"The source only has {size_bytes} bytes.")
+            raise S3RequestInvalid(s3_code="InvalidRange", reason=f"The source object is only {size_bytes} bytes long.")
         return incoming.from_file(self._db, self._downloads, found.file, part or range(size_bytes), algorithm)
 
     async def complete(self, request: ObjectRequest, name: str, completion: Completion) -> ObjectMetadata:

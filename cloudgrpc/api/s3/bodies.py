@@ -48,11 +48,11 @@ def parse_deletions(body: bytes) -> tuple[list[Mapping[str, str]], bool]:
     root = _parse(body, "Delete")
     objects: list[Mapping[str, str]] = [_read_fields(child) for child in root if _get_name(child) == "Object"]
     if not 0 < len(objects) <= MAX_DELETIONS or not all(fields.get("Key") for fields in objects):
-        _reject(f"It must list between 1 and {MAX_DELETIONS} keys.")
+        _reject(f"It must list between 1 and {MAX_DELETIONS} object keys.")
     for fields in objects:
         check_version_id(fields.get("VersionId") or None)
         if unknown := fields.keys() - {"Key", "VersionId", "ETag"}:
-            raise S3NotImplemented(reason=f"A deletion can't depend on {min(unknown)}.")
+            raise S3NotImplemented(reason=f"The {min(unknown)} condition isn't supported when deleting objects.")
     is_quiet = any(_get_name(child) == "Quiet" and (child.text or "").strip() == "true" for child in root)
     return objects, is_quiet
 
@@ -70,14 +70,14 @@ def check_bucket_configuration(body: bytes) -> None:
     """Accept any region for a new bucket, but no other setting. Raises: S3NotImplemented."""
     for child in _parse(body, "CreateBucketConfiguration") if body.strip() else ():
         if _get_name(child) != "LocationConstraint" and len(child):
-            raise S3NotImplemented(reason=f"A bucket's {_get_name(child)} setting isn't supported.")
+            raise S3NotImplemented(reason=f"The bucket setting {_get_name(child)} isn't supported.")
 
 
 def _to_part(fields: Mapping[str, str]) -> ListedPart:
     number = parse_number(fields.get("PartNumber", "").strip(), "PartNumber")
     etag = fields.get("ETag", "").strip().strip('"').lower()
     if not _MD5.fullmatch(etag):
-        raise S3RequestInvalid(s3_code="InvalidPart", reason=f"Part {number} doesn't have this ETag.")
+        raise S3RequestInvalid(s3_code="InvalidPart", reason=f"The ETag for part {number} is missing or invalid.")
     listed = {name: fields.get(f"Checksum{name.upper()}", "").strip() for name in checksums.ALGORITHMS}
     return ListedPart(number, etag, {name: checksum for name, checksum in listed.items() if checksum})
 
@@ -88,7 +88,7 @@ def _parse(body: bytes, root_name: str) -> Element:
     except InvalidField as error:
         _reject(str(error))
     if _get_name(root) != root_name:
-        _reject(f"It must be a {root_name} element.")
+        _reject(f"The root element must be {root_name}.")
     return root
 
 

@@ -117,7 +117,7 @@ class BucketOperations:
 
 def parse_listing_query(request: S3Request, marker: str, limit_name: str) -> ListingQuery:
     if request.query.get("encoding-type", "url") != "url":
-        raise S3RequestInvalid(s3_code="InvalidArgument", reason="The only encoding type is url.")
+        raise S3RequestInvalid(s3_code="InvalidArgument", reason='The only supported encoding type is "url".')
     limit = min(request.parse_number(limit_name, MAX_PAGE_SIZE), MAX_PAGE_SIZE)
     return ListingQuery(request.query.get("prefix", ""), request.query.get("delimiter", ""), marker, limit)
 

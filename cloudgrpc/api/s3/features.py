@@ -40,7 +40,7 @@ def check_headers(headers: Mapping[str, str]) -> None:
     """Raises: S3NotImplemented."""
     for name, value in headers.items():
         if not _is_supported(name, value):
-            raise S3NotImplemented(reason=f"The header {name[:100]}: {value[:20]} isn't supported.")
+            raise S3NotImplemented(reason=f'The header "{name[:100]}: {value[:20]}" isn\'t supported.')
 
 
 def _is_supported(name: str, value: str) -> bool:

@@ -159,5 +159,7 @@ def _parse_copy_range(request: S3Request) -> range | None:
         return None
     match = _COPY_RANGE.fullmatch(text)
     if match is None or int(match[1]) > int(match[2]):
-        raise S3RequestInvalid(s3_code="InvalidArgument", reason="The source's range must be bytes=FIRST-LAST.")
+        raise S3RequestInvalid(
+            s3_code="InvalidArgument", reason="The copy source range must be in the format bytes=FIRST-LAST."
+        )
     return range(int(match[1]), int(match[2]) + 1)

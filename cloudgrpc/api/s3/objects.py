@@ -109,7 +109,9 @@ def _build_headers(request: S3Request, stored: Mapping[str, str], mime_type: str
     for name in metadata.STANDARD_HEADERS:
         if value := request.query.get(f"response-{name}", "").strip():
             if not value.isprintable():
-                raise S3RequestInvalid(s3_code="InvalidArgument", reason=f"response-{name} has a control character.")
+                raise S3RequestInvalid(
+                    s3_code="InvalidArgument", reason=f"response-{name} can't contain control characters."
+                )
             headers[name] = value.encode().decode("latin-1")
     if not _ATTACHMENT.match(headers.get("content-disposition", "")):
         headers["content-disposition"] = "attachment"
@@ -125,7 +127,7 @@ def _select(
     if status == HTTPStatus.PRECONDITION_FAILED:
         raise ConditionFailed(path=request.target.path)
     if status == HTTPStatus.REQUESTED_RANGE_NOT_SATISFIABLE:
-        raise S3RequestInvalid(s3_code="InvalidRange", reason=f"The object only has {size_bytes} bytes.")
+        raise S3RequestInvalid(s3_code="InvalidRange", reason=f"The object is only {size_bytes} bytes long.")
     return selection
 
 

@@ -57,7 +57,9 @@ class S3Request:
         check_version_id(query.removeprefix("versionId=") or None)
         bucket, key = split_path(path)
         if not (bucket and key):
-            raise S3RequestInvalid(s3_code="InvalidArgument", reason="The copy source must be a bucket and a key.")
+            raise S3RequestInvalid(
+                s3_code="InvalidArgument", reason="The copy source must include a bucket name and an object key."
+            )
         conditions = Preconditions(
             match=self.headers.get(f"{COPY_SOURCE}-if-match", ""),
             none_match=self.headers.get(f"{COPY_SOURCE}-if-none-match", ""),
@@ -81,7 +83,9 @@ def to_signed_request(request: Request) -> SignedRequest:
     for pair in filter(None, request.scope["query_string"].decode("latin-1").replace("+", " ").split("&")):
         name, _, value = map(_decode, pair.partition("="))
         if name in query:
-            raise S3RequestInvalid(s3_code="InvalidArgument", reason=f"The parameter {name[:100]} is repeated.")
+            raise S3RequestInvalid(
+                s3_code="InvalidArgument", reason=f"The parameter {name[:100]} can only appear once."
+            )
         query[name] = value
     return SignedRequest(request.method, request.scope["raw_path"].decode("latin-1"), query, headers)
 
@@ -90,7 +94,7 @@ def split_path(path: str) -> tuple[str, str]:
     """Return the bucket and the key in an encoded path. Unlike a file path, it's never normalised."""
     bucket, _, key = _decode(path).removeprefix("/").partition("/")
     if key and not bucket:
-        raise S3RequestInvalid(s3_code="InvalidURI", reason="The path must start with a bucket's name.")
+        raise S3RequestInvalid(s3_code="InvalidURI", reason="The path must start with a bucket name.")
     return bucket, key
 
 

@@ -77,7 +77,9 @@ def choose_type(algorithm: str, requested: str) -> str:
     checksum_type = requested.upper() or (FULL_OBJECT if algorithm == "crc64nvme" else COMPOSITE)
     if checksum_type == COMPOSITE or (checksum_type == FULL_OBJECT and algorithm in _CRCS):
         return checksum_type
-    raise S3RequestInvalid(s3_code="InvalidRequest", reason=f"This checksum type can't be used with {algorithm}.")
+    raise S3RequestInvalid(
+        s3_code="InvalidRequest", reason=f"The requested checksum type can't be used with {algorithm.upper()}."
+    )
 
 
 def combine(algorithm: str, checksum_type: str, parts: Sequence[tuple[str, int]]) -> str:

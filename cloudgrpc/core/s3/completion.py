@@ -63,7 +63,9 @@ class Completion:
             reason = f"Every part except the last must be at least {MIN_PART_BYTES >> 20} MiB."
             raise S3RequestInvalid(s3_code="EntityTooSmall", reason=reason)
         if self.size_bytes not in {None, sum(sizes)}:
-            raise S3RequestInvalid(s3_code="InvalidRequest", reason="The parts don't add up to the declared size.")
+            raise S3RequestInvalid(
+                s3_code="InvalidRequest", reason="The total size of the parts doesn't match the declared object size."
+            )
         return self._add_checksum(replace(upload, etag=self.etag, part_runs=count_runs(sizes)), parts)
 
     def _add_checksum(self, metadata: ObjectMetadata, parts: Sequence[StoredPart]) -> ObjectMetadata:

@@ -63,7 +63,7 @@ class FrameDecoder:
     def finish(self) -> dict[str, str]:
         """Check that the body is complete, and return its trailing headers. Raises: the same errors as `feed`."""
         if self._trailer is None:
-            _reject("ended before its last frame")
+            _reject("ended before its final chunk")
         # Clients disagree about line endings and empty lines here.
         lines = [line.decode("latin-1").partition(":") for line in self._trailer.splitlines() if line]
         trailer = {name.strip().lower(): value.strip() for name, _, value in lines}
@@ -78,24 +78,24 @@ class FrameDecoder:
         text, line_feed, _ = bytes(data[:MAX_LINE_BYTES]).partition(b"\n")
         self._line += text + line_feed
         if len(self._line) >= MAX_LINE_BYTES:
-            _reject("has an invalid frame header")
+            _reject("has an invalid chunk header")
         if line_feed:
             if not self._expects_line_break:
                 self._start_frame()
             elif self._line == b"\r\n":
                 self._expects_line_break = False
             else:
-                _reject("has a frame that's longer than its header says")
+                _reject("has a chunk that's longer than its declared size")
             self._line.clear()
         return len(text + line_feed)
 
     def _start_frame(self) -> None:
         header = _FRAME_HEADER.fullmatch(bytes(self._line))
         if header is None or bool(header[2]) != bool(self._chain):
-            _reject("has an invalid frame header")
+            _reject("has an invalid chunk header")
         self._frame_count += 1
         if self._frame_count > MAX_TINY_FRAMES + self._content_bytes // TINY_FRAME_BYTES:
-            _reject("has too many small frames")
+            _reject("has too many small chunks")
         self._left_bytes = int(header[1], 16)
         self._signature = (header[2] or b"").decode()
         self._sha256 = hashlib.sha256()

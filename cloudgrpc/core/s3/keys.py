@@ -18,8 +18,8 @@ def check_new_bucket_name(name: str) -> None:
     """
     if not _BUCKET_NAME.fullmatch(name) or _BANNED_IN_BUCKET_NAME.search(name):
         reason = (
-            "A new bucket's name must have 3 to 63 lower-case letters, digits, dots and hyphens, in the form of a "
-            "hostname."
+            "The name of a new bucket must be a valid hostname of 3 to 63 characters, using only lower-case letters, "
+            "digits, dots and hyphens."
         )
         raise S3RequestInvalid(s3_code="InvalidBucketName", reason=reason)
 
@@ -34,7 +34,7 @@ def split_new_key(key: str) -> tuple[list[str], str]:
         for part in [*folders, name] if name else folders:
             paths.check_name(part, "Each part of a key")
     except InvalidField as error:
-        reason = f"This key can't be stored as a file path. {error}"
+        reason = f"This object key isn't a valid file path. {error}"
         raise S3RequestInvalid(s3_code="InvalidArgument", reason=reason) from error
     return folders, name
 

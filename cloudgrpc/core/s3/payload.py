@@ -82,7 +82,9 @@ class Payload:
     def get_size(self) -> int:
         """Return the content's declared size. Raises: S3RequestInvalid if there is none."""
         if self._size_bytes is None:
-            raise S3RequestInvalid(s3_code="MissingContentLength", reason="The request must include its length.")
+            raise S3RequestInvalid(
+                s3_code="MissingContentLength", reason="The request must specify its content length."
+            )
         return self._size_bytes
 
     def feed(self, data: memoryview) -> list[memoryview]:
@@ -97,12 +99,17 @@ class Payload:
         """Verify the content once the body has ended. Raises: S3RequestInvalid, S3SignatureInvalid."""
         trailer = self._frames.finish() if self._frames else {}
         if self._size_bytes not in {None, self._received_bytes}:
-            raise S3RequestInvalid(s3_code="IncompleteBody", reason="The content doesn't have its declared length.")
+            raise S3RequestInvalid(
+                s3_code="IncompleteBody", reason="The size of the content doesn't match the declared length."
+            )
         if trailer.keys() != {self._trailer_name} - {""}:
-            reason = "The body's trailer isn't the one that X-Amz-Trailer announced."
+            reason = "The trailer doesn't match the X-Amz-Trailer header."
             raise S3RequestInvalid(s3_code="MalformedTrailerError", reason=reason)
         if self._sha256 and self._sha256 != self.hashes.get_digest("sha256").hex():
-            raise S3RequestInvalid(s3_code="XAmzContentSHA256Mismatch", reason="The content isn't what was signed.")
+            raise S3RequestInvalid(
+                s3_code="XAmzContentSHA256Mismatch",
+                reason="The content doesn't match the SHA-256 hash that was signed.",
+            )
         declared = [("md5", self._md5), (self._algorithm, trailer.get(self._trailer_name, self._checksum))]
         for algorithm, checksum in declared:
             if algorithm and checksum not in {None, checksums.encode(self.hashes.get_digest(algorithm))}:

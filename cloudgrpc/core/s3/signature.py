@@ -115,11 +115,11 @@ def parse_authorization(headers: Mapping[str, str], now_s: int) -> Authorization
 
     signed_at = _parse_date(headers.get("x-amz-date") or headers.get("date", ""))
     if abs(signed_at.timestamp() - now_s) > MAX_CLOCK_SKEW_S:
-        reason = f"The request's time differs from the server's by more than {MAX_CLOCK_SKEW_S // 60} minutes."
+        reason = f"The request time differs from the server time by more than {MAX_CLOCK_SKEW_S // 60} minutes."
         raise S3SignatureInvalid(s3_code="RequestTimeTooSkewed", reason=reason)
     timestamp = signed_at.strftime(_TIMESTAMP_FORMAT)
     if credential["scope"][:8] != timestamp[:8]:
-        reason = "The credential's date isn't the request's date."
+        reason = "The credential date doesn't match the request date."
         raise S3RequestInvalid(s3_code="AuthorizationHeaderMalformed", reason=reason)
     return Authorization(credential["key_id"], credential["scope"], timestamp, signed_headers, signature)
 
@@ -130,7 +130,7 @@ def verify(request: SignedRequest, authorization: Authorization, secret: str) ->
     for canonical in _iter_canonical_requests(request, authorization.signed_headers):
         if chain.is_valid(authorization.signature, "", hashlib.sha256(canonical).hexdigest()):
             return chain
-    reason = "The signature is incorrect. A reverse proxy must not change the Host header or the path."
+    reason = "The signature is incorrect. If there's a reverse proxy, it must not change the Host header or the path."
     raise S3SignatureInvalid(s3_code="SignatureDoesNotMatch", reason=reason)
 
 

@@ -92,7 +92,7 @@ def check_unlocked(
 def _split_file_key(key: str) -> tuple[list[str], str]:
     folder_names, name = keys.split_new_key(key)
     if not name:
-        reason = "A key that ends in a slash is a folder, so it can't have any content."
+        reason = "An object whose key ends in a slash is a folder, so the request body must be empty."
         raise S3RequestInvalid(s3_code="InvalidArgument", reason=reason)
     return folder_names, name
 
@@ -126,7 +126,7 @@ def _find_same_kind(folder: AccessibleEntry, name: str, kind: str) -> Accessible
     if child is None or (child.name, child.kind) == (name, kind):
         return child
     if child.kind == kind:
-        reason = f"{child.path} already exists, with its accents encoded differently."
+        reason = f"{child.path} already exists, but its name uses a different Unicode form."
     else:
-        reason = f"{child.path} is a {child.kind}, so there can't be a {kind} with the same name."
+        reason = f"{child.path} is a {child.kind}, so you can't create a {kind} with the same name."
     raise S3Conflict(s3_code="KeyConflict", reason=reason)

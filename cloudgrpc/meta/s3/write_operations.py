@@ -36,7 +36,7 @@ def create_bucket(request: ObjectRequest, limits: DriveLimits) -> None:
         targets.check_unlocked(request, root, request.bucket)
         changes.make_folder(request.caller, root.entry_id, request.bucket, limits)
     elif not existing.is_folder:
-        raise S3Conflict(s3_code="BucketAlreadyExists", reason="A file already has this name.")
+        raise S3Conflict(s3_code="BucketAlreadyExists", reason="A file with this name already exists.")
 
 
 def delete_bucket(request: ObjectRequest) -> None:
@@ -47,7 +47,10 @@ def delete_bucket(request: ObjectRequest) -> None:
     if listing.has_files(bucket.entry_id):
         raise S3Conflict(s3_code="BucketNotEmpty", reason="The bucket isn't empty.")
     if _grants_access(bucket.entry_id):
-        reason = "The bucket or a folder in it has a share, a link or an access key. Delete it in the web app."
+        reason = (
+            "The bucket or one of its folders is shared, has a link, is used by an access key or is in an album. "
+            "Delete the bucket in the web app."
+        )
         raise S3Conflict(s3_code="BucketNotEmpty", reason=reason)
     targets.check_unlocked(request, bucket, removes=True)
     changes.trash(request.caller, bucket.entry_id)
@@ -90,7 +93,7 @@ def copy(
     if target.file and target.file.entry_id == original.entry_id:
         # Clients change metadata by copying an object onto itself. A new version would double the storage it uses.
         if headers is None:
-            reason = "An object can only be copied onto itself to replace its metadata."
+            reason = "You can't copy an object to itself unless you replace its metadata."
             raise S3RequestInvalid(s3_code="InvalidRequest", reason=reason)
         copied = original
     else:
