@@ -1,7 +1,8 @@
-"""Run the manual's cron job for a month, on a machine that has nothing but an access key."""
+"""Run the manual's backups and restores, on a machine that has nothing but an access key."""
 
 from __future__ import annotations
 
+import os
 import re
 import shlex
 import subprocess
@@ -12,13 +13,16 @@ import pytest
 
 from support.clients.admin_cli import admin
 from support.clients.grpc_user import rejected
+from support.clients.s3_client import S3Client
 from support.clients.shell_user import ShellUser
 from support.clusters.settings import IDLE
+from support.docs.manual import PAGES, code_blocks, section
+from support.processes.installed_programs import installed
 from support.processes.program import ROOT
 
 pytestmark = pytest.mark.slow
 
-PAGE = (ROOT / "docs" / "using" / "access-keys.md").read_text(encoding="utf-8")
+PAGE = PAGES["docs/using/computer-backup.md"]
 YEAR_S = 365 * 86400
 
 
@@ -37,7 +41,7 @@ class NightlyBackupMachine(ShellUser):
     def run_cron_job(self):
         """Run the nightly command as cron would, and return the output that cron would email."""
         self.simulate_day()
-        (line,) = re.findall(r"^0 2 \* \* \* (.+)", PAGE, re.MULTILINE)
+        (line,) = re.findall(r"^0 2 \* \* \* (cloudgrpc .+)", PAGE, re.MULTILINE)
         line, count = re.subn(r"--gateway \S+ --tls", f"--gateway {self.cluster.address}", line)
         assert count == 1
         command = ["/bin/sh", "-c", f"exec 2>&1; {shlex.quote(sys.executable)} -m {line}"]
@@ -56,6 +60,24 @@ class NightlyBackupMachine(ShellUser):
 
 def read_files(folder):
     return {path.name: path.read_bytes() for path in folder.iterdir()}
+
+
+def test_restic_recipe_backs_up_and_restores_through_s3(user, tmp_path):
+    installed("restic")
+    s3 = S3Client(user, folder="/restic", for_backups=True)
+    _, settings, first_backup, cron_line, restore = (
+        block for _, block in code_blocks(section("docs/using/computer-backup.md", "With restic"))
+    )
+    settings = settings.replace("YOUR-ID", s3.credentials.access_key).replace("YOUR-SECRET", s3.credentials.secret_key)
+    (tmp_path / "restic.env").write_text(settings.replace("https://drive.example.org", s3.origin))
+    documents = tmp_path / "Documents"
+    documents.mkdir()
+    for day, script in enumerate([first_backup, cron_line.removeprefix("0 2 * * *"), restore]):
+        if script != restore:
+            (documents / "diary").write_text(f"day {day}")
+        subprocess.run(["/bin/sh", "-ec", script], env={"HOME": str(tmp_path), "PATH": os.defpath}, check=True)
+    assert [path.read_text() for path in (tmp_path / "Restored").rglob("diary")] == ["day 1"]
+    assert user.resolve("/restic/laptop/config").file.file_id
 
 
 @pytest.mark.release
