@@ -38,7 +38,15 @@ def original(database, alice):
     database.run(upload_start.begin, upload_id := new_id(), request, [], HOUR, LIMITS)
     database.send(upload_id, 0, 7)
     result = database.run(
-        upload_commit.commit, upload_id, [], "blake3:07", 1, KEEP, checksums="MD5:07", claimed_by="key"
+        upload_commit.commit,
+        upload_id,
+        [],
+        "blake3:07",
+        1,
+        KEEP,
+        checksums="MD5:07",
+        s3_metadata="{}",
+        claimed_by="key",
     )
     assert {name for name, value in read_latest_version(database, result.file_id).items() if not value} == {
         "link_target",
