@@ -12,27 +12,27 @@ class S3Error(CloudError):
 
 
 class S3RequestInvalid(S3Error, BadInput):
-    code = "s3_request_invalid"
+    code = "object_request_invalid"
     hint = "Nothing was changed."
 
 
 class S3SignatureInvalid(S3Error, NotSignedIn):
-    code = "s3_signature_invalid"
+    code = "request_signature_invalid"
     hint = "Check the app's access key ID and secret access key, and the computer's clock."
 
 
 class S3Missing(S3Error, Missing):
-    code = "s3_not_found"
+    code = "object_not_found"
     hint = "Names are case-sensitive and must match exactly."
 
 
 class S3Conflict(S3Error, NotNow):
-    code = "s3_conflict"
+    code = "object_conflict"
     hint = "Buckets and prefixes are folders, which you can manage in the web app."
 
 
 class S3NotImplemented(S3Error):
-    code = "s3_not_implemented"
+    code = "object_feature_unsupported"
     hint = "See the S3 page in the manual for supported features."
     status = Status.UNIMPLEMENTED
     exit_code = Exit.FAILED
