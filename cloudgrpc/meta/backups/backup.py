@@ -42,6 +42,7 @@ from cloudgrpc.meta.payments.models import Countdown, RejectedSale
 from cloudgrpc.meta.photos.models import Thumbnail
 from cloudgrpc.meta.replication.models import AuditNote, AuditRange, RangeTally, Stray, TotalTally
 from cloudgrpc.meta.retention.models import GatewayRetention, RetentionReduction
+from cloudgrpc.meta.s3.models import S3Upload
 from cloudgrpc.meta.search.models import SearchIndex, SearchKey, SearchLocalNode, SearchRow
 from cloudgrpc.meta.sharing.models import FolderOffer
 from cloudgrpc.meta.tables import TABLES
@@ -91,6 +92,7 @@ EXCLUDED_TABLES: frozenset[type[Table]] = frozenset(
         TotalTally,
         AuditNote,
         Thumbnail,
+        S3Upload,
         UploadPart,
         UploadTail,
         MailedCode,
