@@ -8,6 +8,7 @@ from datetime import timedelta
 import pytest
 
 from support.clients.dav_client import TRICKY_NAMES, DavClient
+from support.clients.grpc_user import small_file
 from support.clients.s3_client import S3Client, encode_frames, rejected
 from support.processes.program import free_port
 
@@ -234,6 +235,13 @@ def test_etag_of_other_files_is_an_md5_only_if_it_is_known(s3):
     large, small = (item["ETag"] for item in s3.list_objects_v2()["Contents"])
     assert (large[-3:], small) == ('-1"', md5_etag(b"small"))
     assert s3.head_object(Key="large")["ETag"] == large
+
+
+def test_file_with_an_invalid_type_can_be_read(s3):
+    file = small_file("a", b"content", folder=s3.user.resolve("/data").folder.folder_id)
+    file.metadata.mime_type = "texte/\u0153uvre "
+    s3.user.upload_small(file)
+    assert s3.get_object(Key="a")["ContentType"] == "application/octet-stream"
 
 
 def test_stored_and_requested_headers_cannot_make_a_browser_run_or_cache_an_object(s3):

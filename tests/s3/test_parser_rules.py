@@ -111,6 +111,13 @@ def test_damaged_or_truncated_frames_never_give_other_content(form, content_fram
         assert decode(request, damaged) == b"".join(content_frames)
 
 
+@pytest.mark.parametrize("header", [{"x-amz-trailer": "x-amz-checksum-crc32"}, {"x-amz-decoded-content-length": "7"}])
+def test_frames_are_never_stored_as_content(header):
+    request, _ = make_request(headers=header)
+    with pytest.raises(S3Error, match="STREAMING"):
+        decode(request, encode_frames([b"content"]))
+
+
 def test_announced_trailer_is_required():
     request, _ = make_framed_request(FRAMED_FORMS[2], [b"content"])
     with pytest.raises(S3Error, match="trailer"):

@@ -13,6 +13,7 @@ from starlette.responses import Response
 from cloudgrpc.api.http import conditional, content_headers
 from cloudgrpc.api.s3 import bodies, replies
 from cloudgrpc.api.s3.replies import format_document, format_element, format_fields
+from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE
 from cloudgrpc.core.s3 import metadata
 from cloudgrpc.core.transfers.preconditions import Preconditions
 from cloudgrpc.core.units import format_rfc3339
@@ -34,6 +35,7 @@ RESPONSE_PARAMETERS = (*(f"response-{name}" for name in metadata.STANDARD_HEADER
 # Objects share the web app's origin. "no-transform" stops a proxy from compressing one, which would change its ETag.
 SECURITY_HEADERS = {**content_headers.SANDBOX_HEADERS, "Cache-Control": "private, no-store, no-transform"}
 
+_MIME_TYPE = re.compile(r"[!-~]+( [!-~]+)*")
 _ATTACHMENT = re.compile(r"attachment\s*(;|$)", re.IGNORECASE)
 
 
@@ -105,7 +107,8 @@ class ObjectOperations:
 
 def _build_headers(request: S3Request, stored: Mapping[str, str], mime_type: str) -> dict[str, str]:
     """Return an object's headers with the request's overrides. Neither can make a browser display or cache it."""
-    headers = {"content-type": mime_type, **stored}
+    # Other protocols store whatever type the client reports, which may not be a valid header.
+    headers = {"content-type": mime_type if _MIME_TYPE.fullmatch(mime_type) else UNKNOWN_TYPE, **stored}
     for name in metadata.STANDARD_HEADERS:
         if value := request.query.get(f"response-{name}", "").strip():
             if not value.isprintable():

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.s3.signature import SignatureChain
 
+DECODED_LENGTH_HEADER = "x-amz-decoded-content-length"
 UNSIGNED = "UNSIGNED-PAYLOAD"
 UNSIGNED_FRAMES = "STREAMING-UNSIGNED-PAYLOAD-TRAILER"
 SIGNED_FRAMES = ("STREAMING-AWS4-HMAC-SHA256-PAYLOAD", "STREAMING-AWS4-HMAC-SHA256-PAYLOAD-TRAILER")
@@ -64,8 +65,10 @@ class Payload:
         if not (is_framed or self._sha256 or form == UNSIGNED):
             raise S3RequestInvalid(s3_code="InvalidArgument", reason=f"The {PAYLOAD_HEADER} header is invalid.")
         # Otherwise, the frames would be stored as part of the file.
-        if not is_framed and "x-amz-trailer" in headers:
-            raise S3RequestInvalid(s3_code="InvalidRequest", reason="Only an aws-chunked body can have a trailer.")
+        has_other_length = headers.get(DECODED_LENGTH_HEADER) not in {None, headers.get("content-length")}
+        if not is_framed and (has_other_length or "x-amz-trailer" in headers):
+            reason = f"The {PAYLOAD_HEADER} header of an aws-chunked body must start with STREAMING."
+            raise S3RequestInvalid(s3_code="InvalidRequest", reason=reason)
         self._frames = FrameDecoder(chain if form in SIGNED_FRAMES else None) if is_framed else None
         self._size_bytes = _parse_size(headers, is_framed=is_framed)
         self._received_bytes = 0
@@ -117,7 +120,7 @@ class Payload:
 
 
 def _parse_size(headers: Mapping[str, str], *, is_framed: bool) -> int | None:
-    name = "x-amz-decoded-content-length" if is_framed else "content-length"
+    name = DECODED_LENGTH_HEADER if is_framed else "content-length"
     if name not in headers:
         return None if is_framed or "transfer-encoding" in headers else 0
     if not _SIZE.fullmatch(headers[name]):
