@@ -107,7 +107,7 @@ def test_home_server_shares_a_nas_with_other_apps_and_survives_late_and_lost_dis
     os.chown(data, USER_ID, USER_ID)
     project.sh("docker compose up -d --wait")
     assert re.search(SIGN_IN_LINK, project.logs())
-    project.create_recovery_code()
+    code = project.create_recovery_code()
     project.key = project.cloudgrpc(f"admin access-key add {EMAIL} phone").strip()
     project.cloudgrpc(f"admin import /mnt/old --to {EMAIL} --yes")
     assert project.request("old/file") == "old"
@@ -119,6 +119,7 @@ def test_home_server_shares_a_nas_with_other_apps_and_survives_late_and_lost_dis
     boot_without_data_folder(project)
     mount_disks_late(project)
     replace_second_disk(project)
+    lose_state_file(project, code)
     assert [path.stat().st_ctime_ns for path in others] == change_times
     assert "Traceback" not in project.logs()
 
@@ -319,6 +320,19 @@ def replace_second_disk(project):
     project.wait(lambda: project.sh("docker compose exec -T cloudgrpc find /disks/b -name recovery.sealed"))
     # Check this second, because the old node counts as online for a few seconds after the boot.
     project.wait(lambda: project.admin_json("--status").get("state") == "healthy")
+
+
+def lose_state_file(project, code):
+    """Lose serve.json on a server without CLOUDGRPC_URL, whose config.toml could be mistaken for a gateway's."""
+    project.sh("docker compose stop; rm data/serve.json")
+    edit_compose_file(project, f"CLOUDGRPC_URL: {HOME_URL}", "CLOUDGRPC_URL:")
+    project.sh("docker compose up -d")
+    project.wait(lambda: "serve.json is missing" in project.logs())
+    project.cloudgrpc("serve --recover --yes", code)
+    project.wait(lambda: project.succeeds("serve --check"))
+    project.sh("docker compose up -d --wait")
+    project.upload("after-lost-state")
+    project.check_files()
 
 
 def test_seller_upgrades_from_0_6_0_files_and_recovers_last_uploads_with_code(engine, tmp_path):
