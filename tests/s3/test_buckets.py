@@ -71,6 +71,13 @@ def test_tags_and_versioning_are_empty(s3):
     assert [(item["Key"], item["VersionId"]) for item in s3.list_object_versions()["Versions"]] == [("a", "null")]
 
 
+def test_copy_accepts_the_aws_clis_default_headers(s3):
+    s3.put("a", b"first")
+    headers = {"x-amz-copy-source": "data/a", "x-amz-object-annotation-directive": "EXCLUDE"}
+    assert s3.send("PUT", "/data/b", s3.sign("PUT", "/data/b", headers)).status_code == 200
+    assert s3.read("b") == b"first"
+
+
 def test_unsupported_features_are_rejected_and_change_nothing(s3):
     s3.put("a", b"first", ACL="private", StorageClass="STANDARD")
     for call in (

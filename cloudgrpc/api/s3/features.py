@@ -20,8 +20,8 @@ _KNOWN_HEADERS = frozenset(
         *("copy-source", "copy-source-range", "copy-source-if-match", "copy-source-if-none-match"),
         *("copy-source-if-modified-since", "copy-source-if-unmodified-since"),
         *("api-version", "te", "user-agent", "security-token", "request-payer", "optional-object-attributes"),
-        # These have no effect, because no object has tags or a lock.
-        *("tagging-directive", "bypass-governance-retention"),
+        # These have no effect, because no object has tags, annotations or a lock.
+        *("tagging-directive", "object-annotation-directive", "bypass-governance-retention"),
     }
 )
 
