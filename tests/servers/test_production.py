@@ -107,6 +107,9 @@ def test_proxy_forwards_webdav_and_grpc_without_logging_secrets(site, run, tmp_p
     for secret_address in ("/unsubscribe?token=hush", "/remote.php/direct/hush"):
         assert call("GET", secret_address).status_code < 500
     assert call("GET", "/webhooks/campay?signature=hush").status_code == 403
+    for s3_path in ("/webhooks/campay", "/grpc.logs/a"):
+        response = requests.get(site.url + s3_path, headers={"Authorization": "AWS"}, verify=site.roots, timeout=60)
+        assert "<Error>" in response.text
     assert "cloudgrpc_can_write" not in call("GET", "/metrics").text
     data = os.urandom(5 << 20)
     assert call("PUT", "/dav/a", data=data).status_code == 201
