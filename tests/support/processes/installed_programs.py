@@ -7,8 +7,8 @@ import shutil
 
 import pytest
 
-# Debian's rclone lacks `serve s3`, and can't send more than 100 WebDAV requests a second. The environment variable's
-# name must not start with CLOUDGRPC_, because the tests remove those variables from their environment.
+# Debian's rclone is old, and can't send more than 100 WebDAV requests a second. The environment variable's name must
+# not start with CLOUDGRPC_, because the tests remove those variables from their environment.
 NEWER_RCLONE = os.environ.get("TEST_RCLONE", "/var/tmp/cloudgrpc-rclone/bin/rclone")
 
 # Versions of ffmpeg differ in which videos they reject: 7.1 (Debian 13) rejects some that 5.1 and 9.0 accept. The
@@ -17,6 +17,9 @@ NEWER_FFMPEGS = os.environ.get("TEST_FFMPEG", "/var/tmp/cloudgrpc-ffmpeg/bin/ffm
 
 # Debian doesn't package Traefik.
 TRAEFIK = os.environ.get("TEST_TRAEFIK", "/var/tmp/cloudgrpc-traefik/bin/traefik")
+
+# A conda environment with the AWS CLI, DuckDB and its httpfs extension, and a newer restic than Debian's.
+S3_PROGRAMS = os.environ.get("TEST_S3_PROGRAMS", "/var/tmp/cloudgrpc-s3-programs")
 
 
 def search_path() -> str:
