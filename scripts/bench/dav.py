@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import os
 import shutil
-import socket
 import subprocess
 import time
 from collections import defaultdict
@@ -66,7 +65,7 @@ class DavBenchServer:
 
 
 def measure(disk: Path, files: Path, options: argparse.Namespace) -> list[WebBenchResult]:
-    if not shutil.which("rclone") or PACER_FLAG not in _rclone(files, "help", "backend", "webdav"):
+    if not shutil.which("rclone") or PACER_FLAG not in run_rclone(files, "help", "backend", "webdav"):
         raise SystemExit(f"error: this needs an rclone with {PACER_FLAG}; older ones send only 100 requests a second")
     if not shutil.which("nextcloudcmd"):
         raise SystemExit("error: this needs nextcloudcmd")
@@ -106,10 +105,11 @@ def _measure_peers(disk: Path, files: Path, options: argparse.Namespace) -> dict
     with _running_rclone(disk / "peer") as server:
         peers[PEER] = _measure_rates(server, files / "peer", options)
     if shutil.which("weed"):
-        with local_seaweedfs.serve_webdav(disk / "seaweedfs") as port:
+        with ExitStack() as cleanup:
+            port = local_seaweedfs.LocalSeaweedFS(disk / "seaweedfs", cleanup).serve_webdav()
             peers[SEAWEEDFS] = _measure_rates(DavBenchServer(port), files / "seaweedfs", options)
     else:
-        say(f"skipping {SEAWEEDFS}: install it as docs/developing/benchmarks.md describes, and add --peers DIR/bin")
+        say(local_seaweedfs.MISSING)
     return peers
 
 
@@ -138,8 +138,8 @@ def _run_round(server: DavBenchServer, home: Path, count: int) -> Iterator[tuple
     remote = f":webdav:{home.name}"
     flags = [f"--webdav-url={server.address}", "--webdav-vendor=owncloud", f"--webdav-bearer-token={server.key}"]
     flags += [f"{PACER_FLAG}=0", "--transfers=8", "--retries=1"]
-    yield "rclone upload", _time_call(lambda: _rclone(home, "copy", str(source), remote, *flags))
-    yield "rclone download", _time_call(lambda: _rclone(home, "copy", remote, str(back), *flags))
+    yield "rclone upload", _time_call(lambda: run_rclone(home, "copy", str(source), remote, *flags))
+    yield "rclone download", _time_call(lambda: run_rclone(home, "copy", remote, str(back), *flags))
     if any((back / name).read_bytes() != (source / name).read_bytes() for name in names):
         raise RuntimeError(f"{server.address} returned other bytes")
 
@@ -178,7 +178,7 @@ def measure_big_file(bench: TransferBenchmark, key: str, source: Path, rounds: i
             max_cpu_s = row.cpu_s_per_gib["gateway"]
 
 
-def _rclone(home: Path, *words: str) -> str:
+def run_rclone(home: Path, *words: str) -> str:
     variables = {"PATH": os.environ["PATH"], "HOME": str(home), "AWS_EC2_METADATA_DISABLED": "true"}
     return subprocess.check_output(["rclone", "--quiet", *words], env=variables, text=True)
 
@@ -200,15 +200,10 @@ def _running_cluster(folder: Path, checkout: Path, engine: str) -> Iterator[DavB
 def _running_rclone(folder: Path) -> Iterator[DavBenchServer]:
     port = free_port()
     folder.mkdir()
-
-    def listens() -> bool:
-        with socket.socket() as probe:
-            return probe.connect_ex((HOST, port)) == 0
-
     command = ["rclone", "--quiet", "serve", "webdav", "--addr", f"{HOST}:{port}", str(folder)]
     with subprocess.Popen(command, env={"PATH": os.environ["PATH"], "HOME": str(folder.parent)}) as server:
         try:
-            wait_until(listens, PEER)
+            wait_until(lambda: local_seaweedfs.is_listening(port), PEER)
             yield DavBenchServer(port)
         finally:
             server.kill()

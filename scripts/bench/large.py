@@ -107,7 +107,7 @@ def measure(disk: Path, options: argparse.Namespace) -> list[Figures]:
             )
             for operations in groups:
                 for name, operation in operations(cluster, options):
-                    figures.append(_measure_one(cluster, bystander, f"{name} ({label})" if label else name, operation))
+                    figures.append(measure_one(cluster, bystander, f"{name} ({label})" if label else name, operation))
                     say(_row(figures[-1]))
     return figures
 
@@ -224,7 +224,7 @@ def _move(dav: DavClient, path: str) -> None:
         ).raise_for_status()
 
 
-def _measure_one(cluster: LocalCluster, bystander: GrpcUser, name: str, operation: Callable[[], object]) -> Figures:
+def measure_one(cluster: LocalCluster, bystander: GrpcUser, name: str, operation: Callable[[], object]) -> Figures:
     write_times = cluster.logs / "write-times"
     _restart_gateway(cluster, write_times)
     bystander.mkdir(new_id())
@@ -237,11 +237,11 @@ def _measure_one(cluster: LocalCluster, bystander: GrpcUser, name: str, operatio
     with ThreadPoolExecutor(1) as pool:
         longest_wait = pool.submit(_measure_longest_wait_s, bystander, is_finished)
         try:
-            cpu_before_s, written_before = _read_usage(cluster)
+            cpu_before_s, written_before = read_usage(cluster)
             began_s = time.monotonic()
             operation()
             reply_s = time.monotonic() - began_s
-            cpu_s, written_bytes = _read_usage(cluster)
+            cpu_s, written_bytes = read_usage(cluster)
             _wait_until_empty(cluster, BACKGROUND_WORK)
         finally:
             is_finished.set()
@@ -257,7 +257,7 @@ def _measure_one(cluster: LocalCluster, bystander: GrpcUser, name: str, operatio
     )
 
 
-def _read_usage(cluster: LocalCluster) -> tuple[float, int]:
+def read_usage(cluster: LocalCluster) -> tuple[float, int]:
     """Return the CPU time of the gateway and PostgreSQL so far, and how much they have written to disk."""
     processes = [psutil.Process(cluster.gateway.pid)]
     if cluster.database:
@@ -273,9 +273,13 @@ def _read_usage(cluster: LocalCluster) -> tuple[float, int]:
     return cpu_s, written_bytes
 
 
-def _restart_gateway(cluster: LocalCluster, write_times: Path) -> None:
-    # Sending the generated rows to the change log isn't part of any operation.
+def wait_for_change_log(cluster: LocalCluster) -> None:
+    """Wait until generated rows have been sent to the change log, which isn't part of any measurement."""
     _wait_until_empty(cluster, "SELECT 1 FROM change_mark WHERE is_urgent LIMIT 1")
+
+
+def _restart_gateway(cluster: LocalCluster, write_times: Path) -> None:
+    wait_for_change_log(cluster)
     cluster.stop_gateway()
     if cluster.database:
         large_folder.execute(cluster, ["ANALYZE"])

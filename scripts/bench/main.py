@@ -37,6 +37,7 @@ CROWD_PARTS = ("evening", "units", "home")
 SCALE_PARTS = ("gateways", "upkeep", "views")
 LOG_PARTS = ("saves", "day", "recovery")
 DATABASE_PARTS = ("sqlite", "postgres")
+S3_PARTS = ("transfers", *DATABASE_PARTS)
 RELEASE_0_5_0 = "ab349c22"
 RELEASE_0_6_0 = "0e1ede37"
 DEFAULT_BASELINES = {
@@ -74,12 +75,12 @@ def build_parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="bench.py", description=(__doc__ or "").partition("\n")[0])
     parser.add_argument("--only", choices=others, default=MAIN_TABLE, help="measure this instead of the main table")
     parser.add_argument("--tiny", action="store_true", help="only check that it runs; the figures mean nothing")
-    parser.add_argument("--size", type=parse_size, help="large file size (1GiB)")
+    parser.add_argument("--size", type=parse_size, help="large file size (1GiB; s3: 512MiB)")
     parser.add_argument("--files", type=parse_positive_int, help="small file count (1000)")
     parser.add_argument("--rounds", type=parse_positive_int, help="runs to take the median of (3; dav: 1)")
     parser.add_argument("--disk", type=Path, default=default_disk(), help="folder for node storage (%(default)s)")
     parser.add_argument("--peers", type=Path, help="a folder with weed, minio and curl 8, if they are not in PATH")
-    all_parts = PARTS + CROWD_PARTS + SCALE_PARTS + LOG_PARTS + DATABASE_PARTS
+    all_parts = PARTS + CROWD_PARTS + SCALE_PARTS + LOG_PARTS + S3_PARTS
     parser.add_argument(
         "--parts",
         nargs="+",
@@ -89,7 +90,7 @@ def build_parser() -> argparse.ArgumentParser:
     parser.add_argument(
         "--rows",
         type=parse_positive_int,
-        help="file count for --only scale, calls, large, export, log, search (100000), restore (200000)",
+        help="file count for --only scale, calls, large, export, log, s3, search (100000), restore (200000)",
     )
     parser.add_argument(
         "--moves-only",
@@ -158,6 +159,7 @@ def parse_options(words: list[str]) -> argparse.Namespace:
         "restore": DATABASE_PARTS,
         "large": DATABASE_PARTS,
         "latency": DATABASE_PARTS,
+        "s3": S3_PARTS,
         "search": DATABASE_PARTS,
     }
     parts = parts_by_benchmark.get(options.only, PARTS)
@@ -195,11 +197,12 @@ def main(words: list[str]) -> int:
 
 
 def measure_transfers(options: argparse.Namespace) -> int:
-    # Estimate the disk space needed. Each round uploads its file by up to three methods, and each upload is stored
-    # twice. Small files take up whole disk blocks.
+    # Estimate the disk space needed. Each round uploads its file by up to three methods (about ten for S3), and each
+    # upload is stored twice. Small files take up whole disk blocks.
     size = options.size or 0
     count = options.files or 0
-    needed = 1 << 30 if options.only == "photos" else (size * 6 + count * 131_072) * options.rounds
+    copies = 24 if options.only == "s3" else 6
+    needed = 1 << 30 if options.only == "photos" else (size * copies + count * 131_072) * options.rounds
     in_memory = RAM_DISK.is_dir() and shutil.disk_usage(RAM_DISK).free > size * 3
     needed += 0 if in_memory else size * 3
     if shutil.disk_usage(options.disk).free < needed * 1.2:
@@ -330,10 +333,12 @@ def measure_start(options: argparse.Namespace) -> int:
 
 
 def measure_http(options: argparse.Namespace, disk: Path, files: Path) -> int:
-    from bench import dav, photos, web
+    from bench import dav, photos, s3, web
 
     if options.only == "dav":
         figures = dav.measure(disk, files, options)
+    elif options.only == "s3":
+        figures = s3.measure(disk, files, options)
     elif options.only == "photos":
         figures = photos.measure(disk, files, options)
     else:
@@ -364,6 +369,7 @@ BENCHMARKS: dict[str, Callable[[argparse.Namespace], int]] = {
     "start": measure_start,
     "web": measure_transfers,
     "dav": measure_transfers,
+    "s3": measure_transfers,
     "app-upload": measure_files,
     "scale": measure_scale,
     "calls": measure_calls,

@@ -102,18 +102,18 @@ class TransferBenchmark:
     def __init__(self, cluster: LocalCluster, user: GrpcUser) -> None:
         self.cluster = cluster
         self.user = user
-        self._meter = ResourceMeter(cluster)
+        self.meter = ResourceMeter(cluster)
 
     def restart(self) -> None:
         """Restart all processes, so that memory used by earlier measurements doesn't affect the next one."""
         self.cluster.restart()
-        self._meter = ResourceMeter(self.cluster)
+        self.meter = ResourceMeter(self.cluster)
 
     def run_clients(self, jobs: Sequence[Sequence[object]]) -> tuple[TransferBenchSample, list[dict[str, Any]]]:
         """Run several clients concurrently, measuring until the last one finishes."""
         clients = [self._start_client(job) for job in jobs]
         try:
-            with self._meter.measuring() as (cpu_s, growth):
+            with self.meter.measuring() as (cpu_s, growth):
                 started = time.perf_counter()
                 for client in clients:
                     _send(client, "go")

@@ -56,6 +56,14 @@ SIZES: dict[str, dict[str, WorkloadSize]] = {
     },
     "app-upload": {"size": BIG_FILE, "rounds": WorkloadSize(full=3, tiny=1)},
     "dav": {"size": BIG_FILE, "files": SMALL_FILES, "rounds": WorkloadSize(full=1, tiny=1)},
+    "s3": {
+        "size": WorkloadSize(full=512 * MIB, tiny=32 * MIB),
+        "files": SMALL_FILES,
+        "rounds": ROUNDS,
+        "rows": ROWS,
+        "page_size": WorkloadSize(full=1000, tiny=10),
+        "repeats": WorkloadSize(full=11, tiny=1),
+    },
     "scale": {
         "rows": ROWS,
         "rounds": ROUNDS,

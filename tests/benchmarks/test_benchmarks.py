@@ -16,7 +16,7 @@ from support.runs.benchmarks import run_tiny
 pytestmark = pytest.mark.slow
 
 # These benchmarks have their own tests. The test for "start" is in tests/executable because it needs the executable.
-TESTED_SEPARATELY = {MAIN_TABLE, "crowd", "dav", "start"}
+TESTED_SEPARATELY = {MAIN_TABLE, "crowd", "dav", "s3", "start"}
 WITH_BROWSER = {"web", "photos"}
 WITHOUT_ROOT = {
     "app-upload",
@@ -102,6 +102,13 @@ def test_webdav_benchmark_compares_with_rclone_server() -> None:
     assert ("speed relative to SeaweedFS" in figures) == any(
         Path(folder, "weed").exists() for folder in (rclone.parent, *os.get_exec_path())
     )
+
+
+def test_s3_benchmark_measures_uploads_listings_and_deletion() -> None:
+    rclone = Path(installed(NEWER_RCLONE))
+    figures = run_tiny("--only", "s3", "--peers", str(rclone.parent))
+    for row in ("CloudGrpc, rclone upload", "CPU relative to WebDAV", "last page", "PostgreSQL, deleting"):
+        assert row in figures
 
 
 def test_main_table_includes_peer_figures() -> None:

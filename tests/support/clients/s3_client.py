@@ -88,9 +88,9 @@ def _get_session() -> botocore.session.Session:
     return botocore.session.Session()
 
 
-def connect(origin: str, credentials: Credentials) -> Any:
+def connect(origin: str, credentials: Credentials, **s3_options: object) -> Any:
     config = botocore.config.Config(
-        s3={"addressing_style": "path"},
+        s3={"addressing_style": "path", **s3_options},
         signature_version="s3v4",
         retries={"total_max_attempts": 1},
         proxies={},

@@ -14,7 +14,7 @@ from cloudgrpc.meta.photos.models import Media
 from cloudgrpc.text.collation import sort_key
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
     from support.clients.grpc_user import GrpcUser
     from support.clusters.cluster import LocalCluster
@@ -98,6 +98,15 @@ def clone_statements(
         WHERE account_id = (SELECT account_id FROM entry WHERE entry_id = '{file_id}')"""
     )
     return statements
+
+
+def add_folders_statement(parent_id: str, names_by_id: Mapping[str, str]) -> str:
+    """Return the SQL that adds empty folders to a folder. It doesn't count them against the drive's item limit."""
+    folders = ", ".join(f"('{folder_id}', '{name}')" for folder_id, name in names_by_id.items())
+    return f"""INSERT INTO entry ({TABLES["entry"].replace(" ", ", ")})
+        WITH folders (folder_id, folder_name) AS (VALUES {folders})
+        SELECT folder_id, account_id, entry_id, kind, folder_name, folder_name, folder_name, NULL, 1, 1
+        FROM entry CROSS JOIN folders WHERE entry_id = '{parent_id}'"""
 
 
 def _list_columns(cluster: LocalCluster, table: str) -> list[str]:
