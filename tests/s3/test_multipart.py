@@ -6,6 +6,7 @@ import zlib
 
 import pytest
 
+from support.clients.dav_client import DavClient
 from support.clients.s3_client import PART, S3Client, connect, rejected
 from support.processes.program import free_port
 
@@ -27,6 +28,12 @@ def test_parts_in_any_order_become_one_object_with_its_metadata(s3):
     assert s3.read("x/film") == FIRST + SECOND + LAST
     assert (s3.read("x/film", PartNumber=3), s3.head_object(Key="x/film")["Metadata"]) == (LAST, {"a": "b"})
     assert s3.user.storage().used_bytes == 2 * PART + 1000
+
+
+def test_object_sent_in_parts_gets_its_webdav_checksums_on_request(s3):
+    s3.complete_multipart_upload(**s3.send_parts("a", {1: LAST}))
+    expected = f"SHA1:{hashlib.sha1(LAST).hexdigest()} MD5:{hashlib.md5(LAST).hexdigest()}"
+    assert DavClient(s3.user).checksums("/data/a", depth="0") == {"a": expected}
 
 
 def test_retried_completion_succeeds_without_undoing_a_later_write(s3):

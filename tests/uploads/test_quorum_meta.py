@@ -78,15 +78,15 @@ def test_multipart_upload_stores_chunk_again_if_it_fell_below_quorum(database: M
         request = upload_request(alice, "film", len(data))
         await uploads.begin("upload", request)
         upload = await uploads.find(alice, "upload")
-        await uploads.put(alice, upload, 1, "1", len(data), read=reader(split_into_pieces(data)))
+        await uploads.put(alice, upload, 1, "1", len(data), read=reader(split_into_pieces(data)), checksums=None)
         upload = await uploads.find(alice, "upload")
-        content = await uploads.assemble(upload, upload.parts, request)
+        content = await uploads.assemble(upload, upload.parts, request, checksums=None)
 
         database.run(lambda: Receipt.get().delete_instance())
         with pytest.raises(UploadBusy):
             await uploads.finish(upload, upload.parts, content, lambda commit: commit(request))
 
-        content = await uploads.assemble(upload, upload.parts, request)
+        content = await uploads.assemble(upload, upload.parts, request, checksums=None)
         result = await uploads.finish(upload, upload.parts, content, lambda commit: commit(request))
         assert await downloaded(gateway, alice, result.file_id) == data
 

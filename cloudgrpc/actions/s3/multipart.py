@@ -84,7 +84,7 @@ class S3MultipartUploads:
             str(number),
             content.size_bytes,
             read=content.read,
-            defer_md5=True,
+            checksums=None,
             get_s3_metadata=lambda: describe().encode(),
         )
         return describe()
@@ -144,7 +144,7 @@ class S3MultipartUploads:
         # Don't start on the slow step if the result would be rejected.
         target = await self._db.run(targets.prepare, request, self._limits)
         upload_request = multipart.make_upload_request(request, target, described)
-        content = await self._uploads.assemble(found.upload, parts, upload_request)
+        content = await self._uploads.assemble(found.upload, parts, upload_request, checksums=None)
         run_commit = partial(multipart.finish, request, name, described, self._limits)
         await self._uploads.finish(found.upload, parts, content, run_commit)
         return described

@@ -22,7 +22,6 @@ from cloudgrpc.actions.transfers.downloads import FileChunks
 from cloudgrpc.actions.transfers.upload_digests import UploadDigests
 from cloudgrpc.actions.transfers.upload_receiver import EMPTY, ChunkRange, UploadReceiver
 from cloudgrpc.core.photos.media import detect_kind
-from cloudgrpc.core.transfers.checksums import Checksums
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, DIRECT_THRESHOLD_BYTES
 from cloudgrpc.core.transfers.content import ContentDigest
 from cloudgrpc.core.transfers.multipart import ChunkSlice
@@ -36,6 +35,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.transfers.upload_receiver import Read, TransferContext
     from cloudgrpc.actions.transfers.upload_sessions import UploadSessions
     from cloudgrpc.config import Drive
+    from cloudgrpc.core.transfers.checksums import Checksums
     from cloudgrpc.core.transfers.multipart import PartAttempt
     from cloudgrpc.meta.files.chunk_lists import VersionChunk
     from cloudgrpc.meta.files.tree import Principal
@@ -87,10 +87,12 @@ class MultipartUploads:
         size_bytes: int,
         *,
         read: Read,
-        defer_md5: bool = False,
+        checksums: Checksums | None,
         get_s3_metadata: Callable[[], str] = str,
     ) -> None:
         """Store a part. On error, none of it is kept, and any earlier part with the same number remains.
+
+        `checksums` has new hashers for the whole file's checksums, or is None to leave those until they're requested.
 
         Raises: UploadSizeWrong, and any error from `multipart.begin_part` or `UploadReceiver.run`.
         """
@@ -105,7 +107,7 @@ class MultipartUploads:
                     read = _chain_reads(
                         self._make_reader(upload, [(leading_chunk, ChunkSlice(0, 0, leading_chunk.length))]), read
                     )
-                content = self._get_digest_before(upload, part, defer_md5=defer_md5)
+                content = self._get_digest_before(upload, part, checksums)
                 await self._store(principal, upload, part, part.positions, read, content=content)
         except BaseException:
             with contextlib.suppress(CloudError):
@@ -122,9 +124,11 @@ class MultipartUploads:
         )
 
     async def assemble(
-        self, upload: MultipartUpload, parts: Sequence[PartAttempt], request: UploadRequest
+        self, upload: MultipartUpload, parts: Sequence[PartAttempt], request: UploadRequest, checksums: Checksums | None
     ) -> ContentDigest:
         """Assemble the parts into a file, ready for `finish`. An interrupted call leaves less work for the next.
+
+        `checksums` is as for `put`, and must include any that the request declares.
 
         Raises: UploadBusy, UploadEnded, CopiesUnreachable, ChecksumWrong (the whole upload is discarded).
         """
@@ -132,8 +136,9 @@ class MultipartUploads:
         stated = request.stated_checksums or ()
         content = self._digests.get_latest(upload.upload_id)
         known_ids = (chunk.chunk_id if chunk else "" for chunk in layout.ready[: content.position])
-        if not (content.covers_chunks(known_ids) and content.expect(stated)):
-            content = ContentDigest(Checksums(stated, defer_md5=request.defer_md5))
+        has_checksums = checksums is None or content.expect(stated)
+        if not (content.covers_chunks(known_ids) and has_checksums):
+            content = ContentDigest(checksums)
             self._digests.discard(upload.upload_id)
         async with self._abort_on_data_loss(upload):
             for is_ready, group in itertools.groupby(layout.ready[content.position :], key=bool):
@@ -186,7 +191,7 @@ class MultipartUploads:
         self._digests.discard(upload.upload_id)
 
     def _get_digest_before(
-        self, upload: MultipartUpload, part: PartAttempt, *, defer_md5: bool
+        self, upload: MultipartUpload, part: PartAttempt, checksums: Checksums | None
     ) -> ContentDigest | None:
         """Return the running digest up to the part's first chunk, if it's known."""
         if not part.size_bytes:
@@ -194,7 +199,7 @@ class MultipartUploads:
         content = self._digests.resume_at(upload.upload_id, part.positions.start)
         if (part.start_bytes - part.lead_bytes) % CHUNK_BYTES:
             return None
-        return content if part.positions.start else ContentDigest(Checksums(defer_md5=defer_md5))
+        return content if part.positions.start else ContentDigest(checksums)
 
     async def _store(
         self,

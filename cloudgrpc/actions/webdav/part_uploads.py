@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.webdav.path_uploads import make_upload_request
+from cloudgrpc.core.transfers.checksums import Checksums
 from cloudgrpc.core.transfers.multipart import is_complete
 from cloudgrpc.core.webdav.conditions import NO_CONDITIONS
 from cloudgrpc.errors import PartsMissing, QuotaExceeded, UploadUnknown
@@ -60,7 +61,8 @@ class PartUploads:
         if not is_complete(upload.parts, size_bytes):
             raise PartsMissing(name=request.names[-1])
         final_request = make_upload_request(request, await self._paths.resolve_target(request), file)
-        content = await self.multipart_uploads.assemble(upload, upload.parts, final_request)
+        checksums = Checksums(final_request.stated_checksums or (), defer_md5=final_request.defer_md5)
+        content = await self.multipart_uploads.assemble(upload, upload.parts, final_request, checksums)
         # Look up the target again, because assembly can take a long time.
         target = await self._paths.resolve_target(request)
         final_request = make_upload_request(request, target, file)

@@ -19,6 +19,7 @@ from cloudgrpc.api.webdav import headers, replies
 from cloudgrpc.api.webdav.methods import build_incoming_file
 from cloudgrpc.api.webdav.mounts import DavMount
 from cloudgrpc.core.files.paths import check_name
+from cloudgrpc.core.transfers.checksums import Checksums
 from cloudgrpc.errors import InvalidField, QuotaExceeded
 
 if TYPE_CHECKING:
@@ -115,9 +116,10 @@ class ChunkedUploadRoutes:
             return replies.build_error_response(InvalidField(field="Content-Length", reason="is required"), 411)
         upload = await self._multipart_uploads.find_open(caller, name)
         read = RequestBody(request).read_strict
+        checksums = Checksums(defer_md5=headers.is_sync_app(request))
         try:
             await self._multipart_uploads.put(
-                caller, upload, number, part_name, size_bytes, read=read, defer_md5=headers.is_sync_app(request)
+                caller, upload, number, part_name, size_bytes, read=read, checksums=checksums
             )
         except QuotaExceeded:
             # Discard the stored parts, or the quota they use would block smaller photos that do fit. Only do this for

@@ -98,7 +98,6 @@ def make_upload_request(request: ObjectRequest, target: ObjectTarget, described:
         mime_type=guess_type(target.name),
         request_id="",
         attributes=FileAttributes(metadata.parse_modified_ns(described.headers)),
-        defer_md5=True,
         get_s3_metadata=described.encode,
     )
 
