@@ -55,9 +55,9 @@ class S3MultipartUploads:
         await self._db.run(multipart.begin, request, name, described, self._uploads.lease_us, self._limits)
         return name
 
-    async def find_open(self, request: ObjectRequest, name: str) -> ObjectUpload:
+    async def find_open(self, request: ObjectRequest, name: str, *, with_parts: bool = False) -> ObjectUpload:
         """Raises: S3Missing, UploadUnknown."""
-        found = await self._db.read(multipart.find, request, name)
+        found = await self._db.read(multipart.find, request, name, with_parts=with_parts)
         if found.upload.answer:
             raise UploadUnknown(upload_id=name)
         return found

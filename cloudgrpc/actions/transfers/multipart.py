@@ -71,9 +71,9 @@ class MultipartUploads:
         """Return an upload, even if it has finished. Raises: UploadUnknown."""
         return await self._db.read(multipart.find, principal, name)
 
-    async def find_open(self, principal: Principal, name: str) -> MultipartUpload:
+    async def find_open(self, principal: Principal, name: str, *, with_parts: bool = False) -> MultipartUpload:
         """Return an unfinished upload. Raises: UploadUnknown."""
-        upload = await self.find(principal, name)
+        upload = await self._db.read(multipart.find, principal, name, with_parts=with_parts)
         if upload.answer:
             raise UploadUnknown(upload_id=name)
         return upload

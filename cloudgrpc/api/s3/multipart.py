@@ -87,7 +87,7 @@ class MultipartOperations:
     async def list_parts(self, request: S3Request) -> Response:
         marker = request.parse_number("part-number-marker", 0)
         limit = min(request.parse_number("max-parts", MAX_PAGE_SIZE), MAX_PAGE_SIZE)
-        found = await self._uploads.find_open(request.target, request.query["uploadId"])
+        found = await self._uploads.find_open(request.target, request.query["uploadId"], with_parts=True)
         stored = await asyncio.to_thread(found.describe_parts)
         remaining = [number for number in stored if number > marker]
         numbers = remaining[:limit]

@@ -93,7 +93,7 @@ class ChunkedUploadRoutes:
     async def _list(self, request: Request, caller: Caller) -> Response:
         """List the parts of an open upload with their sizes, so that an app can resume it."""
         name = _get_upload_name(request)
-        upload = await self._multipart_uploads.find_open(caller, name)
+        upload = await self._multipart_uploads.find_open(caller, name, with_parts=True)
         folder = (caller.account_id, name)
         responses = [replies.format_response_element(ROOT, folder, {200: [_FOLDER_TYPE_XML]}, is_folder=True)]
         for part in upload.parts if request.headers.get("depth") != "0" else ():

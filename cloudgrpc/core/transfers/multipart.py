@@ -102,14 +102,6 @@ def find_lead_slot(start_bytes: int, size_bytes: int, others: Iterable[PartAttem
     return None
 
 
-def compute_required_bytes(parts: Iterable[PartAttempt]) -> int:
-    """Return the quota that these parts need. A part that's being resent only counts once."""
-    sizes: dict[int, int] = {}
-    for part in parts:
-        sizes[part.number] = max(part.size_bytes, sizes.get(part.number, 0))
-    return sum(sizes.values())
-
-
 def is_complete(parts: Sequence[PartAttempt], size_bytes: int | None) -> bool:
     """Return whether all parts are present.
 

@@ -53,10 +53,10 @@ def begin(request: ObjectRequest, name: str, described: ObjectMetadata, lease_us
     _record(request, name, described)
 
 
-def find(request: ObjectRequest, name: str) -> ObjectUpload:
+def find(request: ObjectRequest, name: str, *, with_parts: bool = True) -> ObjectUpload:
     """Return an upload of this object, finished or not. Raises: S3Missing for the bucket, UploadUnknown."""
     lookup.find_bucket(request.caller, request.bucket)
-    upload = multipart.find(request.caller, tree.replace_nul(name))
+    upload = multipart.find(request.caller, tree.replace_nul(name), with_parts=with_parts)
     row = S3Upload.get_or_none(S3Upload.upload == upload.upload_id)
     if row is None or (row.bucket, row.object_key) != (request.bucket, request.key):
         raise UploadUnknown(upload_id=name)

@@ -60,6 +60,7 @@ class MultipartUpload:
     name: str
     # 0 if the file size is unknown.
     announced_bytes: int
+    # Empty if `find` was told to leave them out.
     parts: Sequence[PartAttempt]
     # None until the upload is finished.
     answer: UploadResult | None
@@ -105,12 +106,17 @@ def begin(name: str, request: UploadRequest, lease_us: int, limits: DriveLimits)
     prepared.update_row(Upload.upload_id, upload_id, next_slot=0, announced_bytes=request.size_bytes)
 
 
-def find(principal: Principal, name: str) -> MultipartUpload:
-    """Return one of the person's uploads, finished or not. Raises: UploadUnknown, MasterKeyMissing, KeyDamaged."""
+def find(principal: Principal, name: str, *, with_parts: bool = True) -> MultipartUpload:
+    """Return one of the person's uploads, finished or not.
+
+    There can be thousands of parts, so a request that only adds one should leave them out.
+
+    Raises: UploadUnknown, MasterKeyMissing, KeyDamaged.
+    """
     row = _find_by_name(*_build_lookup_key(principal, name))
     if row is None or (row.state == "open" and row.lease_until_at <= now()):
         raise UploadUnknown(upload_id=name)
-    complete_parts = [part for part in _list_parts(row.upload_id) if part.is_whole]
+    complete_parts = [part for part in _list_parts(row.upload_id) if part.is_whole] if with_parts else []
     cipher = sealing.get_seal(row.owners_key, row.wrapped_key)
     return MultipartUpload(
         row.upload_id, row.parent_id, row.name, row.announced_bytes, complete_parts, row.answer(), cipher
@@ -133,9 +139,9 @@ def begin_part(
     Raises: UploadEnded, Missing (the folder), ReadOnlyShare, QuotaExceeded, TooManyParts.
     """
     row = _lock(upload.upload_id)
-    parts = _list_parts(row.upload_id)
+    parts = _list_current_and_previous(row.upload_id, number)
     # The client hasn't noticed that `reset_over_quota` dropped its earlier parts.
-    if row.refused_bytes and number > 1 and not parts:
+    if row.refused_bytes and number > 1 and not (parts or _list_parts(row.upload_id)):
         raise UploadEnded
     running = [part for part in parts if part.number == number and not part.is_whole]
     _drop_parts(row.upload_id, running)
@@ -150,8 +156,8 @@ def begin_part(
     part = PartAttempt(
         number, name, size_bytes, start_bytes, leading_chunk.chunk_id if leading_chunk else "", row.next_slot or 0
     )
-    _reserve(principal, row, [*others, part], keep)
     _add_part(row.upload_id, part)
+    _reserve(principal, row, keep)
     return part, leading_chunk and replace(leading_chunk, position=part.positions.start)
 
 
@@ -165,7 +171,7 @@ def reset_over_quota(upload_id: str, refused_part_bytes: int, lease_us: int) -> 
     """
     row = _lock(upload_id)
     parts = _list_all_parts(upload_id)
-    refused_bytes = max(row.refused_bytes, rules.compute_required_bytes(_list_parts(upload_id)) + refused_part_bytes)
+    refused_bytes = max(row.refused_bytes, _sum_required_bytes(upload_id) + refused_part_bytes)
     _drop_parts(upload_id, parts)
     quota.unreserve(row.account_id, row.size_bytes)
     prepared.update_row(
@@ -194,7 +200,7 @@ def finish_part(
     Raises: UploadEnded, including when a newer attempt has dropped this one.
     """
     row = _lock(upload_id)
-    parts = _list_parts(upload_id)
+    parts = _list_current_and_previous(upload_id, part.number)
     if part not in parts:
         raise UploadEnded
     if is_whole:
@@ -205,8 +211,7 @@ def finish_part(
     # If the part has just been dropped, this updates no rows.
     stored_metadata = sealing.encrypt_digest(sealing.get_seal(row.owners_key, row.wrapped_key), s3_metadata)
     UploadPart.update(is_whole=True, s3_metadata=stored_metadata).where(_is_part(upload_id, part)).execute()
-    remaining = [other for other in parts if other not in dropped]
-    _reserve(principal, row, remaining, keep)
+    _reserve(principal, row, keep)
 
 
 def plan_layout(upload: MultipartUpload, parts: Sequence[PartAttempt], quorum: int) -> MultipartLayout:
@@ -327,8 +332,8 @@ def _lock(upload_id: str) -> UploadRow:
     return row
 
 
-def _reserve(principal: Principal, row: UploadRow, parts: Sequence[PartAttempt], keep: int) -> None:
-    """Resize the upload's quota reservation to fit these parts.
+def _reserve(principal: Principal, row: UploadRow, keep: int) -> None:
+    """Resize the upload's quota reservation to fit its parts.
 
     The reservation is the largest of the declared size, the size at which the upload was previously rejected, and the
     total size of the parts. To grow it, we release it and reserve again, because its credit has to be recalculated. The
@@ -336,7 +341,7 @@ def _reserve(principal: Principal, row: UploadRow, parts: Sequence[PartAttempt],
 
     Raises: QuotaExceeded, and the same errors as `find_target`.
     """
-    size_bytes = max(row.announced_bytes, row.refused_bytes, rules.compute_required_bytes(parts))
+    size_bytes = max(row.announced_bytes, row.refused_bytes, _sum_required_bytes(row.upload_id))
     if size_bytes < row.size_bytes:
         quota.unreserve(row.account_id, row.size_bytes - size_bytes)
         prepared.update_row(
@@ -415,6 +420,31 @@ def _lock_open_upload(upload_id: str, moment: int) -> Select:
 
 @prepared.rows(PartAttempt)
 def _list_all_parts(upload_id: str) -> ModelSelect[UploadPart]:
+    return _select_parts(upload_id)
+
+
+@prepared.rows(PartAttempt)
+def _list_current_and_previous(upload_id: str, number: int) -> ModelSelect[UploadPart]:
+    """Return the attempts with this number, and those with the nearest lower number."""
+    other = UploadPart.alias()
+    is_earlier = (other.upload == upload_id) & (other.number < number) & (other.number != ASSEMBLED_PART)
+    previous = other.select(fn.MAX(other.number)).where(is_earlier)
+    return _select_parts(upload_id).where((UploadPart.number == number) | (UploadPart.number == previous))
+
+
+@prepared.number
+def _sum_required_bytes(upload_id: str) -> Select:
+    """Return the quota that an upload's parts need. A part that's being resent only counts once."""
+    sizes = (
+        UploadPart.select(fn.MAX(UploadPart.size_bytes).alias("size_bytes"))
+        .where(UploadPart.upload == upload_id, UploadPart.number != ASSEMBLED_PART)
+        .group_by(UploadPart.number)
+        .alias("sizes")
+    )
+    return UploadPart.select(fn.SUM(sizes.c.size_bytes)).from_(sizes)
+
+
+def _select_parts(upload_id: str) -> ModelSelect[UploadPart]:
     query = UploadPart.select(*(getattr(UploadPart, part_field.name) for part_field in fields(PartAttempt)))
     return query.where(UploadPart.upload == upload_id).order_by(UploadPart.number)
 
