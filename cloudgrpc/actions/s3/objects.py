@@ -29,8 +29,8 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import AccessibleEntry, DriveLimits
     from cloudgrpc.meta.s3.lookup import ObjectRequest, ReadableObject, StoredObject
 
-# Other users' writes wait for each transaction of a batch deletion.
-DELETIONS_PER_TRANSACTION = 50
+# Other users' writes wait for each transaction of a batch deletion. A key takes about 2 ms of CPU time.
+DELETIONS_PER_TRANSACTION = 20
 
 
 class S3Objects:
