@@ -274,6 +274,7 @@ def roll_back(drive, version, earlier_names):
     drive.server.sh("cloudgrpc export before-going-back --yes")
     output = drive.server.sh("cloudgrpc upgrade --back --yes")
     assert "LOSE all changes" in output
+    assert "completed payments: 1\n" in output
     assert "work again" in output
     wait_for_versions(drive, gateway=version, nodes=__version__)
     drive.sign_in()
@@ -340,10 +341,13 @@ def test_export_has_all_files_after_upgrade_rollback_reupgrade_and_server_loss(d
     belongings.check()
     code = make_recovery_code(drive.server)
     upgrade_remote_nodes(drive)
+    earlier_books = belongings.books
     belongings.add("upgraded")
     belongings.check()
 
     dropped = roll_back(drive, version, earlier_names)
+    # These releases can't replay later payments, so the rollback loses the one that it warned about.
+    belongings.books = earlier_books
     belongings.check()
     belongings.add("taken-back")
 
