@@ -41,7 +41,7 @@ def measure(disk: Path, engine: str, options: argparse.Namespace) -> Iterator[We
         flat = _fill_bucket(cluster.enroll("flat@example.org"), options.rows, 1)
         spread = _fill_bucket(cluster.enroll("spread@example.org"), options.rows, options.rows // KEYS_PER_FOLDER)
         if database:
-            large_folder.execute(cluster, ["ANALYZE"])
+            large_folder.vacuum(cluster)
         large.wait_for_change_log(cluster)
         listings = {
             "one folder": (flat, {}),
@@ -96,6 +96,5 @@ def _measure_deletion(engine: str, client: S3Client, count: int) -> Iterator[Web
 
     figures = large.measure_one(cluster, cluster.enroll("bystander@example.org"), "delete", delete)
     yield WebBenchResult(f"{engine}, deleting {count:,} keys: response, s", figures.reply_s)
-    yield WebBenchResult("  server CPU, s", figures.cpu_s)
     yield WebBenchResult("  another user's longest wait, s", figures.longest_wait_s)
     yield WebBenchResult("  longest write, CPU s", figures.longest_write_cpu_s)

@@ -129,3 +129,11 @@ def execute(cluster: LocalCluster, statements: Sequence[str]) -> None:
             cursor.execute(statement)
         if not cluster.database:
             cursor.execute("INSERT INTO entry_change (entry_id, added_bytes) VALUES ('', 0)")
+
+
+def vacuum(cluster: LocalCluster) -> None:
+    """Vacuum and analyse a PostgreSQL database now, so that autovacuum won't do it during a measurement."""
+    with closing(cluster._connect()) as connection:
+        connection.autocommit = True
+        with closing(connection.cursor()) as cursor:
+            cursor.execute("VACUUM ANALYZE")
