@@ -201,7 +201,9 @@ def measure_transfers(options: argparse.Namespace) -> int:
     # upload is stored twice. Small files take up whole disk blocks.
     size = options.size or 0
     count = options.files or 0
-    copies = 24 if options.only == "s3" else 6
+    copies = 6
+    if options.only == "s3":
+        copies = 24 if "transfers" in options.parts else 2
     needed = 1 << 30 if options.only == "photos" else (size * copies + count * 131_072) * options.rounds
     in_memory = RAM_DISK.is_dir() and shutil.disk_usage(RAM_DISK).free > size * 3
     needed += 0 if in_memory else size * 3
