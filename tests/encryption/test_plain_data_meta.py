@@ -11,6 +11,7 @@ import pytest
 from cloudgrpc.chunks.sealed_store import build_chunk
 from cloudgrpc.core.encryption.rotation import MasterKeys
 from cloudgrpc.core.encryption.sealing import SEALED_PREFIX, TAG_BYTES, ContentCipher
+from cloudgrpc.core.s3.metadata import ObjectMetadata
 from cloudgrpc.errors import MasterKeyMissing
 from cloudgrpc.meta.accounts import closed_accounts
 from cloudgrpc.meta.accounts.models import Account
@@ -24,9 +25,10 @@ from cloudgrpc.meta.monitoring import cluster_totals
 from cloudgrpc.meta.photos import thumbnails
 from cloudgrpc.meta.replication import consistency, orphans
 from cloudgrpc.meta.replication.models import Stray
+from cloudgrpc.meta.s3 import lookup, multipart
 from cloudgrpc.meta.sharing import sharing
 from cloudgrpc.meta.sharing.sharing import Terms
-from cloudgrpc.meta.transfers import upload_start
+from cloudgrpc.meta.transfers import upload_commit, upload_start
 from support.metadata.meta_database import HOUR, KEEP, LIMITS, MASTER_KEYS, Meta, sealing_with, upload_request
 
 if TYPE_CHECKING:
@@ -173,6 +175,15 @@ def test_digests_are_encrypted_but_shown_unchanged_to_users(database: Meta, alic
     assert database.read(versions.list_page, alice, file_id, None, 5)[0][0].digest == PLAIN_DIGEST
 
 
+def test_s3_metadata_is_encrypted_but_shown_unchanged_to_clients(database: Meta, alice: Caller) -> None:
+    file_id = put_plain(database, alice, "a", 10)
+    described = ObjectMetadata(etag="0" * 32, headers={"x-amz-meta-note": "private"})
+    database.run(lambda: Version.update(s3_metadata=described.encode()).execute())
+    assign_keys(database)
+    assert [text.startswith(SEALED_PREFIX) for (text,) in database.rows("SELECT s3_metadata FROM version")] == [True]
+    assert [stored.metadata for stored in database.read(lookup.describe_all, [file_id]).values()] == [described]
+
+
 def test_removed_account_gets_no_key_and_does_not_block_encrypting_copies(
     database: Meta, alice: Caller, bob: Caller
 ) -> None:
@@ -218,6 +229,19 @@ def test_upload_result_is_encrypted_and_still_returned_on_retry(database: Meta, 
     assert database.run(plain_data.encrypt_upload_digest, upload_id) == 0
     assert PLAIN_DIGEST not in {digest for (digest,) in database.rows("SELECT digest FROM upload")}
     assert database.run(upload_start.begin, new_id(), request, [], HOUR, LIMITS) == result
+
+
+def test_completed_s3_upload_is_encrypted_and_still_found_on_retry(database: Meta, alice: Caller) -> None:
+    database.mkdir(alice, "data")
+    request = lookup.ObjectRequest(alice, "data", "a")
+    described = ObjectMetadata(etag=f"{'0' * 32}-1")
+    with sealing_with(None):
+        database.run(multipart.begin, request, "name", described, HOUR, LIMITS)
+    ((upload_id,),) = database.rows("SELECT upload_id FROM upload")
+    database.run(upload_commit.commit, upload_id, [], PLAIN_DIGEST, 1, KEEP)
+    assert database.run(plain_data.encrypt_upload_digest, upload_id) == 1
+    assert database.read(multipart.find, request, "name").metadata == described
+    assert [text.startswith(SEALED_PREFIX) for (text,) in database.rows("SELECT s3_metadata FROM s3_upload")] == [True]
 
 
 def test_upload_started_unencrypted_is_encrypted_after_commit(database: Meta, alice: Caller) -> None:

@@ -34,6 +34,7 @@ from cloudgrpc.meta.photos.models import Thumbnail
 from cloudgrpc.meta.prepared import update_row
 from cloudgrpc.meta.replication import audit
 from cloudgrpc.meta.replication.models import Chunk, Copy, Stray
+from cloudgrpc.meta.s3.models import S3Upload
 from cloudgrpc.meta.transfers.models import Upload
 
 if TYPE_CHECKING:
@@ -203,8 +204,13 @@ def encrypt_upload_digest(upload_id: str) -> int:
     digest, owner_id, owners_key, root_id = row
     data_key = secrets.token_bytes(KEY_BYTES)
     key = _get_owner_key(owner_id, owners_key, is_owned=root_id != "")
-    encrypted_digest = ContentCipher(data_key).encrypt_digest(digest)
-    return _set_upload_key(upload_id, wrapped_key=key.wrap(data_key), digest=encrypted_digest)
+    cipher = ContentCipher(data_key)
+    changed = _set_upload_key(upload_id, wrapped_key=key.wrap(data_key), digest=cipher.encrypt_digest(digest))
+    # An S3 upload's metadata is read with the same key.
+    if changed and (s3_upload := S3Upload.get_or_none(S3Upload.upload == upload_id)):
+        s3_upload.s3_metadata = sealing.encrypt_digest(cipher, s3_upload.s3_metadata)
+        s3_upload.save(only=s3_upload.dirty_fields)
+    return changed
 
 
 def list_chunks(after: str, limit: int) -> UnencryptedChunkPage:
