@@ -9,6 +9,7 @@ import pytest
 from backups.test_timelines import SETTINGS, boot_from
 from cloudgrpc.actions.backups.listing_guard import NODES_TIMEOUT_S
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients import s3_client
 from support.clients.admin_cli import admin
 from support.clients.android import USER_AGENT
 from support.clients.app_client import NAMESPACES, SyncAppClient
@@ -85,6 +86,10 @@ def test_sync_apps_get_no_listing_until_remote_node_has_been_checked(make_cluste
     assert app.read("/old") == b"old"
     assert "old" in alice.names()
     DavClient(alice).find("/")
+    s3 = s3_client.S3Client(alice, "newer")
+    for list_items in (s3.api.list_buckets, s3.list_objects_v2):
+        with s3_client.rejected(503, "ServiceUnavailable"):
+            list_items()
 
     # This segment is later than the lost one, so only a full comparison finds that.
     cluster.run_round("change log")

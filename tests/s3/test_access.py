@@ -1,5 +1,7 @@
 """An S3 request needs a current signature from a key that has S3 access, and gets only that key's rights."""
 
+import hashlib
+import hmac
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -20,6 +22,15 @@ def test_wrong_signatures_are_rejected_without_blocking_the_right_one(make_clust
     s3.create_bucket()
 
 
+def test_secret_needs_the_digest_key_and_stays_the_same_in_later_releases(make_cluster):
+    digest_key = "k" * 32
+    cluster = make_cluster(nodes=1, gateway_digest_key=digest_key)
+    added = cluster.enroll("alice@example.org").add_key()
+    ((digest,),) = cluster.rows("SELECT digest FROM access_key")
+    expected = hmac.digest(digest_key.encode(), f"s3 secret:{digest}".encode(), "sha256").hex()[:40]
+    assert added.s3_secret_access_key == expected
+
+
 def test_signature_covers_time_path_query_and_amazon_headers(s3):
     s3.put("a", b"kept")
     now = datetime.now(UTC)
@@ -35,6 +46,15 @@ def test_signature_covers_time_path_query_and_amazon_headers(s3):
         response = s3.send(method, path, headers)
         assert (response.status_code, f"<Code>{code}</Code>" in response.text) == (403, True)
     assert s3.list_keys() == ["a"]
+
+
+def test_signature_covers_the_keys_in_a_batch_delete(s3):
+    s3.put("a", b"kept")
+    body = b"<Delete><Object><Key>b</Key></Object></Delete>"
+    headers = s3.sign("POST", "/data?delete", payload=hashlib.sha256(body).hexdigest())
+    assert s3.send("POST", "/data?delete", headers, body).status_code == 200
+    assert s3.send("POST", "/data?delete", headers, body.replace(b">b<", b">a<")).status_code == 400
+    assert s3.read("a") == b"kept"
 
 
 def test_presigned_url_points_to_public_links(s3):

@@ -44,8 +44,8 @@ def test_bucket_can_share_a_name_with_a_route_or_the_folder_of_shares(user, name
     assert owner.names(owner.resolve("/theirs").folder.folder_id) == []
 
 
-@pytest.mark.parametrize("obstacle", ["file", "share", "link", "key"])
-def test_bucket_is_only_deleted_if_it_has_no_file_share_link_or_key(s3, obstacle):
+@pytest.mark.parametrize("obstacle", ["file", "share", "link", "album", "key"])
+def test_bucket_is_only_deleted_if_it_has_no_file_share_link_album_or_key(s3, obstacle):
     s3.put("a/b/")
     folder_id = s3.user.resolve("/data/a/b").folder.folder_id
     match obstacle:
@@ -55,6 +55,8 @@ def test_bucket_is_only_deleted_if_it_has_no_file_share_link_or_key(s3, obstacle
             s3.user.share(folder_id, "friend@example.org")
         case "link":
             s3.user.link(folder_id)
+        case "album":
+            s3.user.album("Trip", folder_id)
         case "key":
             s3.user.add_key(folder="/data/a/b")
     with rejected(409, "BucketNotEmpty"):

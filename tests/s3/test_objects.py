@@ -228,6 +228,14 @@ def test_webdav_lock_protects_an_object(s3):
     assert s3.read("a") == b"first"
 
 
+def test_webdav_lock_protects_an_empty_bucket(s3):
+    DavClient(s3.user).lock("/data")
+    for call in (lambda: s3.put("a"), lambda: s3.put("folder/"), s3.delete_bucket):
+        with rejected(409, "OperationAborted"):
+            call()
+    assert list_children(s3) == []
+
+
 def test_etag_of_other_files_is_an_md5_only_if_it_is_known(s3):
     folder_id = s3.user.resolve("/data").folder.folder_id
     s3.user.upload("large", b"l" * 100_000, folder=folder_id)

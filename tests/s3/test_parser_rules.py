@@ -73,6 +73,12 @@ def test_damaged_signature_is_rejected_with_an_s3_error(name, data):
         assert original[-64:] in damaged
 
 
+def test_host_must_be_signed():
+    request, _ = make_request()
+    with pytest.raises(S3Error, match="host header must be signed"):
+        verify(request, authorization=request.headers["authorization"].replace("host;", ""))
+
+
 def test_signature_survives_a_proxy_that_rewrites_accept_encoding():
     request, _ = make_request(headers={"accept-encoding": "identity"})
     verify(request, **{"accept-encoding": "gzip, br"})
@@ -116,6 +122,14 @@ def test_frames_are_never_stored_as_content(header):
     request, _ = make_request(headers=header)
     with pytest.raises(S3Error, match="STREAMING"):
         decode(request, encode_frames([b"content"]))
+
+
+def test_trailer_of_signed_frames_needs_its_own_signature():
+    request, body = make_framed_request(FRAMED_FORMS[1], [b"content"])
+    unsigned, name, _ = body.partition(b"x-amz-trailer-signature:")
+    for damaged in (unsigned + b"\r\n", unsigned + name + b"0" * 64 + b"\r\n\r\n"):
+        with pytest.raises(S3Error, match="signature"):
+            decode(request, damaged)
 
 
 def test_announced_trailer_is_required():
