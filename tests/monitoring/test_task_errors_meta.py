@@ -156,7 +156,10 @@ def test_error_description_leaves_out_private_details(error: Exception) -> None:
 def test_failed_scan_is_not_skipped_as_if_it_had_succeeded(database: Meta, task: str) -> None:
     unused: Any = mock.Mock(new_account_bytes=0)
     step, table = {
-        "device backups": (AccessKeys(database.database, str, unused, is_at_home=False).watch_backups, "missing_file"),
+        "device backups": (
+            AccessKeys(database.database, str, str, unused, is_at_home=False).watch_backups,
+            "missing_file",
+        ),
         "shop": (Shop(database.database, unused, Config(), unused, unused).run_maintenance, "countdown"),
     }[task]
     database.sql(f"ALTER TABLE {table} RENAME TO hidden")
