@@ -16,6 +16,7 @@ from support.clients.authenticator import Authenticator, parse_challenge
 from support.clients.remote_browser import RemoteBrowser
 from support.processes.installed_programs import installed
 from support.releases.executable import ARCHIVE, RELEASE_0_4_0, RELEASE_0_5_0, RELEASE_0_6_0, released_archive
+from support.runs.waiting import wait_until
 from support.servers.drive import EMAIL, Drive
 from support.servers.world import ACME, SetupEnvironment
 
@@ -150,6 +151,15 @@ class UpgradeSampleData:
         assert drive.quota_bytes() > quota_bytes
         self.books = drive.billing_state()
         drive.upload(name, VIDEO_BYTES + sum(name.encode()))
+
+    def wait_for_recovered_payment(self, lost):
+        """Wait until a payment that a rollback lost is credited again, which gives it a new receipt."""
+        receipts, quota_bytes, revenue = self.books
+        totals = quota_bytes + int(lost["storageBytes"]), revenue + lost["amountXaf"]
+        wait_until(lambda: self.drive.billing_state()[1:] == totals)
+        self.books = self.drive.billing_state()
+        (recovered,) = (receipt for receipt in self.books[0] if receipt not in receipts)
+        assert (recovered["paymentId"], len(self.books[0])) == (lost["paymentId"], len(receipts) + 1)
 
     def end_link(self):
         self.drive.alice.call("SharingService/EndLink", linkId=self.link_to_end["linkId"])
@@ -345,6 +355,7 @@ def test_export_has_all_files_after_upgrade_rollback_reupgrade_and_server_loss(d
     belongings.add("upgraded")
     belongings.check()
 
+    (lost_payment, *_), _, _ = belongings.books
     dropped = roll_back(drive, version, earlier_names)
     # These releases can't replay later payments, so the rollback loses the one that it warned about.
     belongings.books = earlier_books
@@ -353,6 +364,7 @@ def test_export_has_all_files_after_upgrade_rollback_reupgrade_and_server_loss(d
 
     upgrade_server(drive)
     restore_dropped_files(drive, *dropped)
+    belongings.wait_for_recovered_payment(lost_payment)
     belongings.check()
     belongings.add("upgraded-again")
     belongings.end_link()
