@@ -127,6 +127,8 @@ def put_back_older_snapshot(home):
 
 def lose_machine_for_practice_and_take_disks_back(home):
     server = home.server
+    # The server has only just started. If no backup had its file test's chunk, the recovery would ask about that.
+    server.run("admin", "backups", "--now")
     real = home.copy_data_folder("real")
     shutil.rmtree(server.data)
     server.recover(
