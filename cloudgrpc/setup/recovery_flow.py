@@ -34,6 +34,8 @@ Timeline = dict[str, Any]
 
 # How long a server that still has its database waits for nodes that may have newer changes.
 NODES_TIMEOUT_S = 60
+# A node whose certificate or settings were restored may still be restarting when the recovery ends.
+NODE_RESTART_TIMEOUT_S = 15
 MAX_SIGN_IN_LINKS = 20
 
 
@@ -121,9 +123,12 @@ def _record_status(result: RecoveryResult) -> None:
         result.lost_count = len({finding["subject"] for finding in findings if finding["level"] == "lost"})
         if not result.lost_count:
             result.notes += _list_warnings([admin_warnings.DataLostWarning])
-    if has_offline_files := _has_warning(admin_warnings.FilesUnreadable):
+    are_files_online = machine.wait_for(
+        tr("Waiting for the nodes…"), lambda: not _has_warning(admin_warnings.FilesUnreadable), NODE_RESTART_TIMEOUT_S
+    )
+    if not are_files_online:
         result.notes.append(tr("Some files can't be read until the disks that store them are back online."))
-    result.is_complete &= not (has_lost_chunks or has_offline_files)
+    result.is_complete &= are_files_online and not has_lost_chunks
     result.file_count = sum(user["files"] for user in _list_users())
     if _has_warning(admin_warnings.RecoveryCodeOutdatedWarning):
         result.notes.append(
