@@ -8,13 +8,17 @@ from __future__ import annotations
 import hashlib
 import json
 import random
+import re
 import subprocess
 import time
 from abc import ABC, abstractmethod
 from datetime import UTC, datetime
 from urllib.parse import quote
 
+from botocore.credentials import Credentials
+
 from cloudgrpc import __version__
+from support.clients.s3_client import PART, sign
 from support.clients.seller_phone import NAIROBI, SENDER, FakeMpesaAccount
 from support.files.media_files import DOUALA, jpeg
 from support.files.printed_pages import build_pdf
@@ -171,6 +175,60 @@ class Person:
     def search_contents(self, words):
         matches = self.call("FileService/SearchFiles", words=words, inContents=True).get("found", ())
         return [match["path"] for match in matches]
+
+
+class S3App:
+    """A program that uses a person's drive through S3, with a new access key."""
+
+    def __init__(self, server, person, key_name):
+        self._server = server
+        self._person = person
+        added = person.call("AuthService/AddAccessKey", options={"name": key_name})
+        self._credentials = Credentials(added["s3AccessKeyId"], added["s3SecretAccessKey"])
+
+    def put(self, path, content):
+        """Store an object in a new or existing bucket, with metadata that `check` expects."""
+        self._call("PUT", path.partition("/")[0])
+        self._call("PUT", path, content, {"x-amz-meta-source": "ledger"})
+        self._person.files[path] = content
+
+    def send_parts(self, path, *parts):
+        """Start a multipart upload, and return a function that completes it."""
+        upload_id = re.search(r"<UploadId>(.+?)<", self._call("POST", f"{path}?uploads="))[1]
+        listed = ""
+        for number, part in enumerate(parts, 1):
+            response = self._call("PUT", f"{path}?partNumber={number}&uploadId={upload_id}", part)
+            etag = re.search(r"(?i)etag: (\S+)", response)[1]
+            listed += f"<Part><PartNumber>{number}</PartNumber><ETag>{etag}</ETag></Part>"
+
+        def complete():
+            body = f"<CompleteMultipartUpload>{listed}</CompleteMultipartUpload>"
+            self._call("POST", f"{path}?uploadId={upload_id}", body.encode())
+            self._person.files[path] = b"".join(parts)
+
+        return complete
+
+    def check(self, path):
+        headers, _, content = self._call("GET", path).partition("\r\n\r\n")
+        assert "x-amz-meta-source: ledger" in headers.lower()
+        assert content.encode() == self._person.files[path]
+
+    def check_rejected(self):
+        status, response = self._send("GET", "")
+        assert (status, "InvalidAccessKeyId" in response) == (403, True), response
+
+    def _call(self, method, path, body=b"", headers=None):
+        status, response = self._send(method, path, body, headers)
+        assert status == 200, response
+        return response
+
+    def _send(self, method, path, body=b"", headers=None):
+        """Return the status, and the response with its headers."""
+        url = f"{self._server.url}/{path}"
+        signed = sign(self._credentials, method, url, headers or {})
+        options = ["-i", "-X", method, *(f"-H{name}: {value}" for name, value in signed.items())]
+        status, response = self._server.request(url, *options, "--data-binary", "@-", body=body)
+        return status, response.decode()
 
 
 class Shop:
@@ -345,6 +403,16 @@ class Office:
             status, body = self._server.request(f"{self._server.url}/dav/pack", *request, body=b"pruned")
             assert status == expected, body
 
+    def use_s3(self):
+        """Leave two objects, an unfinished upload and a revoked key. Return the apps whose keys a rollback removes."""
+        app, stolen = (S3App(self._server, self.bob, name) for name in ("accounts", "stolen"))
+        app.put("ledgers/2026.csv", b"cement,1500")
+        app.send_parts("ledgers/scans.bin", random.Random(2).randbytes(PART), b"the last part")()
+        app.send_parts("ledgers/unfinished.bin", b"the first part")
+        stolen.check("ledgers/2026.csv")
+        self.bob.call("AuthService/EndAccessKey", keyId="stolen")
+        return app, stolen
+
     def change_address(self):
         """Move Erin to a new address, while Anna has blocked her and Bob is waiting for her to accept a share."""
         old_email = self._erin.email
@@ -458,6 +526,7 @@ def run_scenario(server):
     office.check(__version__)
     office.check_bookmark(archive_id, "/Archive")
     office.use_backup_key()
+    removed_apps = office.use_s3()
     office.change_address()
     office.change_access_and_pay()
     server.run("admin site set --blocked-domains spam.example --yes")
@@ -469,7 +538,12 @@ def run_scenario(server):
     office.bob.files |= {f"Recovered/{path}": content for path, content in lost_files.items()}
     office.transfer_project()
     _repair_recording(server, office)
+    app = S3App(server, office.anna, "reports")
+    app.put("reports/january.csv", b"written before the loss")
     _lose_and_recover(server, office, code)
+    app.check("reports/january.csv")
+    for removed in removed_apps:
+        removed.check_rejected()
     office.wait_for_search()
     office.check_bookmark(project_id, "/Project")
     office.check_bookmark(archive_id, "/Archive")
@@ -491,7 +565,8 @@ def _roll_back(server, office):
     anna, bob = office.anna, office.bob
     server.roll_back()
     office.sign_in()
-    lost_files = {path: bob.files.pop(path) for path in ("Project/budget.txt", "Project/minutes.txt")}
+    lost_paths = ("Project/budget.txt", "Project/minutes.txt", "ledgers/2026.csv", "ledgers/scans.bin")
+    lost_files = {path: bob.files.pop(path) for path in lost_paths}
     anna.files[f"{PROJECT}/budget.txt"] = lost_files["Project/budget.txt"]
     office.check("0.9.0")
     office.check_invitation_limits()
