@@ -247,6 +247,8 @@ def upgrade_remote_nodes(drive):
     drive.boxes["home"].sh(drive.invite("home", "--line"))
     assert __version__ in drive.boxes["home"].sh("cloudgrpc --version")
     wait_for_versions(drive, gateway=__version__, nodes=__version__)
+    # `setup node` joins in the foreground and then starts the service, so "online" may still refer to that first run.
+    drive.wait(drive.put)
 
 
 @pytest.mark.parametrize("drive", [RELEASE_0_4_0], ids=["0.4.0"], indirect=True)
