@@ -23,11 +23,12 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 INDEX = "docs/README.md"
+CHANGELOG = "CHANGELOG.md"
 # The pages that have a different path on the website. The others keep their path inside docs/.
 RENAMED = {
     INDEX: "index.md",
     "README.md": "overview.md",
-    "CHANGELOG.md": "changelog.md",
+    CHANGELOG: "changelog.md",
     ".github/SECURITY.md": "report-a-vulnerability.md",
 }
 # The generator's format for the sidebar: each item maps a title to a page, or to the items of a section.
@@ -97,10 +98,14 @@ def render_page(source: str, text: str) -> tuple[str, set[str]]:
                 child.attrs[key] = _to_site_link(source, path, urlsplit(address).fragment)
             if child.type == "image":
                 child.attrs["loading"] = "lazy"
+    release_count = 0
     for position, token in enumerate(tokens):
         if token.type == "heading_open":
             title = tokens[position + 1].content
-            heading = f"\n{'#' * int(token.tag[1])} {title} {{#{_make_anchor(title)}}}\n\n"
+            release_count += source == CHANGELOG and token.tag == "h2"
+            # Otherwise a search for "upgrade" or "roll back" lists old releases' steps above today's.
+            exclusion = " data-search-exclude" if release_count > 1 else ""
+            heading = f"\n{'#' * int(token.tag[1])} {title} {{#{_make_anchor(title)}{exclusion}}}\n\n"
             tokens[position : position + 3] = [_make_html(heading), _make_html(""), _make_html("")]
         elif token.type == "fence" and token.info == "mermaid":
             # The class "mermaid" would make the theme fetch the library from another host. See diagrams.js.

@@ -54,6 +54,12 @@ def write_files(root: Path, files: dict[str, str]) -> Path:
     return root
 
 
+def find_sections(site: Path, word: str) -> set[str]:
+    """Return the address of each section in the search index that contains a word."""
+    sections = json.loads((site / "search.json").read_text(encoding="utf-8"))["items"]
+    return {section["location"] for section in sections if word in section["text"]}
+
+
 @pytest.fixture
 def checkout(tmp_path: Path) -> Path:
     files = {
@@ -95,8 +101,20 @@ def test_site_keeps_numbered_steps_is_searchable_and_reports_only_real_problems(
     guide = (tmp_path / "site/using/guide.html").read_text(encoding="utf-8")
     (steps,) = re.findall(r"(?s)<ol>.*?</ol>", guide)
     assert re.findall(r"<(li|pre|img)\b", steps) == ["li", "pre", "li", "img"]
-    sections = json.loads((tmp_path / "site/search.json").read_text(encoding="utf-8"))["items"]
-    assert [item["location"] for item in sections if "zebra" in item["text"]] == ["using/guide.html#copy--paste"]
+    assert find_sections(tmp_path / "site", "zebra") == {"using/guide.html#copy--paste"}
+
+
+@pytest.mark.lengthy
+def test_search_leaves_out_earlier_releases_in_the_changelog(checkout: Path, tmp_path: Path) -> None:
+    changelog = "# Changelog\n\n## 2.0\n\n### New\n\nzebra\n\n## 1.0\n\nzebra\n\n### Old\n\nzebra\n"
+    write_files(checkout, {"CHANGELOG.md": changelog, "README.md": "# Product\n\n## Install\n\n## Run\n\nzebra\n"})
+    assert manual.build(tmp_path, checkout) == []
+    assert find_sections(tmp_path / "site", "zebra") == {
+        "changelog.html#new",
+        "overview.html#run",
+        "using/guide.html#copy--paste",
+    }
+    assert 'id="old"' in (tmp_path / "site/changelog.html").read_text(encoding="utf-8")
 
 
 @pytest.mark.parametrize(
