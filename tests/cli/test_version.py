@@ -122,6 +122,12 @@ def test_crate_is_used_under_a_permissive_licence_only_if_it_offers_one(expressi
     assert crates.choose_licences(expression, licences.CRATE_LICENCES) == chosen
 
 
+def test_crate_that_declares_several_licences_is_used_under_all_of_them() -> None:
+    declared = (crates.DeclaredLicence("Unlicense OR MIT"), crates.DeclaredLicence(license={"id": "GPL-3.0-only"}))
+    crate = crates.Component("example", licenses=declared)
+    assert crates.choose_licences(crate.licence, licences.CRATE_LICENCES) == {"MIT", "GPL-3.0-only"}
+
+
 def test_licences_flag_shows_list_and_full_texts(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     report = run_version(capsys, "--licences")
     assert re.search(r"^  grpcio [\d.]+ +Apache-2.0$", report, re.MULTILINE)

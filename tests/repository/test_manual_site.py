@@ -132,3 +132,24 @@ def test_search_leaves_out_earlier_releases_in_the_changelog(checkout: Path, tmp
 def test_site_check_rejects_loading_from_other_hosts(name: str, text: str, tmp_path: Path) -> None:
     (problem,) = manual_checks.find_problems(write_files(tmp_path, {name: text}))
     assert re.fullmatch(rf"{name}: .*other hosts?", problem)
+
+
+def test_site_check_rejects_link_to_existing_file_outside_the_site(tmp_path: Path) -> None:
+    write_files(tmp_path, {"site/page.html": f'{POLICY}<a href="../settings.yml">a</a>', "settings.yml": ""})
+    assert manual_checks.find_problems(tmp_path / "site") == ["page.html: ../settings.yml isn't part of the manual"]
+
+
+def test_diagram_source_is_not_parsed_as_html() -> None:
+    page, _ = manual_pages.render_page("docs/page.md", "```mermaid\na[one<br>two]\n```\n")
+    assert page == '<pre class="diagram">a[one&lt;br&gt;two]\n</pre>\n'
+
+
+@pytest.mark.parametrize("words", [[], ["--check"]])
+def test_build_fails_and_keeps_nothing_if_there_is_a_problem(
+    words: list[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setattr(manual, "TARGET", tmp_path / "manual")
+    monkeypatch.setattr(manual, "build", lambda _folder: ["page.html: a broken link"])
+    assert manual.main(words) == 1
+    assert capsys.readouterr().out == "page.html: a broken link\n"
+    assert not manual.TARGET.exists()
