@@ -22,7 +22,7 @@ RELEASED_STATE, NEW_STATE = ("0.3.0", "0017_office_and_scale"), (__version__, sc
 BREAK_UPLOADS = """
 if sys.argv[1:] == ["gateway"]:
     from cloudgrpc.actions.webdav.path_uploads import PathUploads
-    PathUploads.__init__ = lambda *_: None
+    del PathUploads.put
 """
 RUN_SQL_SCRIPT = f"""
 import sqlite3
