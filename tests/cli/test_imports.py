@@ -220,7 +220,7 @@ ROLES: list[tuple[Callable[[StartupProfiler], None], str, set[str], float]] = [
     (admin_dashboard, "admin", PROTOCOL | {"platformdirs", "rich", "textual"}, 10),
     # The node needs Babel to translate the README that it leaves on its disk for the admin's heirs.
     (node, "node", PROTOCOL | SERVER | {"babel"}, 7),
-    (gateway, "gateway", PROTOCOL | SERVER | CRYPTO | DATABASE | ZSTD | {"blake3", "fido2", "pyotp"}, 22),
+    (gateway, "gateway", PROTOCOL | SERVER | CRYPTO | DATABASE | ZSTD | {"anycrc", "blake3", "fido2", "pyotp"}, 22),
     (demo_cluster, "demo-cluster", PROTOCOL, 4),
     (certs, "certs", CRYPTO | {"msgspec"}, 5),
     (secrets, "secrets", CRYPTO | {"msgspec", "rich"}, 5),
