@@ -56,7 +56,8 @@ WORKERS = min(2 * (os.cpu_count() or 1), 4)
 # Tests in the same file share a cluster, so they all run on one worker. Slow files are listed first and start first.
 PARALLEL_ARGS = ["-n", str(WORKERS), "--dist", "loadfile", "--no-loadscope-reorder"]
 # Each slow `setup` test takes minutes and has its own machines, so keeping a file together would leave workers idle.
-SETUP_PARALLEL_ARGS = ["-n", str(WORKERS), "--dist", "worksteal"]
+# This mode hands out one test at a time, so the longest ones, which are listed first, start on different workers.
+SETUP_PARALLEL_ARGS = ["-n", str(WORKERS), "--dist", "loadgroup", "--no-loadscope-reorder"]
 
 # The checks in the default run. `--rest` runs the others.
 FAST_CHECKS = ("ruff format", "ruff check", "test collection")
@@ -280,7 +281,7 @@ def build_parser() -> argparse.ArgumentParser:
     )
     parser.set_defaults(tiers=[])
     changed = "the checks, and all tests for topics with uncommitted changes, or with any changes since BASE"
-    part = "with --release, run only this part; setup takes two hours, and each other part up to one"
+    part = "with --release, run only this part; setup takes up to two hours, and each other part up to one"
     parser.add_argument("--part", choices=topics.RELEASE_PARTS, help=part)
     parser.add_argument("--changed", nargs="?", const="HEAD", metavar="BASE", help=changed)
     minutes = "with --samples, stop after this time and list the files that were left"

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import functools
 import gc
+import math
 import os
 import shutil
 import signal
@@ -120,13 +121,19 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
 def select_by_level(levels: dict[pytest.Item, tiers.SuiteLevel], wanted: set[tiers.SuiteLevel]) -> list[pytest.Item]:
     selected = {item: level for item, level in levels.items() if level in wanted}
-    # Start the longest tests early, so that the other workers aren't left waiting at the end.
-    long_files = {
-        item.path
+    # Start the longest tests early, so that the other workers aren't left waiting at the end. A long file's timeout is
+    # our estimate of its length.
+    timeouts = {
+        item.path: get_timeout_s(item)
         for item, level in selected.items()
         if level in tiers.LONG or item.nodeid.startswith(tiers.MODEL_TEST_PATH)
     }
-    return sorted(selected, key=lambda item: item.path not in long_files)
+    return sorted(selected, key=lambda item: -timeouts.get(item.path, 0))
+
+
+def get_timeout_s(item: pytest.Item) -> float:
+    mark = item.get_closest_marker("timeout")
+    return float(mark.args[0] if mark else item.config.getini("timeout")) or math.inf
 
 
 def get_selected_levels(config: pytest.Config) -> set[tiers.SuiteLevel]:
