@@ -81,6 +81,13 @@ def run(missing: recovery.MissingNodes, update: DataFolderUpdate, *, is_confirme
         update.confirm_newer_code()
     _record_timelines(result, comparison)
     _record_status(result)
+    if update.has_replaced_code():
+        result.notes.append(
+            tr(
+                "An old recovery sheet that you replaced may work again. To enter the code from your current sheet, "
+                "run: {cloudgrpc:secrets confirm}"
+            )
+        )
     if update.may_have_old_settings:
         path = update.settings_folder / SETTINGS_FILE
         result.notes.append(tr("The settings weren't restored, so they may be out of date. Check {path}.", path=path))
@@ -130,13 +137,6 @@ def _record_status(result: RecoveryResult) -> None:
         result.notes.append(tr("Some files can't be read until the disks that store them are back online."))
     result.is_complete &= are_files_online and not has_lost_chunks
     result.file_count = sum(user["files"] for user in _list_users())
-    if _has_warning(admin_warnings.RecoveryCodeOutdatedWarning):
-        result.notes.append(
-            tr(
-                "An old recovery sheet that you replaced may work again. To enter the code from your current sheet, "
-                "run: {cloudgrpc:secrets confirm}"
-            )
-        )
 
 
 def describe_lost_database() -> str:

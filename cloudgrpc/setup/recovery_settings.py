@@ -99,12 +99,20 @@ class DataFolderUpdate:
         self._is_restored = True
         return msgspec.json.decode(kit.get(secrets_backup.DISKS_FILE, b"[]"), type=list[secrets_backup.ListedDisk])
 
+    def has_replaced_code(self) -> bool:
+        """Return whether the data folder has the code of a recovery sheet that has been replaced.
+
+        This reads the disks, because the gateway only finds out from a node's next heartbeat.
+        """
+        with self.as_service():
+            return bool(NewerCodes(self.config).find())
+
     def confirm_newer_code(self) -> None:
         """Ask for the current sheet if the data folder has the code of one that has been replaced."""
+        if self._has_asked or not self.has_replaced_code():
+            return
+        self._has_asked = True
         with self.as_service():
-            if self._has_asked or not NewerCodes(self.config).find():
-                return
-            self._has_asked = True
             print(tr("Your recovery sheet is newer than this data folder. To skip this step, press Enter."), flush=True)
             config_file = self.settings_folder / SETTINGS_FILE
             with suppress(RecoveryCodeIncomplete):
