@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
 from dataclasses import replace
@@ -85,8 +86,12 @@ def files(tmp_path):
     """The contents of the local folder "source", by path."""
     contents = {name: name.encode() for name in NAMES} | {"empty": b"", "large": LARGE}
     for name, data in contents.items():
-        (tmp_path / "source" / name).parent.mkdir(parents=True, exist_ok=True)
-        (tmp_path / "source" / name).write_bytes(data)
+        path = tmp_path / "source" / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(data)
+        # S3 dates are whole seconds, so the AWS CLI sends a file again if it was written and uploaded in the same one.
+        saved_at = path.stat().st_mtime - 60
+        os.utime(path, (saved_at, saved_at))
     return contents
 
 
