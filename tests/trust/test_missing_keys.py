@@ -47,6 +47,7 @@ def test_missing_master_key_is_data_loss_and_stays_in_the_kits_until_added_back(
     (needed,) = list_key_ids(cluster.data)
     unconfirmed = json.loads(run_secrets(cluster.data, "code", "--json"))["code"]
 
+    cluster.wait(lambda: is_serving(cluster))
     key_file.write_text(f"{generate_master_key()}\n{generate_master_key()}\n")
     cluster.wait(lambda: not is_serving(cluster))
     assert is_serving(cluster, "cloudstorage.AdminService")
