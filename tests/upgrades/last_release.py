@@ -184,6 +184,7 @@ class S3App:
         self._server = server
         self._person = person
         added = person.call("AuthService/AddAccessKey", options={"name": key_name})
+        self._key = added["key"]
         self._credentials = Credentials(added["s3AccessKeyId"], added["s3SecretAccessKey"])
 
     def put(self, path, content):
@@ -216,6 +217,11 @@ class S3App:
     def check_rejected(self):
         status, response = self._send("GET", "")
         assert (status, "InvalidAccessKeyId" in response) == (403, True), response
+
+    def check_key(self, *, is_valid):
+        """Check whether the key works through WebDAV."""
+        status, body = self._server.request(f"{self._server.url}/dav/empty", "-u", f":{self._key}")
+        assert status == (200 if is_valid else 401), body
 
     def _call(self, method, path, body=b"", headers=None):
         status, response = self._send(method, path, body, headers)
@@ -404,7 +410,7 @@ class Office:
             assert status == expected, body
 
     def use_s3(self):
-        """Leave two objects, an unfinished upload and a revoked key. Return the apps whose keys a rollback removes."""
+        """Leave two objects, an unfinished upload and a revoked key. Return the app in use and the revoked one."""
         app, stolen = (S3App(self._server, self.bob, name) for name in ("accounts", "stolen"))
         app.put("ledgers/2026.csv", b"cement,1500")
         app.send_parts("ledgers/scans.bin", random.Random(2).randbytes(PART), b"the last part")()
@@ -526,11 +532,13 @@ def run_scenario(server):
     office.check(__version__)
     office.check_bookmark(archive_id, "/Archive")
     office.use_backup_key()
-    removed_apps = office.use_s3()
+    old_app, revoked_app = office.use_s3()
     office.change_address()
     office.change_access_and_pay()
     server.run("admin site set --blocked-domains spam.example --yes")
     lost_files = _roll_back(server, office)
+    old_app.check_key(is_valid=True)
+    revoked_app.check_key(is_valid=False)
 
     server.upgrade()
     server.wait(lambda: "timeline_abandoned" in server.read_status()["warning_codes"])
@@ -542,8 +550,9 @@ def run_scenario(server):
     app.put("reports/january.csv", b"written before the loss")
     _lose_and_recover(server, office, code)
     app.check("reports/january.csv")
-    for removed in removed_apps:
-        removed.check_rejected()
+    # After the rollback, this key looks like one from 0.9.0, and those must never have an S3 secret.
+    old_app.check_rejected()
+    revoked_app.check_key(is_valid=False)
     office.wait_for_search()
     office.check_bookmark(project_id, "/Project")
     office.check_bookmark(archive_id, "/Archive")
