@@ -7,26 +7,32 @@ import { Link } from "./link.tsx";
 export const siteName = startupData.site?.name || "CloudGrpc";
 const isBranded = !!(startupData.site?.name || startupData.site?.logo);
 
+/** Return the tab's icon. The header shows the same URL, so that the picture is only downloaded once. */
+function findTabIcon(): HTMLLinkElement | null {
+  return document.querySelector("link[rel=icon]");
+}
+
 /** The contents of `.brand`. Narrow screens show only the logo. */
 function BrandMarks(): JSX.Element {
+  const logoUrl = startupData.site?.logo || findTabIcon()?.href;
   if (isBranded) {
     return (
       <>
-        <img src={startupData.site?.logo || "/static/mark.svg"} alt="" height="28" />
+        <img src={logoUrl} alt="" height="28" />
         <bdi class="word">{startupData.site?.name}</bdi>
       </>
     );
   }
   return (
     <>
-      <img class="alone" src="/static/mark.svg" alt="CloudGrpc" width="28" height="28" />
+      <img class="alone" src={logoUrl} alt="CloudGrpc" width="28" height="28" />
       <img class="word" src="/static/wordmark.svg" alt="CloudGrpc" width="134" height="28" />
     </>
   );
 }
 
 export function showLogoInTab(): void {
-  const icon = document.querySelector("link[rel=icon]");
+  const icon = findTabIcon();
   if (!icon || !startupData.site?.logo) return;
   icon.removeAttribute("type");
   icon.setAttribute("href", startupData.site.logo);
