@@ -37,6 +37,10 @@ def read_drive(user, folder_id="", prefix=""):
     return files
 
 
+def count_recovery_notifications(cluster):
+    return sum("Recovered" in facts for (facts,) in cluster.rows("SELECT facts FROM listed_notice"))
+
+
 def wait_for_warning(cluster, code):
     cluster.wait(lambda: cluster.run_round("timelines") or code in warning_codes(cluster), what=code)
 
@@ -305,6 +309,49 @@ def test_recovery_on_full_node_loses_nothing_and_finishes_with_another_node(laun
     files = read_drive(cluster.login(alice.email))
     assert sorted(files) == ["Recovered/films/film", "old"]
     assert files["Recovered/films/film"] == film
+
+
+def test_recovery_that_fails_partway_through_a_file_leaves_no_folder_or_notification(launch_cluster):
+    cluster, alice, take_snapshot = launch_cluster()
+    snapshot = take_snapshot()
+    film = content(9 * MIB)
+    films_id = alice.mkdir("films")
+    alice.upload("film", film, folder=alice.mkdir("2026", films_id))
+    ((last_chunk_id,),) = cluster.rows("SELECT chunk_id FROM extent WHERE position = 2")
+    cluster.run_round("change log")
+    alice.mkdir("later")
+    cluster.run_round("change log")
+    boot_from(cluster, snapshot)
+    reopen_server(cluster)
+
+    with hiding([cluster.chunk_files("node1")[last_chunk_id]]):
+        assert "1 file not recovered" in admin(cluster, "recover-files", "--yes", exit_code=Exit.FAILED)
+    assert list_folders(cluster) == []
+    assert count_recovery_notifications(cluster) == 0
+
+    admin(cluster, "recover-files", "--yes")
+    assert read_drive(cluster.login(alice.email)) == {"Recovered/films/2026/film": film, "old": b"old"}
+    assert count_recovery_notifications(cluster) == 1
+
+
+def test_recovery_of_file_that_would_be_too_deep_leaves_no_folder_and_continues(launch_cluster):
+    cluster, alice, take_snapshot = launch_cluster(drive_max_depth=2)
+    snapshot = take_snapshot()
+    # A file that fails comes first, whether folders are recovered in the order of their names or in reverse.
+    for name in ("a", "z"):
+        alice.upload("deep", name.encode(), folder=alice.mkdir("inner", alice.mkdir(name)))
+    shallow_id = alice.mkdir("m")
+    for name in ("first", "second"):
+        alice.upload(name, name.encode(), folder=shallow_id)
+        cluster.run_round("change log")
+    boot_from(cluster, snapshot)
+    reopen_server(cluster)
+
+    assert "2 files not recovered" in admin(cluster, "recover-files", "--yes", exit_code=Exit.FAILED)
+    assert sorted(read_drive(cluster.login(alice.email))) == ["Recovered/m/first", "Recovered/m/second", "old"]
+    folders = cluster.rows("SELECT name FROM entry WHERE kind = 'folder' AND parent_id IS NOT NULL")
+    assert sorted(folders) == [("Recovered",), ("m",)]
+    assert count_recovery_notifications(cluster) == 1
 
 
 def test_recovery_is_incomplete_and_warning_stays_while_any_of_the_timeline_is_unavailable(launch_cluster):

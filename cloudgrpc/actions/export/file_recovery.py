@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 from contextlib import aclosing
 from dataclasses import dataclass, field
-from functools import partial
 from typing import TYPE_CHECKING
 
 from blake3 import blake3
@@ -116,61 +115,38 @@ class FileRecovery:
             drive.files_left += 1
             return
         try:
+            entry = file.entry
+            # Don't fetch any content that the nodes have no room for.
+            await self._uploads.check_space(entry.size_bytes)
+            if not entry.has_version_row:
+                raise BackupUnreadable(reason="part of its change log is missing")
+            origin = source.get_origin(entry.version_id)
+            path = await run_in_thread(lambda: [source.describe_entry(part) for part in (*file.folders, entry)])
+            destination = recovered_files.FileDestination(
+                file, origin, path, drive.owner, operator, self._uploads.limits, drive.folder_ids
+            )
+            request = UploadRequest(
+                drive.owner,
+                destination.temporary_parent_id,
+                destination.temporary_name,
+                entry.size_bytes,
+                origin.mime_type,
+                request_id="",
+                expected_version=0,
+                attributes=FileAttributes(entry.modified_ns, entry.mode, entry.link_target),
+                ignores_quota=True,
+            )
             async with aclosing(self._read(source, file)) as pieces:
-                # Do these first, so that full or offline nodes leave no empty folders behind.
-                await self._uploads.check_space(file.entry.size_bytes)
-                unsent = [await anext(pieces)]
-
-                async def read() -> memoryview:
-                    return unsent.pop() if unsent else await anext(pieces, memoryview(b""))
-
-                entry = file.entry
-                origin = source.get_origin(entry.version_id)
-                request = UploadRequest(
-                    drive.owner,
-                    await self._ensure_parent(source, file, drive.owner, drive.folder_ids, operator),
-                    entry.name,
-                    entry.size_bytes,
-                    origin.mime_type,
-                    request_id="",
-                    expected_version=0,
-                    attributes=FileAttributes(entry.modified_ns, entry.mode, entry.link_target),
-                    ignores_quota=True,
-                )
-                commit = partial(recovered_files.commit, file, source.describe_entry(entry), origin)
-                await self._uploads.upload(request, read, commit)
+                await self._uploads.upload(request, lambda: anext(pieces, memoryview(b"")), destination.commit)
         except CloudError as error:
             drive.files_left += 1
             drive.error = drive.error or str(error)
         else:
             drive.files_recovered += 1
-
-    async def _ensure_parent(
-        self,
-        source: TimelineSnapshot,
-        file: TimelineFile,
-        owner: actors.Actor,
-        folder_ids: dict[str, str],
-        operator: str,
-    ) -> str:
-        run = self._db.run
-        limits = self._uploads.limits
-        if not folder_ids:
-            folder_ids[file.owner.root_id] = await run(recovered_files.create_top_folder, owner, operator, limits)
-        parent_id = folder_ids[file.owner.root_id]
-        for folder in file.folders:
-            if folder.entry_id not in folder_ids:
-                original = await run_in_thread(partial(source.describe_entry, folder))
-                folder_ids[folder.entry_id] = await run(
-                    recovered_files.create_folder, owner, parent_id, original, limits
-                )
-            parent_id = folder_ids[folder.entry_id]
-        return parent_id
+            drive.folder_ids |= destination.folder_ids
 
     async def _read(self, source: TimelineSnapshot, file: TimelineFile) -> AsyncGenerator[memoryview, None]:
         """Yield a file's content and then an empty view. The digest is checked before the last chunk is yielded."""
-        if not file.entry.has_version_row:
-            raise BackupUnreadable(reason="part of its change log is missing")
         cipher = file.get_seal(sealing.keyring())
         digest = file.get_verified_digest(sealing.keyring())
         hasher = blake3()

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
@@ -19,8 +19,11 @@ from cloudgrpc.meta.files import actors, changes, tree
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.photos import hidden_filter, received_photos
 from cloudgrpc.meta.transfers import upload_commit
+from cloudgrpc.meta.transfers.models import Upload
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
     from cloudgrpc.meta.backups.journal import JournalRecords
     from cloudgrpc.meta.export.timeline_files import PathPart, TimelineFile, VersionOrigin
     from cloudgrpc.meta.files.actors import Actor
@@ -28,6 +31,54 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.transfers.uploads import UploadResult
 
 FOLDER_NAME = "Recovered"
+
+
+@dataclass
+class FileDestination:
+    """Where a recovered file goes.
+
+    Its folders are created in the transaction that commits it, so an error or a crash leaves no empty folders behind,
+    and the owner is only notified once a file is back. Until then, the upload has a temporary name and parent.
+    """
+
+    file: TimelineFile
+    origin: VersionOrigin
+    # From below the root folder down to the file itself.
+    path: Sequence[PathPart]
+    owner: Actor
+    operator: str
+    limits: DriveLimits
+    # The folders that earlier files created, by the IDs of their originals.
+    existing_ids: Mapping[str, str]
+    # The folders on this file's path. Only valid once `commit` has succeeded.
+    folder_ids: dict[str, str] = field(default_factory=dict)
+
+    @property
+    def temporary_parent_id(self) -> str:
+        """The top folder if there is one, so that an upload fails early if the owner has deleted it."""
+        return self.existing_ids.get(self.file.owner.root_id, self.owner.root_id)
+
+    @property
+    def temporary_name(self) -> str:
+        """A name that no other file has. The file extension is kept, because previews depend on it."""
+        return f"{self.file.recovered_version_id} {self.file.entry.name[-16:]}"
+
+    def commit(self, stored_upload: upload_commit.StoredUpload, keep: int) -> UploadResult:
+        """Create the missing folders, move the upload there and commit it."""
+        *folders, original = self.path
+        root_id = self.file.owner.root_id
+        parent_id = self.existing_ids.get(root_id) or _create_top_folder(self.owner, self.operator, self.limits)
+        self.folder_ids = {root_id: parent_id}
+        for folder in folders:
+            existing_id = self.existing_ids.get(folder.entry_id)
+            parent_id = existing_id or create_folder(self.owner, parent_id, folder, self.limits)
+            self.folder_ids[folder.entry_id] = parent_id
+        tree.lock([self.owner.account_id])
+        tree.check_path_limits(tree.resolve_folder(self.owner, parent_id), original.name, self.limits)
+        Upload.update(parent_id=parent_id, name=original.name).where(
+            Upload.upload_id == stored_upload.upload_id
+        ).execute()
+        return commit(self.file, original, self.origin, stored_upload, keep)
 
 
 def recreate_account(account_id: str, records: JournalRecords, revoked_at: int, operator: str) -> Actor | None:
@@ -47,7 +98,7 @@ def recreate_account(account_id: str, records: JournalRecords, revoked_at: int, 
     return actors.find(account_id)
 
 
-def create_top_folder(owner: Actor, operator: str, limits: DriveLimits) -> str:
+def _create_top_folder(owner: Actor, operator: str, limits: DriveLimits) -> str:
     """Create the folder, tell its owner, and return its ID. An existing folder may be shared, so it's never reused.
 
     Raises: TooManyEntries.
