@@ -334,6 +334,19 @@ def test_recovery_that_fails_partway_through_a_file_leaves_no_folder_or_notifica
     assert count_recovery_notifications(cluster) == 1
 
 
+def test_first_recovered_file_can_have_the_name_of_a_file_in_the_root_folder(launch_cluster):
+    cluster, alice, take_snapshot = launch_cluster()
+    snapshot = take_snapshot()
+    for draft in (b"first edit", b"second edit"):
+        alice.upload("old", draft)
+        cluster.run_round("change log")
+    boot_from(cluster, snapshot)
+    reopen_server(cluster)
+
+    admin(cluster, "recover-files", "--yes")
+    assert read_drive(cluster.login(alice.email)) == {"Recovered/old": b"second edit", "old": b"old"}
+
+
 def test_recovery_of_file_that_would_be_too_deep_leaves_no_folder_and_continues(launch_cluster):
     cluster, alice, take_snapshot = launch_cluster(drive_max_depth=2)
     snapshot = take_snapshot()

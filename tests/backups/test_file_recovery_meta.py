@@ -6,7 +6,7 @@ import io
 
 import pytest
 
-from cloudgrpc.errors import NameTaken
+from cloudgrpc.errors import Missing, NameTaken
 from cloudgrpc.meta.accounts import account_admin, closed_accounts
 from cloudgrpc.meta.backups import recovered_files
 from cloudgrpc.meta.db import now
@@ -135,6 +135,17 @@ def test_file_is_recovered_once_even_if_owner_deletes_the_copy(database, alice):
         recover(database, alice, timeline, "by another gateway")
     purge(database, alice, copy_id)
     assert not list_missing(database, timeline)
+
+
+def test_recovery_fails_before_copying_content_if_owner_trashed_recovered_folder(database, alice):
+    with open_state(strand_photo(database, alice)) as theirs:
+        (file,) = (file for owner in theirs.owners() for file in theirs.iter_files(owner))
+        path, origin = [theirs.describe_entry(file.entry)], theirs.get_origin(file.entry.version_id)
+    top_id = database.mkdir(alice, "Recovered")
+    destination = recovered_files.FileDestination(file, origin, path, alice, "boss", LIMITS, {alice.root_id: top_id})
+    database.run(changes.trash, alice, top_id)
+    with pytest.raises(Missing):
+        database.begin(alice, destination.temporary_name, SIZE, parent_id=destination.temporary_parent_id)
 
 
 def test_file_and_folder_hidden_after_timelines_split_are_recovered_hidden(database, alice):
