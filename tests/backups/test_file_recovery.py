@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import json
 from contextlib import contextmanager
 
 import pytest
@@ -311,40 +312,45 @@ def test_recovery_on_full_node_loses_nothing_and_finishes_with_another_node(laun
     assert files["Recovered/films/film"] == film
 
 
-def test_recovery_that_fails_partway_through_a_file_leaves_no_folder_or_notification(launch_cluster):
+@pytest.mark.parametrize(("position", "aborted_names"), [(0, []), (2, ["film"])], ids=["first chunk", "last chunk"])
+def test_recovery_of_unreadable_file_leaves_no_folder_or_notification(launch_cluster, position, aborted_names):
     cluster, alice, take_snapshot = launch_cluster()
     snapshot = take_snapshot()
     film = content(9 * MIB)
     films_id = alice.mkdir("films")
     alice.upload("film", film, folder=alice.mkdir("2026", films_id))
-    ((last_chunk_id,),) = cluster.rows("SELECT chunk_id FROM extent WHERE position = 2")
+    chunk_id = cluster.rows(f"SELECT chunk_id FROM extent WHERE position = {position} ORDER BY length DESC")[0][0]
     cluster.run_round("change log")
     alice.mkdir("later")
     cluster.run_round("change log")
     boot_from(cluster, snapshot)
     reopen_server(cluster)
 
-    with hiding([cluster.chunk_files("node1")[last_chunk_id]]):
+    with hiding([cluster.chunk_files("node1")[chunk_id]]):
         assert "1 file not recovered" in admin(cluster, "recover-files", "--yes", exit_code=Exit.FAILED)
     assert list_folders(cluster) == []
     assert count_recovery_notifications(cluster) == 0
+    aborted = cluster.rows("SELECT details FROM event WHERE kind = 'upload.abandoned'")
+    assert [json.loads(details)["name"] for (details,) in aborted] == aborted_names
 
     admin(cluster, "recover-files", "--yes")
     assert read_drive(cluster.login(alice.email)) == {"Recovered/films/2026/film": film, "old": b"old"}
     assert count_recovery_notifications(cluster) == 1
 
 
-def test_first_recovered_file_can_have_the_name_of_a_file_in_the_root_folder(launch_cluster):
+@pytest.mark.parametrize("name", ["old", "folder"])
+def test_first_recovered_file_can_have_the_name_of_an_item_in_the_root_folder(launch_cluster, name):
     cluster, alice, take_snapshot = launch_cluster()
+    folder_id = alice.mkdir("folder")
     snapshot = take_snapshot()
     for draft in (b"first edit", b"second edit"):
-        alice.upload("old", draft)
+        alice.upload(name, draft, folder=folder_id)
         cluster.run_round("change log")
     boot_from(cluster, snapshot)
     reopen_server(cluster)
 
     admin(cluster, "recover-files", "--yes")
-    assert read_drive(cluster.login(alice.email)) == {"Recovered/old": b"second edit", "old": b"old"}
+    assert read_drive(cluster.login(alice.email)) == {f"Recovered/folder/{name}": b"second edit", "old": b"old"}
 
 
 def test_recovery_of_file_that_would_be_too_deep_leaves_no_folder_and_continues(launch_cluster):

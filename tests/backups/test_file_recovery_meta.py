@@ -137,15 +137,19 @@ def test_file_is_recovered_once_even_if_owner_deletes_the_copy(database, alice):
     assert not list_missing(database, timeline)
 
 
-def test_recovery_fails_before_copying_content_if_owner_trashed_recovered_folder(database, alice):
+@pytest.mark.parametrize("trashed", ["Recovered", "photos"])
+def test_recovery_fails_before_copying_content_if_owner_trashed_its_folder(database, alice, trashed):
     with open_state(strand_photo(database, alice)) as theirs:
         (file,) = (file for owner in theirs.owners() for file in theirs.iter_files(owner))
-        path, origin = [theirs.describe_entry(file.entry)], theirs.get_origin(file.entry.version_id)
-    top_id = database.mkdir(alice, "Recovered")
-    destination = recovered_files.FileDestination(file, origin, path, alice, "boss", LIMITS, {alice.root_id: top_id})
-    database.run(changes.trash, alice, top_id)
+        original, origin = theirs.describe_entry(file.entry), theirs.get_origin(file.entry.version_id)
+    path = [*(PathPart(name, name, is_hidden=None, is_foreign=False) for name in ("photos", "not created")), original]
+    ids = {"Recovered": database.mkdir(alice, "Recovered")}
+    ids["photos"] = database.mkdir(alice, "photos", ids["Recovered"])
+    existing_ids = {alice.root_id: ids["Recovered"], "photos": ids["photos"]}
+    destination = recovered_files.FileDestination(file, origin, path, alice, "boss", LIMITS, existing_ids)
+    database.run(changes.trash, alice, ids[trashed])
     with pytest.raises(Missing):
-        database.begin(alice, destination.temporary_name, SIZE, parent_id=destination.temporary_parent_id)
+        database.begin(alice, original.name, SIZE, parent_id=destination.find_nearest_folder())
 
 
 def test_file_and_folder_hidden_after_timelines_split_are_recovered_hidden(database, alice):

@@ -127,17 +127,24 @@ class FileRecovery:
             )
             request = UploadRequest(
                 drive.owner,
-                destination.temporary_parent_id,
-                destination.temporary_name,
+                destination.find_nearest_folder(),
+                entry.name,
                 entry.size_bytes,
                 origin.mime_type,
                 request_id="",
                 expected_version=0,
                 attributes=FileAttributes(entry.modified_ns, entry.mode, entry.link_target),
                 ignores_quota=True,
+                is_moved_on_commit=True,
             )
             async with aclosing(self._read(source, file)) as pieces:
-                await self._uploads.upload(request, lambda: anext(pieces, memoryview(b"")), destination.commit)
+                # Read first, so that offline nodes don't fill the owner's activity with aborted uploads.
+                unsent = [await anext(pieces)]
+
+                async def read() -> memoryview:
+                    return unsent.pop() if unsent else await anext(pieces, memoryview(b""))
+
+                await self._uploads.upload(request, read, destination.commit)
         except CloudError as error:
             drive.files_left += 1
             drive.error = drive.error or str(error)

@@ -38,7 +38,7 @@ class FileDestination:
     """Where a recovered file goes.
 
     Its folders are created in the transaction that commits it, so an error or a crash leaves no empty folders behind,
-    and the owner is only notified once a file is back. Until then, the upload has a temporary name and parent.
+    and the owner is only notified once a file is back. Until then, the upload belongs to the nearest existing folder.
     """
 
     file: TimelineFile
@@ -53,15 +53,11 @@ class FileDestination:
     # The folders on this file's path. Only valid once `commit` has succeeded.
     folder_ids: dict[str, str] = field(default_factory=dict)
 
-    @property
-    def temporary_parent_id(self) -> str:
-        """The top folder if there is one, so that an upload fails early if the owner has deleted it."""
-        return self.existing_ids.get(self.file.owner.root_id, self.owner.root_id)
-
-    @property
-    def temporary_name(self) -> str:
-        """A name that no other file has. The file extension is kept, because previews depend on it."""
-        return f"{self.file.recovered_version_id} {self.file.entry.name[-16:]}"
+    def find_nearest_folder(self) -> str:
+        """Return the deepest folder that has been created. An upload there fails early if the owner has deleted it."""
+        original_ids = [self.file.owner.root_id, *(folder.entry_id for folder in self.path[:-1])]
+        existing_ids = (self.existing_ids.get(original_id) for original_id in reversed(original_ids))
+        return next(filter(None, existing_ids), self.owner.root_id)
 
     def commit(self, stored_upload: upload_commit.StoredUpload, keep: int) -> UploadResult:
         """Create the missing folders, move the upload there and commit it."""
@@ -75,9 +71,7 @@ class FileDestination:
             self.folder_ids[folder.entry_id] = parent_id
         tree.lock([self.owner.account_id])
         tree.check_path_limits(tree.resolve_folder(self.owner, parent_id), original.name, self.limits)
-        Upload.update(parent_id=parent_id, name=original.name).where(
-            Upload.upload_id == stored_upload.upload_id
-        ).execute()
+        Upload.update(parent_id=parent_id).where(Upload.upload_id == stored_upload.upload_id).execute()
         return commit(self.file, original, self.origin, stored_upload, keep)
 
 

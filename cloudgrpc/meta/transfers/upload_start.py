@@ -236,7 +236,8 @@ def _validate(
         # against the link's limits.
         replaced_id = earlier.upload_id if earlier else ""
         name = visitor_uploads.check_upload(request.link_id, replaced_id, request.parent_id, name, request.size_bytes)
-    target = targets.find(request.principal, request.parent_id, name)
+    # No item has an empty name, so it stands for a new file.
+    target = targets.find(request.principal, request.parent_id, "" if request.is_moved_on_commit else name)
     target.check_path_limits(limits)
     target.check_version(request.expected_version)
     wrapped_key, cipher = sealing.new_data_key(target.owner_id, get_wrapped_key(target.owner_id))

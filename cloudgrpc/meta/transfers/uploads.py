@@ -63,6 +63,8 @@ class UploadRequest:
     defer_md5: bool = False
     # Only for files that the server had already accepted on another timeline.
     ignores_quota: bool = False
+    # Whether the commit creates the file's folder. `parent_id` is then one of its ancestors, where `name` may be taken.
+    is_moved_on_commit: bool = False
     # Returns the text for `Version.s3_metadata`. Its checksums are only known once the content has arrived.
     get_s3_metadata: Callable[[], str] = str
 
