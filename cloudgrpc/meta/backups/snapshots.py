@@ -125,15 +125,20 @@ def _load_table(table: str, path: Path) -> None:
 
 
 def count_created_since(since_us: int) -> list[int]:
-    """Count the file versions, accounts and completed payments that rolling back to `since_us` would lose."""
+    """Count the file versions, accounts and completed payments that rolling back to `since_us` would lose.
 
-    def count_later(table: str, column: str) -> int:
-        query = f"SELECT COUNT(*) FROM {table} WHERE {column} > {since_us:d}"  # noqa: S608 - our own names
+    A removed account and its files aren't counted, although their rows remain for a while. Every upgrade leaves one,
+    from its smoke test.
+    """
+
+    def count_later(tables: str, column: str) -> int:
+        query = f"SELECT COUNT(*) FROM {tables} WHERE {column} > {since_us:d}"  # noqa: S608 - our own names
         return int(DATABASE.execute_sql(query).fetchone()[0])
 
+    accounts = "(SELECT account_id, created_at FROM account WHERE root_id != '') AS account"
     return [
-        count_later("version", "created_at"),
-        count_later("account", "created_at"),
+        count_later(f"version JOIN entry USING (entry_id) JOIN {accounts} USING (account_id)", "version.created_at"),
+        count_later(accounts, "created_at"),
         count_later("payment", "completed_at"),
     ]
 

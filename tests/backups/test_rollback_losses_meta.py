@@ -1,0 +1,28 @@
+"""Test the numbers of files and accounts that an admin is shown before a rollback."""
+
+from __future__ import annotations
+
+import pytest
+
+from cloudgrpc.meta.accounts import account_admin
+from cloudgrpc.meta.backups import snapshots
+from cloudgrpc.meta.db import now
+from support.metadata.meta_database import HOUR, visitor
+
+pytestmark = pytest.mark.quick
+
+
+def test_rollback_losses_skip_removed_account_before_its_rows_are_deleted(database, alice):
+    database.put(alice, "before", 10)
+    for table in ("account", "version"):
+        database.age(table, "created_at", 2 * HOUR)
+    backed_up_at = database.read(now) - HOUR
+
+    database.put(alice, "after", 10)
+    # Every upgrade tests the server with a temporary account, and then removes it.
+    temporary = database.enroll()
+    database.put(temporary, "check", 10)
+    assert database.read(snapshots.count_created_since, backed_up_at) == [2, 1, 0]
+
+    database.run(account_admin.remove, temporary.email, temporary.email, "boss", visitor())
+    assert database.read(snapshots.count_created_since, backed_up_at) == [1, 0, 0]
