@@ -18,6 +18,7 @@ import requests
 
 from cloudgrpc.client.session import Gateway
 from cloudgrpc.errors import DatabaseUnavailable, SchemaNewer
+from cloudgrpc.meta.postgres_slots import MAX_CONNECTIONS
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.servers.gateway.proxy_readiness import DRAIN_TIMEOUT_S
 from support.clients.dav_client import DavClient
@@ -159,11 +160,14 @@ def test_gateway_stops_while_database_hangs(postgres_database: Database, tmp_pat
         cluster.start()
         database.up.hold_after(0)
         database.up.wait_held()
-        # Once every open connection is stuck, further calls need a new one, so they fail instead of hanging.
+        # Occupy every open connection. That's done when the pool opens another, unless it's already at its limit.
+        # Each call has its own token, because calls with the same token share a query.
         connections = database.connections
-        while is_pool_stuck and database.connections == connections:
+        for number in range(MAX_CONNECTIONS if is_pool_stuck else 0):
             with suppress(grpc.RpcError):
-                cluster.files.ListFiles(pb.ListFilesRequest(session_token="unknown"), timeout=1)
+                cluster.files.ListFiles(pb.ListFilesRequest(session_token=f"unknown {number}"), timeout=1)
+            if database.connections > connections:
+                break
         assert cluster.gateway.stop(DRAIN_TIMEOUT_S) == DatabaseUnavailable.exit_code
         assert "it isn't responding" in cluster.gateway.tail()
 
