@@ -1,4 +1,4 @@
-"""Run real S3 programs with their own defaults. Each is only given an endpoint, credentials and a CA."""
+"""Run real S3 programs with a CA and the settings in the manual, and their own defaults for everything else."""
 
 from __future__ import annotations
 
@@ -41,7 +41,11 @@ class S3Programs:
         return self._run(installed(program), "-r", f"s3:{self.url}/{bucket}", *words, RESTIC_PASSWORD="a password")
 
     def aws(self, *words: str) -> str:
-        return self._run(installed(f"{S3_PROGRAMS}/bin/aws"), *words, AWS_CA_BUNDLE=self.ca)
+        """Run the AWS CLI with the number of attempts that the manual gives it.
+
+        After a write to a closed TLS connection, it can also fail on the healthy connections that it reuses.
+        """
+        return self._run(installed(f"{S3_PROGRAMS}/bin/aws"), *words, AWS_CA_BUNDLE=self.ca, AWS_MAX_ATTEMPTS="10")
 
     def upload_with_boto3(self, file: str, bucket: str, key: str) -> str:
         return self.python(_BOTO3_UPLOAD, file, bucket, key)
