@@ -127,8 +127,8 @@ def _load_table(table: str, path: Path) -> None:
 def count_created_since(since_us: int) -> list[int]:
     """Count the file versions, accounts and completed payments that rolling back to `since_us` would lose.
 
-    A removed account and its files aren't counted, although their rows remain for a while. Every upgrade leaves one,
-    from its smoke test.
+    Removed accounts, such as the one from an upgrade's smoke test, keep their rows for a while, but neither they nor
+    their files are counted. Closed accounts are counted, because they can be reopened.
     """
 
     def count_later(tables: str, column: str) -> int:
