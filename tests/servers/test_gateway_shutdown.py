@@ -160,8 +160,8 @@ def test_gateway_stops_while_database_hangs(postgres_database: Database, tmp_pat
         cluster.start()
         database.up.hold_after(0)
         database.up.wait_held()
-        # Occupy every open connection. That's done when the pool opens another, unless it's already at its limit.
-        # Each call has its own token, because calls with the same token share a query.
+        # Block every open connection: keep calling until the pool opens a new one, or must have reached its limit.
+        # Use a different token each time, because calls with the same token share one query.
         connections = database.connections
         for number in range(MAX_CONNECTIONS if is_pool_stuck else 0):
             with suppress(grpc.RpcError):

@@ -1,4 +1,4 @@
-"""Run real S3 programs with a CA and the settings in the manual, and their own defaults for everything else."""
+"""Run real S3 programs with their defaults, apart from a CA and the settings in the manual."""
 
 from __future__ import annotations
 
@@ -41,9 +41,9 @@ class S3Programs:
         return self._run(installed(program), "-r", f"s3:{self.url}/{bucket}", *words, RESTIC_PASSWORD="a password")
 
     def aws(self, *words: str) -> str:
-        """Run the AWS CLI with the number of attempts that the manual gives it.
+        """Run the AWS CLI with `AWS_MAX_ATTEMPTS` set as in the manual.
 
-        After a write to a closed TLS connection, it can also fail on the healthy connections that it reuses.
+        The default of 3 isn't always enough: after a connection drops, retries can also fail on healthy connections.
         """
         return self._run(installed(f"{S3_PROGRAMS}/bin/aws"), *words, AWS_CA_BUNDLE=self.ca, AWS_MAX_ATTEMPTS="10")
 
