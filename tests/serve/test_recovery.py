@@ -15,6 +15,7 @@ import pytest
 
 from cloudgrpc.core.backups.node_backups import BACKUP_PREFIX
 from cloudgrpc.errors import Exit
+from cloudgrpc.trust.sealed_recovery_kit import parse_label
 from support.clusters.node_backups import flip_last_bit
 from support.processes.dialogue import CTRL_C
 from support.runs.waiting import wait_until
@@ -226,16 +227,21 @@ def read_kits(server):
     return [path.read_bytes() for disk in server.disks for path in disk.glob("*/recovery.sealed")]
 
 
+def read_kit_ids(server):
+    """Return the IDs of the disks' kits. Sealing is randomised, so kits with the same contents can differ as files."""
+    return [parse_label(kit).kit_id for kit in read_kits(server)]
+
+
 def start_and_wait_for_kits(server, *words):
     """Start the server with changed settings or disks, and wait until every disk has the new kit."""
-    old_kits = set(read_kits(server))
+    old_ids = read_kit_ids(server)
     server.start(*words)
 
     def have_same_new_kit():
-        kits = read_kits(server)
-        return len(kits) == len(server.disks) and len(set(kits)) == 1 and kits[0] not in old_kits
+        ids = read_kit_ids(server)
+        return len(ids) == len(server.disks) and len(set(ids)) == 1 and ids[0] not in old_ids
 
-    wait_until(have_same_new_kit, "the new kits", PATIENCE_S)
+    wait_until(have_same_new_kit, "the new kits", PATIENCE_S, lambda: f"{read_kit_ids(server)}\n{server.output}")
 
 
 def lose_settings_and_state(home):
