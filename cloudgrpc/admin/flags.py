@@ -70,7 +70,6 @@ _GROUPS = {
     ),
     "Database (stop the gateway first)": (
         ("migrate-database", "migrate", "copy SQLite to PostgreSQL and verify every row"),
-        ("rollback-database", "rollback", "go back to this version after an upgrade"),
         ("reset-database", "reset", "erase a development database"),
     ),
 }
@@ -79,7 +78,7 @@ _MODULES = {name: module for group in _GROUPS.values() for name, module, _ in gr
 DATABASE_SUBCOMMANDS = {
     name: f"cloudgrpc.servers.database.{module}"
     for name, module in _MODULES.items()
-    if module in {"migrate", "rollback", "reverted", "reset"}
+    if module in {"migrate", "reverted", "reset"}
 }
 SUBCOMMANDS = {
     name: f"cloudgrpc.admin.commands.{module}" for name, module in _MODULES.items() if name not in DATABASE_SUBCOMMANDS
@@ -294,14 +293,6 @@ For a Unix socket: postgresql://USER@/NAME?host=/run/postgresql"""
   cloudgrpc admin migrate-database --data-dir /srv/drive --yes"""
         parser.add_argument("--to", metavar="URL", help="postgresql://USER@HOST:PORT/NAME (default: from [database])")
         parser.add_argument("--restart", action="store_true", help="discard an interrupted copy and start again")
-    elif subcommand == "rollback-database":
-        parser.description = """Restore the backup that a newer version made before it migrated the database,
-so that this version can run again. Stop the gateway first. Files and accounts
-added since the upgrade are lost. If you installed with setup, use
-cloudgrpc upgrade --back instead."""
-        parser.epilog = """examples:
-  cloudgrpc admin rollback-database
-  cloudgrpc admin rollback-database --data-dir /srv/drive --yes"""
     elif subcommand == "mark-reverted":
         parser.description = """Run this after you revert the server to a snapshot, before users can connect.
 Sync apps will upload their newer files again instead of deleting them, and

@@ -143,7 +143,7 @@ class SqliteNotMoved(NotNow):
 class DatabasePrecious(NotNow):
     code = "database_precious"
     words = "{database} appears to be a production database: {reason}. Nothing was changed."
-    hint = "To delete all of its data anyway, add --force. To undo an upgrade, run: {cloudgrpc:upgrade --back}"
+    hint = "To delete all of its data anyway, add --force."
     shown_in = Shown.IN_ENGLISH
     database: str
     reason: Cause
@@ -170,8 +170,8 @@ class SchemaNewer(NotNow):
     code = "schema_newer"
     words = "This database is from a newer version of CloudGrpc (unknown schema migrations: {steps})."
     hint = (
-        "Start the newer version again. Or, to go back to this version and lose the changes made since the upgrade, "
-        "stop the server and run: {cloudgrpc:admin rollback-database}"
+        "Nothing was changed. Use the newer version. If it has a fault, wait for a fix, or restore the pre-upgrade "
+        'backup and suspend links and shares before you allow changes. See "Installing and upgrading" in the manual.'
     )
     shown_in = Shown.TERMINAL
     steps: str

@@ -205,7 +205,7 @@ def _add_upgrade_and_uninstall(roles: argparse._SubParsersAction[argparse.Argume
     """Add `upgrade` and `uninstall`, the commands for a machine that `setup` has already set up."""
     upgrade = roles.add_parser(
         "upgrade",
-        help=tr("upgrade this machine's services to a new release, or roll back"),
+        help=tr("upgrade this machine's services to a new release"),
         description=tr(
             "Back up the server, switch every service on this machine to the chosen release, and check that "
             "everything works. If the check fails, the upgrade is rolled back automatically. Run this command as root."
@@ -220,7 +220,9 @@ def _add_upgrade_and_uninstall(roles: argparse._SubParsersAction[argparse.Argume
         help=tr("the release's .tar.gz or wheel file (default: this copy of CloudGrpc)"),
     )
     choice.add_argument(
-        "--back", action="store_true", help=tr("roll back to the previous release; shows what would be lost")
+        "--back",
+        action="store_true",
+        help=tr("go back to the previous release, unless the upgrade migrated the database"),
     )
     # Internal flags: cloudgrpc-upgrade.service passes the first, and `setup` passes the second.
     choice.add_argument("--resume", action="store_true", help=argparse.SUPPRESS)

@@ -172,22 +172,6 @@ def start(config: Config) -> None:
     machine.start(TIMER, machine.UNITS / TIMER, machine.UNITS / SERVICE)
 
 
-def switch_warnings(program: Path, destination: ExportDestination | None) -> list[str]:
-    """Return a warning for the upgrade plan if the target release, `program`, has no `export` command.
-
-    The nightly export would stop, and that release's gateway wouldn't warn about it.
-    """
-    if destination is None or machine.try_run(str(program), "export", "--help").returncode == 0:
-        return []
-    return [
-        tr(
-            "PAUSE the nightly export to {folder} until the next upgrade, because the selected release doesn't "
-            "support exports",
-            folder=destination.folder,
-        )
-    ]
-
-
 def _check_folder(folder: Path, new_nodes: Sequence[local_nodes.NewNode]) -> None:
     if not PLAIN_PATH.fullmatch(str(folder)):
         raise SetupFailed(

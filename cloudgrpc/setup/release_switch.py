@@ -39,8 +39,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.config import Config
 
-# Backups in this folder are used by `--back` until the gateway deletes them. The snapshot only exists during an
-# upgrade.
+# The gateway deletes the backups in this folder when they expire. The snapshot only exists during an upgrade.
 BACKUPS = HOME / UPGRADE_BACKUPS
 SNAPSHOT = BACKUPS / "snapshot"
 
@@ -51,9 +50,6 @@ GUARD_UNIT = UNITS / "cloudgrpc-upgrade.service"
 # `SAVED_FILES` in its folder.
 RELEASE_FILES = [UNITS / gateways.FIRST_UNIT, UNITS / gateways.TEMPLATE_UNIT, UNITS / node.UNIT, server_setup.SITE]
 SAVED_FILES = "left.json"
-
-# The last migration of 0.7.0, the first release with `admin rollback-database`.
-ROLLBACK_COMMAND_MIGRATION = "0023_oidc"
 
 # The minimum migration speed on a small server.
 MIGRATION_BYTES_PER_S = 200_000
@@ -74,13 +70,6 @@ class ReleaseSwitch:
     has_gateway: bool
     # The last migration applied to the database, or "" if there's no database.
     schema_step: str = ""
-    # The backup to restore because the target is older than the database, or None to keep the database.
-    backup_to_restore: Path | None = None
-
-    @property
-    def new_backup(self) -> Path:
-        """The path that the database is backed up to before the switch."""
-        return backup_path(self.schema_step)
 
 
 @dataclass(frozen=True)
@@ -95,7 +84,7 @@ def switch_release(switch: ReleaseSwitch) -> None:
     """Switch to the target release, or roll back to the previous one on failure. Raises: UpgradeUndone.
 
     This first records what currently works, because that's all the smoke test requires. If the gateway is running, it
-    also writes a backup for a later `--back`. Deleting `JOURNAL` commits the switch. `finalise` then brings the server
+    also writes the pre-upgrade backup. Deleting `JOURNAL` commits the switch. `finalise` then brings the server
     online, after rolling back if `JOURNAL` still exists.
     """
     # When reinstalling an uninstalled gateway, write its unit file first. `has_server` then finds the gateway in every
@@ -108,7 +97,7 @@ def switch_release(switch: ReleaseSwitch) -> None:
         takes_files = smoke_test.can_store_files(settings_file.load_installed())
         with as_user():
             BACKUPS.mkdir(mode=0o700, exist_ok=True)
-        machine.run_cli("admin", "backup", "--force", str(switch.new_backup))
+        machine.run_cli("admin", "backup", "--force", str(BACKUPS / f"{switch.schema_step}.backup"))
     running_nodes = [service for service, port in machine.read_node_ports().items() if find_listening_program(port)]
 
     try:
@@ -167,7 +156,7 @@ def _save_snapshot() -> None:
     """
     machine.wait_for(tr("Waiting until the database is no longer in use…"), _is_database_unused, DISCONNECT_TIMEOUT_S)
     _delete_snapshot()
-    with open_database() as config, lock_data_folder(config.data_folder):
+    with _open_database() as config, lock_data_folder(config.data_folder):
         database_reset.check_unused("PostgreSQL")
         SNAPSHOT.mkdir(mode=0o700, parents=True)
         snapshots.save(SNAPSHOT)
@@ -196,8 +185,9 @@ def _test_target(switch: ReleaseSwitch, baseline: UpgradeBaseline) -> None:
     """Start every service on the target release, and check that what worked before still works.
 
     The gateways listen on ports that customers can't reach. `baseline` says whether the server was accepting files and
-    which nodes were running. With `--back`, the target gets the units and Caddy site it had before, and possibly an
-    older database backup. Raises: SetupFailed.
+    which nodes were running. With `--back`, the target gets the units and Caddy site it had before.
+
+    Raises: SetupFailed.
     """
     RELEASES.switch(switch.target, previous=switch.earlier)
     units = machine.SetupPlan()
@@ -210,10 +200,9 @@ def _test_target(switch: ReleaseSwitch, baseline: UpgradeBaseline) -> None:
         _restore_release_files(switch.target)
     _restart_nodes()
 
-    if switch.backup_to_restore:
-        _start_gateways_from(switch.backup_to_restore)
-    elif switch.has_gateway:
-        _start_gateways()
+    if switch.has_gateway:
+        migration_s = _measure_snapshot_bytes() / MIGRATION_BYTES_PER_S
+        smoke_test.start_gateways(settings_file.load_installed(), gateways.START_TIMEOUT_S + migration_s)
         if baseline.takes_files:
             smoke_test.check_files(settings_file.load_installed())
         else:
@@ -228,28 +217,6 @@ def _test_target(switch: ReleaseSwitch, baseline: UpgradeBaseline) -> None:
             raise SetupFailed(
                 reason=tr("{service} failed to start; for details, run: sudo journalctl -u {service}", service=service)
             )
-
-
-def _start_gateways() -> None:
-    migration_s = _measure_snapshot_bytes() / MIGRATION_BYTES_PER_S
-    smoke_test.start_gateways(settings_file.load_installed(), gateways.START_TIMEOUT_S + migration_s)
-
-
-def _start_gateways_from(backup: Path) -> None:
-    """Replace the database with a backup, but keep the current keys, which backup files don't include."""
-    if has_rollback_command(backup):
-        # The target can't read this release's change log, so only its own command can keep the later payments and
-        # revocations. After a plain restore, it would stay read-only while it waited to replay them.
-        machine.run_cli("admin", "rollback-database", "--yes")
-        _start_gateways()
-        return
-    with open_database():
-        keys = snapshots.read_keys()
-        database_reset.reset("PostgreSQL")
-    _start_gateways()
-    smoke_test.run_admin_command("restore", str(backup), "--yes")
-    with open_database():
-        snapshots.add_keys(keys)
 
 
 def _restore_release_files(release: Path) -> None:
@@ -347,22 +314,12 @@ def has_server(*, revives_gateway: bool = False) -> bool:
 
 
 def get_version(release: Path) -> str:
-    """Return the version string of the release in this folder, such as "cloudgrpc 0.5.0"."""
+    """Return what the release in this folder prints for `--version`."""
     return machine.try_run(str(release / NAME), "--version").stdout.strip()
 
 
-def has_rollback_command(backup: Path) -> bool:
-    """Return whether the release that this backup is for has `admin rollback-database`."""
-    return backup.stem >= ROLLBACK_COMMAND_MIGRATION
-
-
-def backup_path(schema_step: str) -> Path:
-    """Return the backup path for a database whose last migration is `schema_step`."""
-    return BACKUPS / f"{schema_step}.backup"
-
-
 @contextmanager
-def open_database() -> Iterator[Config]:
+def _open_database() -> Iterator[Config]:
     """Connect this process to the server's database as the service user."""
     config = settings_file.load_installed()
     with as_user(), database_reset.connect(config.database, config.data_folder):
@@ -380,7 +337,7 @@ def _delete_snapshot() -> None:
 
 def _is_database_unused() -> bool:
     try:
-        with open_database():
+        with _open_database():
             database_reset.check_unused("PostgreSQL")
     except DatabaseInUse:
         return False

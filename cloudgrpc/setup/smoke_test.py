@@ -106,7 +106,7 @@ def use_normal_ports(config: Config) -> None:
         path.unlink(missing_ok=True)
 
 
-def run_admin_command(*words: str) -> str:
+def _run_admin_command(*words: str) -> str:
     """Run an `admin` subcommand against the gateway under test. Raises: SetupFailed."""
     options = build_process_options()
     options["env"] |= PORTS
@@ -138,7 +138,7 @@ def check_files(
     Return False if the nodes are full. If `is_testing_upgrade` is false, the gateways are expected on their usual
     ports. While a gateway is unavailable, `should_retry` can end the wait early.
     """
-    run_admin = run_admin_command if is_testing_upgrade else partial(machine.run_cli, "admin")
+    run_admin = _run_admin_command if is_testing_upgrade else partial(machine.run_cli, "admin")
     port = WEB_PORT if is_testing_upgrade else config.web.port
     email = f"check-{secrets.token_hex(4)}@{smoke_test_account.DOMAIN}"
     run_admin("user", "add", email, "Server check", "--quota", "1MB", "--no-mail", "--yes")

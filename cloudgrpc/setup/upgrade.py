@@ -6,17 +6,15 @@
 from __future__ import annotations
 
 import os
-from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.errors import SetupFailed
+from cloudgrpc.errors import SchemaNewer, SetupFailed
 from cloudgrpc.setup import (
     fstab,
     hotplug,
     machine,
     node,
     optional_programs,
-    recovery,
     recovery_sheet,
     release_switch,
     rollback_space,
@@ -30,7 +28,7 @@ from cloudgrpc.setup.release_switch import BACKUPS, ReleaseSwitch
 from cloudgrpc.setup.releases import NAME
 from cloudgrpc.setup.service_user import HOME, PROGRAM, as_user
 from cloudgrpc.terminal import terminal
-from cloudgrpc.terminal.language import tr, trn
+from cloudgrpc.terminal.language import tr
 
 if TYPE_CHECKING:
     import argparse
@@ -39,16 +37,15 @@ if TYPE_CHECKING:
 
 BACKUPS_TO_KEEP = 2
 
-# The last migration of 0.6.0, the only release that has a change log but no `admin rollback-database`.
-STUCK_REPLAY_MIGRATION = "0021_lasting"
-
 
 def run(args: argparse.Namespace) -> int | None:
     """Run `cloudgrpc upgrade`. Return the exit code if another release did the work, or None otherwise.
 
     A release that isn't installed yet is installed first, and then runs the upgrade itself. `--back` switches to the
     previous release. The `GUARD_UNIT` service passes `--resume`, which only finishes or rolls back an interrupted
-    upgrade. `setup` passes `--revive-gateway` to include an uninstalled gateway. Raises: SetupFailed, UpgradeUndone.
+    upgrade. `setup` passes `--revive-gateway` to include an uninstalled gateway.
+
+    Raises: SchemaNewer, SetupFailed, UpgradeUndone.
     """
     revives_gateway = args.revive_gateway
     if not (release_switch.has_server(revives_gateway=revives_gateway) or machine.read_node_ports()):
@@ -115,13 +112,17 @@ def _switch_to(target: Path | None, args: argparse.Namespace) -> None:
 
 
 def _plan_with_gateway(earlier: Path, target: Path, *, is_back: bool) -> ReleaseSwitch:
-    """Check that the target can run this server, and find the backup it needs, if any. Raises: SetupFailed.
+    """Check that the target can run this server. Raises: SchemaNewer, SetupFailed.
 
     `earlier` and `target` are the folders of the current and target releases. `facts["here"]` is the database's last
-    migration, and `facts["known"]` is the target's. Migration names sort chronologically. A target that's older than
-    the database needs the backup from before the migration, which only `--back` (`is_back`) is allowed to restore.
+    migration, and `facts["known"]` is the target's. Migration names sort chronologically.
     """
     facts = read_schema_report(target / NAME)
+    # A target that rejects the settings hasn't read the database, and changing the settings wouldn't make it newer.
+    database_facts = read_schema_report(earlier / NAME) if "fault" in facts else facts
+    step = database_facts["here"] or ""
+    if step > facts["known"]:
+        raise SchemaNewer(steps=step)
     if "fault" in facts:
         reason = facts["fault"].rstrip(".")
         if is_back:
@@ -140,50 +141,18 @@ def _plan_with_gateway(earlier: Path, target: Path, *, is_back: bool) -> Release
             reason=tr("this server's nodes don't have certificates yet; first run: {cloudgrpc:certs init}")
         )
 
-    step = facts["here"] or ""
-    if step <= facts["known"]:
-        return ReleaseSwitch(earlier, target, is_back=is_back, has_gateway=True, schema_step=step)
-
-    if not is_back:
-        raise SetupFailed(
-            reason=tr("the database is too new for the selected release; to roll back, run: {cloudgrpc:upgrade --back}")
-        )
-    backup = release_switch.backup_path(facts["known"])
-    if not backup.exists():
-        raise SetupFailed(
-            reason=trn(
-                "the database is too new for the selected release, and {folder} has no compatible backup (backups "
-                "there are only kept for {n} day)",
-                "the database is too new for the selected release, and {folder} has no compatible backup (backups "
-                "there are only kept for {n} days)",
-                upgrade_messages.retention_days(config),
-                folder=BACKUPS,
-            )
-        )
-    # Don't restore a backup during or after a server move. The backup has no record of the move, so this server would
-    # accept changes as well as the new one.
-    if recovery.get_status().get("mode") == "moving":
-        raise SetupFailed(
-            reason=tr(
-                "this installation is moving or has moved to another server; to keep it on this machine, run: "
-                "{cloudgrpc:move --cancel}"
-            )
-        )
-    return ReleaseSwitch(earlier, target, is_back=True, has_gateway=True, schema_step=step, backup_to_restore=backup)
+    return ReleaseSwitch(earlier, target, is_back=is_back, has_gateway=True, schema_step=step)
 
 
 def _finish(switch: ReleaseSwitch) -> None:
     """Clean up after a committed switch, and tell the admin what to do next.
 
-    Only the current and previous releases are kept, along with the `BACKUPS_TO_KEEP` backups with the newest schemas. A
-    server that was restored from a backup is read-only until this function makes it writable.
+    Only the current and previous releases are kept, along with the `BACKUPS_TO_KEEP` backups with the newest schemas.
     """
     RELEASES.prune()
     with as_user():
         for path in sorted(BACKUPS.glob("*.backup"))[:-BACKUPS_TO_KEEP]:
             path.unlink()
-    if switch.backup_to_restore:
-        _allow_writes_after_restore(switch.backup_to_restore)
     environment = os.environ | {optional_programs.SKIP_VARIABLE: "1"}
     # Only the target release's own `setup` can write its version of the Caddy site.
     if server_setup.SITE.exists() and machine.try_run(str(PROGRAM), "setup", "--yes", env=environment).returncode:
@@ -208,14 +177,3 @@ def _offer_recovery_code(*, is_asking: bool) -> None:
     if is_asking and terminal.confirm(question):
         recovery_sheet.offer_code(config, is_asking=True)
     recovery_sheet.warn_if_no_code(config)
-
-
-def _allow_writes_after_restore(backup: Path) -> None:
-    command = ("admin", "reconcile", "--open", "--yes", "--json")
-    allow_writes = partial(machine.try_run_cli, *command)
-    if machine.wait_for(tr("Comparing the nodes with the backup…"), allow_writes, recovery.NODES_TIMEOUT_S):
-        return
-    # The target would wait forever to replay a change log that it can't read. The admin has accepted that loss.
-    is_stuck = backup.stem == STUCK_REPLAY_MIGRATION
-    if not (is_stuck and machine.try_run_cli(*command, "--force")):
-        print(tr("The server is still read-only. {remedy:allow_changes}"))

@@ -26,8 +26,8 @@ from support.clusters.node_backups import (
 )
 from support.clusters.settings import IDLE
 from support.processes.program import ROOT
-from support.releases.earlier_releases import check_out, roll_back_database
-from support.releases.executable import RELEASE_0_5_0, RELEASE_0_8_0
+from support.releases.earlier_releases import check_out
+from support.releases.executable import RELEASE_0_5_0
 
 pytestmark = pytest.mark.slow
 
@@ -238,35 +238,6 @@ def test_log_works_on_0_5_0_nodes_and_0_5_0_restores_its_own_backup(make_cluster
     reopen(cluster)
     assert cluster.rows("SELECT email FROM account") == [(alice.email,)]
     assert cluster.login(alice.email).mkdir("after going back")
-
-
-def test_0_8_0_replays_removal_and_member_is_still_barred_after_next_upgrade(make_cluster, tmp_path):
-    released = check_out(RELEASE_0_8_0, tmp_path / "released")
-    cluster = make_cluster(nodes=0, **SETTINGS)
-    cluster.checkout = released
-    lose_database(cluster)
-    cluster.start_node("node1", capacity_gb=500)
-    alice, bob = cluster.enroll("alice@example.org"), cluster.enroll("bob@example.org")
-    link = alice.link(alice.mkdir("Class"), access="join_write")
-    folder = bob.join(link.url)
-
-    def upgrade():
-        cluster.stop_gateway()
-        cluster.checkout = ROOT
-        cluster.start_gateway()
-
-    upgrade()
-    admin(cluster, "backups", "--now")
-    alice.unshare(file_id=folder, email=bob.email, bar_rejoining=True)
-    cluster.stop_gateway()
-    roll_back_database(cluster, released)
-    cluster.start_gateway()
-    reopen(cluster)
-    assert not cluster.login(alice.email).shares()
-
-    upgrade()
-    with rejected("NOT_FOUND", "removed_from_folder"):
-        cluster.login(bob.email).join(link.url)
 
 
 def test_unconfirmed_upgrade_sends_no_changes_on_shutdown(make_cluster):

@@ -1,20 +1,16 @@
-"""Test the payments and revocations that a rollback carries over, and what the previous release needs for that."""
+"""Test the payments and revocations that are read from a backup and replayed after a restore."""
 
 from __future__ import annotations
 
 import io
-import sqlite3
-from contextlib import closing
 from dataclasses import replace
 
 import pytest
 
-from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.core.payments.offers import StorageOffer
 from cloudgrpc.core.payments.payment_states import CampayHistoryEntry
 from cloudgrpc.errors import BackupUnreadable
-from cloudgrpc.meta.accounts.models import SignUpChange
-from cloudgrpc.meta.backups import backup, journal, money_replay, revocation_replay, upgrade_backup
+from cloudgrpc.meta.backups import backup, money_replay, restoring, revocation_replay
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.models import get_fields
 from cloudgrpc.meta.payments import claims, gifts, payment_rebuild, vouchers
@@ -24,16 +20,8 @@ from support.metadata.backups import another_database, back_up, journal_records,
 from support.metadata.meta_database import visitor
 from support.metadata.payments import GENEROUS_POLICY
 from support.metadata.purchases import MONTH, buy, order_transfer
-from support.releases.earlier_releases import unpack_database
 
 pytestmark = pytest.mark.quick
-
-# The last migration of the previous release, and the revocations that it knows.
-PREVIOUS_MIGRATION = "0027_places"
-PREVIOUS_REVOCATION_KINDS = {
-    *("takedown", "account", "link", "linked_file", "share", "shared_file", "block_list", "album_member"),
-    *("access_key", "passkey", "certificate", "invitation"),
-}
 
 FREE_BYTES = 100
 PERMANENT_OFFER = StorageOffer("ever", "Ever", "", 20_000, 500, 500)
@@ -95,44 +83,15 @@ def test_both_sections_of_an_earlier_journal_are_read(database, alice):
     assert sorted(records.rows[Voucher]) == ["1" * 64, "2" * 64]
 
 
-def test_previous_release_knows_every_revocation_and_finds_its_columns(tmp_path):
-    assert set(RevocationKind) == PREVIOUS_REVOCATION_KINDS
-    with closing(sqlite3.connect(unpack_database(PREVIOUS_MIGRATION, tmp_path))) as previous:
-        # The previous release ignores the tables that were added after it.
-        for table in journal.KEY_COLUMNS.keys() - {SignUpChange}:
-            columns = previous.execute("SELECT name FROM pragma_table_info(?)", [backup.get_table_name(table)])
-            assert set() < {name for (name,) in columns} <= set(backup.get_column_names(table))
-
-
 def test_backup_lists_every_migration(database):
-    header = upgrade_backup.verify(io.BytesIO(back_up(database)))
+    header = next(restoring.read_parts(io.BytesIO(back_up(database))))
     assert header.schema == [name for (name,) in database.rows("SELECT name FROM schema_step ORDER BY name")]
 
 
-def add_unknown_revocation(database):
+def test_replay_rejects_unknown_revocation(database):
     recorded_at = database.run(now)
     database.sql(f"INSERT INTO revocation (kind, subject, recorded_at) VALUES ('newer_kind', 'id', {recorded_at})")
-
-
-def test_replay_rejects_unknown_revocation(database):
-    add_unknown_revocation(database)
     records = read_records(io.BytesIO(back_up(database)))
     database.sql("DELETE FROM revocation")
     with pytest.raises(BackupUnreadable, match="revocation that this version doesn't recognise"):
         database.run(revocation_replay.replay, records)
-
-
-def remove_voucher_column(database):
-    database.sql("ALTER TABLE voucher RENAME COLUMN is_revoked TO is_cancelled")
-
-
-@pytest.mark.lengthy
-@pytest.mark.parametrize("change", [add_unknown_revocation, remove_voucher_column])
-def test_rollback_changes_nothing_if_it_would_skip_a_revocation_or_payment(request, tmp_path, change):
-    with another_database(request, "sqlite", tmp_path) as database:
-        data = back_up(database)
-        later = database.enroll()
-        change(database)
-        with pytest.raises(BackupUnreadable, match="revocation"):
-            database.run(upgrade_backup.roll_back, io.BytesIO(data), [])
-        assert database.rows("SELECT email FROM account") == [(later.email,)]

@@ -8,7 +8,6 @@ import sys
 import pytest
 
 from cloudgrpc.errors import Exit
-from cloudgrpc.setup import nightly_export
 from support.clients.admin_cli import admin
 from support.clients.file_transfers import MIB, content
 from support.clusters.exports import add_family_files, export, export_args, exported_digests, run_secrets, tree
@@ -56,20 +55,6 @@ def test_export_reads_single_disk_from_earlier_release_with_recovery_kit(make_cl
     cluster.checkout = ROOT
     export(cluster, tmp_path / "out", "--from", disk, "--kit", tmp_path / "kit")
     assert exported_digests(tmp_path / "out") == stored
-
-
-def test_rollback_to_release_without_export_warns_that_nightly_export_pauses(tmp_path):
-    sources = subprocess.check_output(["git", "archive", "ab349c2", "cloudgrpc", "config.toml"], cwd=ROOT)
-    subprocess.run(["tar", "-xC", tmp_path], input=sources, check=True)
-
-    def consequences(checkout):
-        program = tmp_path / "program"
-        program.write_text(f'#!/bin/sh\ncd "{checkout}" && exec "{sys.executable}" -m cloudgrpc "$@"\n')
-        program.chmod(0o755)
-        return nightly_export.switch_warnings(program, nightly_export.ExportDestination(tmp_path / "copy", tmp_path))
-
-    assert f"PAUSE the nightly export to {tmp_path}/copy" in consequences(tmp_path)[0]
-    assert not consequences(ROOT)
 
 
 @pytest.mark.parametrize("is_running", [False, True], ids=["disks", "gateway"])

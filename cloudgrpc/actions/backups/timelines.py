@@ -235,11 +235,6 @@ class Timelines:
                     if row is not None:
                         await self._replay(timeline, row)
                 except BackupUnreadable as error:
-                    # A newer version's log can't be read after a rollback. The rollback copied the payments and
-                    # revocations from that version's database instead.
-                    if row is not None and await self._db.read(restore_mode.was_downgraded_since, timeline.made_at):
-                        await self._db.run(abandoned_timelines.mark_replayed, row.position, row.restore_name)
-                        continue
                     log.warning("couldn't replay the timeline up to %s: %s", timeline.point.position, error)
                     failures[timeline.point.position] = error
                     if row is not None:

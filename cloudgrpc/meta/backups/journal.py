@@ -1,11 +1,8 @@
 """Read the payments and revocations that a restore must not undo.
 
 These are the rows of a few tables, which `money_replay` and `revocation_replay` apply after a restore. They come from a
-backup and its change log, from the database that a rollback replaces, or from a journal: a differential backup of these
+backup and its change log, from the database that a restore replaces, or from a journal: a differential backup of these
 tables that releases up to 0.9.0 stored on the nodes.
-
-The previous release reads these tables straight from this release's database when it rolls back. So never remove one
-of their columns, or add a kind of revocation, unless that release can handle it.
 """
 
 from __future__ import annotations

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -34,8 +33,6 @@ if TYPE_CHECKING:
     from cloudgrpc.core.payments.payment_states import CampayHistoryEntry
 
 MAX_LOST_FILES_LISTED = 100
-# The admin name that `admin rollback-database` records its restore under.
-DOWNGRADE_ADMIN = "admin rollback-database"
 # Payments that failed or were cancelled in the 30 days before the backup may have since succeeded at Campay.
 LOOK_BACK_US = 30 * 24 * 3600 * 1_000_000
 
@@ -277,12 +274,6 @@ def list_payments_to_recheck(mode: str) -> list[str] | None:
 def was_restored_within(age_us: int) -> bool:
     is_restore = Event.kind.in_([kinds.ClusterRestored.code, kinds.DatabaseRolledBack.code])
     return Event.select().where(is_restore & (Event.at > now() - age_us)).exists()
-
-
-def was_downgraded_since(since_at: int) -> bool:
-    """Return whether `admin rollback-database` has replaced a newer version's database since this time."""
-    restores = Event.select().where(Event.kind == kinds.ClusterRestored.code, Event.at >= since_at)
-    return any(json.loads(event.details).get("operator") == DOWNGRADE_ADMIN for event in restores)
 
 
 def record_comparison(transactions: Sequence[CampayHistoryEntry], mode: str) -> list[str]:

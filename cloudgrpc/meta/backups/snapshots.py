@@ -32,9 +32,6 @@ SEQUENCES = "SELECT sequencename, last_value FROM pg_sequences WHERE schemaname 
 # The file in a PostgreSQL snapshot that lists its tables, applied migrations and sequence values.
 METADATA_FILE = "facts.json"
 
-# Tables containing the credentials that devices sign in with.
-KEY_TABLES = ("access_key", "passkey", "oidc_link")
-
 # A context manager that converts driver errors to peewee errors, for calls that bypass peewee.
 _PEEWEE_ERRORS: Any = peewee.__exception_wrapper__  # type: ignore[attr-defined]
 
@@ -122,55 +119,3 @@ def _load_table(table: str, path: Path) -> None:
     with path.open("rb") as file:
         DATABASE.obj.cursor().copy_expert(f"COPY {table} FROM STDIN", file)
     DATABASE.execute_sql(f"ALTER TABLE {table} ENABLE TRIGGER USER; ANALYZE {table}")
-
-
-def count_created_since(since_us: int) -> list[int]:
-    """Count the file versions, accounts and completed payments that rolling back to `since_us` would lose.
-
-    Removed accounts, such as the one from an upgrade's smoke test, keep their rows for a while, but neither they nor
-    their files are counted. Closed accounts are counted, because they can be reopened.
-    """
-
-    def count_later(tables: str, column: str) -> int:
-        query = f"SELECT COUNT(*) FROM {tables} WHERE {column} > {since_us:d}"  # noqa: S608 - our own names
-        return int(DATABASE.execute_sql(query).fetchone()[0])
-
-    accounts = "(SELECT account_id, created_at FROM account WHERE root_id != '') AS account"
-    return [
-        count_later(f"version JOIN entry USING (entry_id) JOIN {accounts} USING (account_id)", "version.created_at"),
-        count_later(accounts, "created_at"),
-        count_later("payment", "completed_at"),
-    ]
-
-
-def read_keys() -> dict[str, list[dict[str, Any]]]:
-    """Return the rows of `KEY_TABLES` by table, so that devices can keep their keys across a restore."""
-    existing = database_reset.list_existing_tables()
-    return {name: list(_reflect_table(name).select().dicts()) for name in KEY_TABLES if name in existing}
-
-
-def add_keys(keys: dict[str, list[dict[str, Any]]]) -> None:
-    """Insert the rows returned by `read_keys` into a restored database.
-
-    The database may be older than the keys, so any tables, columns and accounts that it doesn't have are skipped.
-    """
-    with DATABASE.obj.atomic():
-        account_ids = {
-            account_id for (account_id,) in DATABASE.execute_sql("SELECT account_id FROM account").fetchall()
-        }
-        for name in set(keys) & set(database_reset.list_existing_tables()):
-            table = _reflect_table(name)
-            columns = _list_column_names(name)
-            for row in keys[name]:
-                if row["account_id"] in account_ids:
-                    values = {column: row[column] for column in columns}
-                    table.insert(**values).execute()
-
-
-def _reflect_table(name: str) -> Any:
-    """Return a table with its actual columns in this database, which may differ from the model's."""
-    return peewee.Table(name, _list_column_names(name)).bind(DATABASE.obj)
-
-
-def _list_column_names(table: str) -> list[str]:
-    return [column.name for column in DATABASE.obj.get_columns(table)]

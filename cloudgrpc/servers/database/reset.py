@@ -37,7 +37,7 @@ def run(config: Config, args: argparse.Namespace) -> None:
     path = config.data_folder / db.SQLITE_FILE
     if not config.database.host:
         check_database(path, "there's no database to empty")
-    with lock_out_gateways(config, description), database_reset.connect(config.database, config.data_folder):
+    with _lock_out_gateways(config, description), database_reset.connect(config.database, config.data_folder):
         contents = database_reset.count_contents()
         if reason := _detect_production_use(contents):
             if not args.force:
@@ -53,7 +53,7 @@ def run(config: Config, args: argparse.Namespace) -> None:
 
 
 @contextlib.contextmanager
-def lock_out_gateways(config: Config, description: str) -> Iterator[None]:
+def _lock_out_gateways(config: Config, description: str) -> Iterator[None]:
     """Lock the data folder to stop gateways from opening its SQLite database.
 
     PostgreSQL doesn't need a lock, because `database_reset.check_unused` detects gateways by their database

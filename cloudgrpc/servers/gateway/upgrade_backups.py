@@ -1,7 +1,7 @@
 """Back up the database before a migration, and delete those backups after the retention period in the terms.
 
-These backups let `upgrade --back` and `admin rollback-database` undo a migration. They also contain accounts that have
-since been erased, so they can't be kept until the next upgrade.
+The previous release can restore these backups. They contain accounts that have since been erased, so they can't be kept
+until the next upgrade.
 """
 
 from __future__ import annotations
@@ -19,13 +19,12 @@ from cloudgrpc.core.backups.node_backups import retention_s
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.errors import LocalFile, UpgradeBackupFailed
 from cloudgrpc.meta import schema
-from cloudgrpc.meta.backups import database_reset, recent_backups, upgrade_backup
+from cloudgrpc.meta.backups import recent_backups, upgrade_backup
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.servers.data_folder import UPGRADE_BACKUPS, UPGRADE_TEST_MARKER
 from cloudgrpc.system import files
 from cloudgrpc.system.flushing import flush_folder
 from cloudgrpc.text.reasons import describe_os_error
-from cloudgrpc.trust import private_files
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config
@@ -36,10 +35,6 @@ log = logging.getLogger(__name__)
 # The maximum time it takes to write a backup file. A backup reflects the database as it was when writing began.
 MAX_WRITE_TIME_S = 3600
 PIECE_BYTES = 1 << 20
-
-# The file in the data folder that lists this version's tables, so that an older version knows which ones to drop. A
-# PostgreSQL database may also contain other programs' tables.
-TABLE_NAMES_FILE = "database-tables.txt"
 
 
 def get_folder(config: Config) -> Path:
@@ -64,7 +59,6 @@ def back_up_and_migrate(config: Config) -> None:
             return
         path = get_path(config, schema.list_applied_migrations()[-1])
         try:
-            files.write_private(config.data_folder / TABLE_NAMES_FILE, ["\n".join(database_reset.OWN_TABLES).encode()])
             if not _is_written_by_upgrade(config, path):
                 backup_times.append(_write_backup(path))
         except OSError as error:
@@ -95,12 +89,6 @@ def _write_backup(path: Path) -> int:
     return result.made_at
 
 
-def read_table_names(config: Config) -> list[str]:
-    """Return the tables of the version that last migrated the database. Raises: LocalFile."""
-    content = private_files.read(config.data_folder / TABLE_NAMES_FILE, is_secret=False) or b""
-    return content.decode().split()
-
-
 async def delete_expired(database: Database, config: Config) -> None:
     """Delete expired backups. Raises: LocalFile."""
     folder = await asyncio.to_thread(get_folder, config)
@@ -113,7 +101,7 @@ async def delete_expired(database: Database, config: Config) -> None:
         for path, mtime_s in backups.items():
             if now_s - mtime_s > retention_s(config.upkeep.backup_s, config.upkeep.grace_s):
                 await asyncio.to_thread(path.unlink, missing_ok=True)
-                log.info("deleted expired backup %s; the upgrade can no longer be rolled back", path)
+                log.info("deleted expired backup %s", path)
     except OSError as error:
         raise LocalFile(path=folder, reason=error.strerror or error) from error
 

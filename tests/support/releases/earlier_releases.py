@@ -4,13 +4,11 @@ from __future__ import annotations
 
 import functools
 import subprocess
-import sys
 import tarfile
 from typing import IO, TYPE_CHECKING, cast
 
 from cloudgrpc.meta import schema_steps
 from cloudgrpc.meta.db import SQLITE_FILE
-from support.processes.environment import clean_environment
 from support.processes.program import ROOT
 from upgrades.saved_archives import HERE, archive_path
 
@@ -27,13 +25,6 @@ def check_out(commit, folder):
     folder.mkdir()
     subprocess.run(["tar", "-xC", folder], input=archive, check=True)
     return folder
-
-
-def roll_back_database(cluster, release):
-    """Switch a stopped cluster to a checked-out release, using that release's `admin rollback-database`."""
-    command = [sys.executable, "-m", "cloudgrpc", "admin", "rollback-database", "--data-dir", cluster.data, "--yes"]
-    subprocess.run(command, cwd=release, env=clean_environment() | {"PYTHONPATH": str(release)}, check=True)
-    cluster.checkout = release
 
 
 def unpack_database(step: str, folder: Path) -> Path:
