@@ -8,6 +8,8 @@ restores can count a purchase twice. Larger periods always come first. Compared 
     larger size     starts immediately; the value of time left on smaller purchases is converted to extra days
     larger gift     starts immediately; time left on smaller purchases follows it in full
 
+A larger purchase only converts time that the customer had when they ordered it. The rest follows it in full.
+
 After a refund, a period that has started keeps its dates, less any days converted from the refunded purchase. A queued
 period starts earlier, but not before the refund. Periods that the refunded purchase converted get their dates back.
 """
@@ -41,9 +43,8 @@ class PlanPurchase:
     granted_at: int
     is_gift: bool = False
     currency: str = DEFAULT_CURRENCY
-    # False for a purchase made in 0.9.0 or earlier, which converts smaller periods even if it isn't an upgrade.
-    keeps_queued_plans: bool = True
-    ordered_at: int | None = None
+    # The purchase converts the smaller periods that were credited before this time. See `compute_converts_before`.
+    converts_before: int = 0
     refunded_at: int | None = None
 
 
@@ -91,6 +92,18 @@ def build_timeline(purchases: Iterable[PlanPurchase]) -> list[PlanPeriod]:
     for at, is_refund, purchase in sorted(steps, key=lambda step: (step[0], step[1], step[2].payment_id)):
         timeline = _apply_refund(timeline, purchase, at) if is_refund else _apply_purchase(timeline, purchase)
     return timeline
+
+
+def compute_converts_before(
+    timeline: Sequence[PlanPeriod], storage_bytes: int, ordered_at: int, *, is_gift: bool
+) -> int:
+    """Return a new purchase's `converts_before`: the time of its order if it's an upgrade, and otherwise 0.
+
+    An order that extended the running plan doesn't become an upgrade if that plan expires before it's confirmed.
+    """
+    largest = find_current_period(timeline, ordered_at)
+    is_upgrade = not is_gift and largest is not None and largest.storage_bytes < storage_bytes
+    return ordered_at if is_upgrade else 0
 
 
 def find_period_to_renew(timeline: Sequence[PlanPeriod]) -> PlanPeriod | None:
@@ -145,22 +158,14 @@ def list_reminder_times(period: PlanPeriod) -> list[int]:
 def _apply_purchase(timeline: Sequence[PlanPeriod], new: PlanPurchase) -> list[PlanPeriod]:
     at = new.granted_at
     past, remaining = _split(timeline, at)
-    converted: tuple[PlanPeriod, ...] = ()
-    if _converts_smaller_periods(new, timeline):
-        converted = tuple(period for period in remaining if period.storage_bytes < new.storage_bytes)
-        remaining = [period for period in remaining if period.storage_bytes >= new.storage_bytes]
+    converted = tuple(period for period in remaining if _is_converted(period, new))
+    kept = [period for period in remaining if not _is_converted(period, new)]
     until_at = at + new.days * DAY_US + _convert_time_us(converted, new)
-    return _schedule(past, [*remaining, PlanPeriod(new, at, until_at, converted)], at)
+    return _schedule(past, [*kept, PlanPeriod(new, at, until_at, converted)], at)
 
 
-def _converts_smaller_periods(new: PlanPurchase, timeline: Sequence[PlanPeriod]) -> bool:
-    if new.is_gift:
-        return False
-    if not new.keeps_queued_plans:
-        return True
-    # An order that extended the running plan doesn't become an upgrade if that plan expires before it's confirmed.
-    ordered_at = new.granted_at if new.ordered_at is None else min(new.ordered_at, new.granted_at)
-    return all(period.storage_bytes < new.storage_bytes for period in timeline if period.until_at > ordered_at)
+def _is_converted(period: PlanPeriod, new: PlanPurchase) -> bool:
+    return period.storage_bytes < new.storage_bytes and period.purchase.granted_at < new.converts_before
 
 
 def _apply_refund(timeline: Sequence[PlanPeriod], refunded: PlanPurchase, at: int) -> list[PlanPeriod]:

@@ -67,7 +67,10 @@ def replay(records: JournalRecords) -> None:
         return
     try:
         duplicates = _find_duplicates(records)
+        converted_account_ids = _merge_conversions(records)
         payments = _merge_payments(records, duplicates)
+        for account_id in converted_account_ids:
+            plans.settle(account_id)
         vouchers = _merge_vouchers(records, duplicates)
         _merge_transactions(records)
     except restoring.BAD_DATA_ERRORS as error:
@@ -95,7 +98,7 @@ def _find_duplicates(records: JournalRecords) -> dict[str, str]:
     used_keys = dict(rows(TransactionAlias.select()) + rows(received))
     their_keys = {key: alias["payment_id"] for key, alias in records.rows[TransactionAlias].items()}
     for payment_id, theirs in records.rows[Payment].items():
-        if theirs.get("received_amount") is not None:
+        if theirs["received_amount"] is not None:
             their_keys[theirs["transaction_key"]] = payment_id
     for key, their_id in their_keys.items():
         if used_keys.get(key, their_id) != their_id:
@@ -113,6 +116,22 @@ def _as_duplicate(theirs: Row, other_id: str, our_payments: dict[str, Row]) -> R
     return row
 
 
+def _merge_conversions(records: JournalRecords) -> set[str]:
+    """Raise `converts_before` in our grants to the file's value, and return the accounts whose plans have changed.
+
+    Crediting sets the value once. But migration 0036 derives it from the account's other rows, so a refund can raise it
+    in the later of two copies of a purchase that is otherwise the same.
+    """
+    account_ids = set()
+    for ours in list(StorageGrant.select().where(StorageGrant.is_timed)):
+        theirs = records.rows[StorageGrant].get(ours.payment_id)
+        if theirs and theirs["granted_at"] == ours.granted_at and theirs["converts_before"] > ours.converts_before:
+            ours.converts_before = theirs["converts_before"]
+            ours.save(only=[StorageGrant.converts_before])
+            account_ids.add(ours.account_id)
+    return account_ids
+
+
 def _merge_payments(records: JournalRecords, duplicates: dict[str, str]) -> list[Row]:
     """Save and return the file's payments that are new or further along than ours, and apply their storage."""
     our_payments = _load_rows(Payment, "payment_id")
@@ -125,16 +144,14 @@ def _merge_payments(records: JournalRecords, duplicates: dict[str, str]) -> list
             if ours and ours["state"] not in OPEN:
                 continue
             theirs = _as_duplicate(row, duplicates[payment_id], our_payments)
-        elif (
-            ours and ours["receipt_number"] and receipt_owners.get(row.get("receipt_number"), payment_id) != payment_id
-        ):
+        elif ours and ours["receipt_number"] and receipt_owners.get(row["receipt_number"], payment_id) != payment_id:
             # An earlier replay gave this payment a new receipt number.
             theirs = row | {"receipt_number": ours["receipt_number"]}
         if _should_replace(theirs, ours):
             newer.append(theirs)
 
     # More receipts may have been issued after the file was written, so leave a gap above its highest number.
-    if highest_receipt := max((payment.get("receipt_number") or 0 for payment in newer), default=0):
+    if highest_receipt := max((payment["receipt_number"] or 0 for payment in newer), default=0):
         receipt_numbers.skip_after(highest_receipt)
 
     # Process open payments last, because each one cancels any other open payment for the same customer and tier.
@@ -145,7 +162,7 @@ def _merge_payments(records: JournalRecords, duplicates: dict[str, str]) -> list
         grant = records.rows[StorageGrant].get(payment_id)
         if grant and payment_id not in duplicates:
             _store_grant(grant, account_id)
-        elif theirs.get("claimed_at") and theirs["days"]:
+        elif theirs["claimed_at"] and theirs["days"]:
             # An open claim extends an expired plan, and a rejected claim no longer does.
             plans.settle(account_id)
     return newer
@@ -159,11 +176,11 @@ def _load_rows(table: type[Table], key: str) -> dict[str, Row]:
 def _get_payment_progress(payment: Row) -> _PaymentProgress:
     return _PaymentProgress(
         has_customer=bool(payment["account_id"]),
-        is_received=bool(payment.get("received_amount")),
-        claim_count=payment.get("claim_count", 0),
+        is_received=bool(payment["received_amount"]),
+        claim_count=payment["claim_count"],
         stage=STAGES.get(payment["state"], STAGE_UNPAID),
         has_reference=bool(payment["reference"]),
-        is_gift_used=bool(payment.get("redemption_id")),
+        is_gift_used=bool(payment["redemption_id"]),
     )
 
 
@@ -176,7 +193,7 @@ def _should_replace(theirs: Row, ours: Row | None) -> bool:
 
     # The payment may have been completed again after the restore, with a higher receipt number. The customer has the
     # first receipt, so the lower number wins.
-    their_receipt = theirs.get("receipt_number")
+    their_receipt = theirs["receipt_number"]
     our_receipt = ours["receipt_number"]
     return bool(their_receipt and our_receipt and their_receipt < our_receipt)
 
@@ -188,7 +205,7 @@ def _store_payment(theirs: Row, ours: Row | None, account_id: str) -> None:
         row["reference"] = ours["reference"]
 
     others = Payment.select().where(Payment.payment_id != row["payment_id"])
-    if row.get("receipt_number") and others.where(Payment.receipt_number == row["receipt_number"]).exists():
+    if row["receipt_number"] and others.where(Payment.receipt_number == row["receipt_number"]).exists():
         row["receipt_number"] = receipt_numbers.get_highest() + 1
     if (
         row["request_id"]
@@ -201,13 +218,13 @@ def _store_payment(theirs: Row, ours: Row | None, account_id: str) -> None:
         # there.
         row |= {"state": PaymentState.PROCESSING, "is_unclear": not row["reference"], "looks": 0, "look_at": now()}
 
-    is_claimed_gift = row.get("is_gift") and row.get("transaction_key")
+    is_claimed_gift = row["is_gift"] and row["transaction_key"]
     if row["state"] in OPEN and not is_claimed_gift:
         # A customer can only have one open payment per tier. A cancelled payment is still credited if the money
         # arrives.
         Payment.update(state=PaymentState.CANCELLED).where(
             Payment.account_id == account_id,
-            is_same_product(row["tier_id"], is_gift=bool(row.get("is_gift"))),
+            is_same_product(row["tier_id"], is_gift=row["is_gift"]),
             Payment.mode == row["mode"],
             Payment.state.in_(OPEN),
         ).execute()
@@ -226,12 +243,16 @@ def _store_grant(theirs: Row, account_id: str) -> None:
     """Replace a payment's storage grant, and adjust the account's quota by the difference."""
     is_same_payment = StorageGrant.payment == theirs["payment_id"]
     ours = StorageGrant.get_or_none(is_same_payment)
+    row = {**theirs, "account_id": account_id}
     if ours is None:
         paid_storage.end_cut(account_id)
+    elif ours.granted_at == theirs["granted_at"]:
+        # `_merge_conversions` has already chosen this value.
+        row["converts_before"] = ours.converts_before
     StorageGrant.delete().where(is_same_payment).execute()
-    StorageGrant.create(**{**theirs, "account_id": account_id})
+    StorageGrant.create(**row)
     # Time-limited storage is counted through the account's plan, which `settle` recalculates from all grants.
-    if theirs.get("is_timed"):
+    if theirs["is_timed"]:
         plans.settle(account_id)
         return
     is_in_quota = ours is not None and ours.taken_back_at is None
@@ -258,22 +279,22 @@ def recreate_account(account_id: str, records: JournalRecords) -> None:
     """Create an account that only the file has, with its restrictions but without its files or credentials."""
     theirs = records.rows[Account][account_id]
     # Start with only the free storage, because replaying the account's payments adds the rest.
-    quota = QuotaParts(theirs["quota_bytes"], _sum_purchased_bytes(account_id, records), theirs.get("cut_free_bytes"))
+    quota = QuotaParts(theirs["quota_bytes"], _sum_purchased_bytes(account_id, records), theirs["cut_free_bytes"])
     accounts.create(
         theirs["email"],
         theirs["full_name"],
         quota.free_bytes,
         account_id,
-        follows_disks=bool(theirs.get("follows_disks")),
-        is_quota_set_by_admin=theirs.get("is_quota_set_by_admin"),
+        follows_disks=theirs["follows_disks"],
+        is_quota_set_by_admin=theirs["is_quota_set_by_admin"],
     )
     Account.update(
         created_at=theirs["created_at"],
         closes_at=theirs["closes_at"],
         disabled_at=theirs["disabled_at"],
         disabled_reason=theirs["disabled_reason"],
-        are_links_suspended=theirs.get("are_links_suspended", False),
-        language=theirs.get("language", ""),
+        are_links_suspended=theirs["are_links_suspended"],
+        language=theirs["language"],
     ).where(Account.account_id == account_id).execute()
 
 
@@ -286,7 +307,7 @@ def _sum_purchased_bytes(account_id: str, records: JournalRecords) -> int:
 
 def _permanent_bytes(grant: Row) -> int:
     """Return the number of bytes that a grant permanently adds to the quota."""
-    if grant.get("is_timed") or grant["taken_back_at"] is not None:
+    if grant["is_timed"] or grant["taken_back_at"] is not None:
         return 0
     return int(grant["storage_bytes"])
 
@@ -297,7 +318,7 @@ def _merge_vouchers(records: JournalRecords, duplicates: dict[str, str]) -> list
     newer = []
     for digest, theirs in records.rows[Voucher].items():
         ours = our_vouchers.get(digest)
-        if theirs.get("purchase_id") in duplicates:
+        if theirs["purchase_id"] in duplicates:
             continue
         if ours is None or (_is_spent(theirs) and not _is_spent(ours)):
             Voucher.delete().where(Voucher.digest == digest).execute()
@@ -324,4 +345,4 @@ def _transaction_progress(transaction: Row) -> tuple[bool, int]:
 
 
 def _is_spent(voucher: Row) -> bool:
-    return bool(voucher["payment_id"] or voucher.get("is_revoked"))
+    return bool(voucher["payment_id"] or voucher["is_revoked"])

@@ -21,6 +21,7 @@ a limit, because a future value has only the following effect:
     Cluster.backup_made_at      changes which days are reconciled with Campay after a restore
     Payment.completed_at        attributes the revenue to a different day
     Payment.claimed_at          makes a renewal that was claimed in time look late
+    StorageGrant.converts_before lets an upgrade convert a plan that was credited after its order
     IncomingTransaction.created_at, IncomingReversal.created_at keep their rows for longer
     IncomingTransaction.occurred_at, IncomingReversal.latest_at come from the mobile network
     IncomingTransaction.changed_at causes the row's next change to be dated after it

@@ -10,6 +10,7 @@ from cloudgrpc.core.accounts.notifications import GiftReceipt, PaymentReceipt
 from cloudgrpc.core.payments import payment_states as states
 from cloudgrpc.core.payments.offers import REAL_MODES
 from cloudgrpc.core.payments.payment_states import PaymentState
+from cloudgrpc.core.payments.plans import compute_converts_before
 from cloudgrpc.meta.accounts import notifications, overcommit, sms
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now
@@ -62,16 +63,23 @@ def _grant_storage(payment: Payment, account: Account) -> None:
     payment_id = payment.payment_id
     account_id = account.account_id
     paid_storage.end_cut(account_id)
+    # On a grant, this means storage from a free voucher. It's unrelated to `Payment.is_gift`.
+    is_gift = not payment.amount_xaf
+    granted_at, converts_before = payment.completed_at, 0
+    if payment.days:
+        # Time-limited purchases must stay in order, even if the clock went back.
+        granted_at = plans.compute_next_change_at(account_id)
+        ordered_at = min(payment.created_at, granted_at)
+        timeline = plans.get_timeline(account_id)
+        converts_before = compute_converts_before(timeline, payment.storage_bytes, ordered_at, is_gift=is_gift)
     StorageGrant.create(
         payment=payment_id,
         account_id=account_id,
         storage_bytes=payment.storage_bytes,
-        # Time-limited purchases must stay in order, even if the clock went back.
-        granted_at=plans.compute_next_change_at(account_id) if payment.days else payment.completed_at,
+        granted_at=granted_at,
         is_timed=bool(payment.days),
-        # On a grant, this means storage from a free voucher. It's unrelated to `Payment.is_gift`.
-        is_gift=not payment.amount_xaf,
-        keeps_queued_plans=True,
+        is_gift=is_gift,
+        converts_before=converts_before,
     )
     if payment.days:
         # Recalculate the plan and quota, to find out when this purchase starts and ends.

@@ -117,10 +117,7 @@ def is_test_sale(campay_mode: str) -> Expression:
 
 
 class LastClaim(Table):
-    """The latest claim for a transfer. Claims made in 0.5.0 or restored by a replay have no row.
-
-    These columns aren't in `Payment`, because earlier releases must be able to replay that table.
-    """
+    """The latest claim for a transfer. A claim may have no row, such as after a replay."""
 
     payment_id = TextField(primary_key=True)
     # Unlike `Payment.claimed_at`, this is updated by every correction.
@@ -155,14 +152,12 @@ class StorageGrant(Table):
     granted_at = BigIntegerField()
     # Whether the storage is counted through the account's `Plan`.
     is_timed = BooleanField(default=False)
-    # Whether the storage came from a free voucher. Always false for grants made before 0.4.0.
+    # Whether the storage came from a free voucher.
     is_gift = BooleanField(default=False)
-    # When a refund removed the storage from the quota.
+    # When a refund takes effect. If this equals `granted_at`, the purchase counts as never made.
     taken_back_at = BigIntegerField(null=True)
-    # Whether the purchase and its refund follow the current rules in `core.payments.plans`. A plan from 0.9.0 or
-    # earlier keeps its dates without them. A rollback drops them, and migration 0030 then puts them back.
-    keeps_queued_plans = BooleanField(default=False)
-    refund_keeps_dates = BooleanField(default=False)
+    # The purchase converts the smaller periods that were credited before this time. 0 unless it's an upgrade.
+    converts_before = BigIntegerField(default=0)
 
 
 class Plan(Table):

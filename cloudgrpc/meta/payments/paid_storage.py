@@ -106,13 +106,10 @@ def _load_purchases(account_ids: Sequence[str]) -> dict[str, list[PlanPurchase]]
         StorageGrant.granted_at,
         StorageGrant.is_gift,
         Payment.currency,
-        StorageGrant.keeps_queued_plans,
-        Payment.created_at,
+        StorageGrant.converts_before,
         StorageGrant.taken_back_at,
     )
-    # A refund that an earlier release recorded counts as if its purchase had never been made.
-    affects_dates = StorageGrant.taken_back_at.is_null() | StorageGrant.refund_keeps_dates
-    query = query.join(Payment).where(StorageGrant.account_id.in_(account_ids), affects_dates)
+    query = query.join(Payment).where(StorageGrant.account_id.in_(account_ids))
     purchases = defaultdict(list)
     for account_id, *fields in rows(query):
         purchases[account_id].append(PlanPurchase(*fields))

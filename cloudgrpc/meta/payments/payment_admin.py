@@ -111,7 +111,6 @@ def _find_gift_purchase_id(payment: Payment) -> str:
 def _mark_refunded(payment: Payment, reason: str, peer: PeerInfo, operator: str) -> bool:
     """Mark a payment as refunded and remove the storage it added. Return False if it isn't completed."""
     payment_id = payment.payment_id
-    refunded_at = now()
     if not change(
         payment_id,
         Payment.state == PaymentState.COMPLETED,
@@ -119,16 +118,14 @@ def _mark_refunded(payment: Payment, reason: str, peer: PeerInfo, operator: str)
         peer=peer,
         operator=operator,
         state=PaymentState.REFUNDED,
-        refunded_at=refunded_at,
+        refunded_at=now(),
         refund_reason=reason,
     ):
         return False
     if payment.is_gift:
         return True
-    # The two times must differ. That's how migration 0030 recognises this refund after a rollback has dropped its flag.
-    taken_back_at = max(refunded_at + 1, plans.compute_next_change_at(payment.account_id))
-    taken_back = StorageGrant.update(taken_back_at=taken_back_at, refund_keeps_dates=True)
-    taken_back.where(StorageGrant.payment == payment_id).execute()
+    taken_back_at = plans.compute_next_change_at(payment.account_id)
+    StorageGrant.update(taken_back_at=taken_back_at).where(StorageGrant.payment == payment_id).execute()
     if payment.days:
         plans.settle(payment.account_id)
     else:

@@ -13,7 +13,7 @@ from peewee import fn
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.payments.offers import VOUCHER
 from cloudgrpc.core.payments.payment_states import PaymentState
-from cloudgrpc.core.payments.plans import PlanPeriod, PlanPurchase
+from cloudgrpc.core.payments.plans import PlanPeriod, PlanPurchase, compute_converts_before
 from cloudgrpc.errors import VoucherUnknown, VoucherUsed
 from cloudgrpc.meta.accounts import overcommit
 from cloudgrpc.meta.db import now
@@ -148,17 +148,20 @@ def preview(caller: Caller, digest: str) -> VoucherPreview:
     if voucher.payment_id or not voucher.days:
         return VoucherPreview(voucher, [], None)
     at = plans.compute_next_change_at(account_id)
+    timeline = plans.get_timeline(account_id)
+    is_gift = not voucher.amount_xaf
     purchase = PlanPurchase(
         "",
         voucher.storage_bytes,
         voucher.days,
         voucher.price_xaf,
         at,
-        is_gift=not voucher.amount_xaf,
+        is_gift=is_gift,
         currency=voucher.currency,
+        converts_before=compute_converts_before(timeline, voucher.storage_bytes, now(), is_gift=is_gift),
     )
     new_periods = [period for period in plans.get_timeline(account_id, purchase) if period.until_at > at]
-    until_at = max((period.until_at for period in plans.get_timeline(account_id)), default=0)
+    until_at = max((period.until_at for period in timeline), default=0)
     return VoucherPreview(voucher, new_periods, until_at if until_at > new_periods[-1].until_at else None)
 
 

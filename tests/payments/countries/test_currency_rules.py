@@ -138,7 +138,7 @@ def test_client_can_buy_only_in_currency_it_displayed():
 
 def test_remaining_days_in_other_currency_are_converted_by_size_not_price():
     small = PlanPurchase("a", 1000, 30, 5000, 0, currency="XAF")
-    large = PlanPurchase("b", 4000, 30, 10, 10 * DAY_US, currency="USD")
+    large = PlanPurchase("b", 4000, 30, 10, 10 * DAY_US, currency="USD", converts_before=10 * DAY_US)
     assert build_timeline([small, large])[-1].until_at == (10 + 30 + 20 // 4) * DAY_US
 
 

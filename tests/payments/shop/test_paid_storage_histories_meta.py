@@ -17,7 +17,7 @@ from cloudgrpc.meta.payments import gifts, payment_admin, payments, plans, vouch
 from support.metadata.backups import another_database, back_up, journal_records, restore
 from support.metadata.meta_database import visitor
 from support.metadata.payments import GENEROUS_POLICY
-from support.metadata.purchases import advance_days, buy, drop_flags, upgrade
+from support.metadata.purchases import advance_days, buy
 
 pytestmark = [pytest.mark.quick, pytest.mark.lengthy]
 
@@ -170,8 +170,3 @@ def test_customer_keeps_storage_and_days_on_receipts_through_random_history(data
         restore(restored, backup)
         restored.run(money_replay.replay, records)
         assert history.read_periods(restored) == periods
-
-    # A rollback to 0.9.0 drops the flags, and the next upgrade must put them back.
-    drop_flags(database, history.customer)
-    upgrade(database)
-    assert history.read_periods() == periods

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from dataclasses import replace
+from importlib import import_module
 
 import pytest
 
@@ -27,12 +28,12 @@ from cloudgrpc.meta.payments import (
     vouchers,
 )
 from cloudgrpc.meta.payments.claims import ClaimConfirmation
-from cloudgrpc.meta.payments.models import Countdown
+from cloudgrpc.meta.payments.models import Countdown, Payment, StorageGrant
 from cloudgrpc.meta.payments.payment_lists import PaymentListFilter
 from support.metadata.backups import another_database, back_up, journal_records, restore
 from support.metadata.meta_database import visitor
 from support.metadata.payments import GENEROUS_POLICY
-from support.metadata.purchases import MONTH, advance_days, begin, buy, drop_flags, order_transfer, upgrade
+from support.metadata.purchases import MONTH, advance_days, begin, buy, order_transfer
 
 pytestmark = pytest.mark.quick
 
@@ -103,49 +104,59 @@ def give(database, person, offer):
     database.run(vouchers.redeem, person, "gift", GENEROUS_POLICY, "")
 
 
-def test_refund_keeps_renewal_after_rollback_and_another_upgrade(database):
+def list_days(database, person):
+    """Return the storage and the number of days of each period that hasn't ended."""
+    periods = [source for source in database.read(plans.list_sources, person.account_id) if source.until_at]
+    return [(period.storage_bytes, round((period.until_at - period.from_at) / DAY_US)) for period in periods]
+
+
+def confirm_transfer(database, person, payment_id, transaction_id):
+    database.run(claims.claim, person, payment_id, transaction_id, "", visitor())
+    database.run(claims.confirm, ClaimConfirmation(payment_id, transaction_id, 500, ""), visitor(), "boss")
+
+
+@pytest.mark.parametrize("has_plan", [False, True])
+def test_upgrade_does_not_convert_a_year_that_was_confirmed_after_its_order(database, has_plan):
     ann = database.enroll(100)
-    first = buy(database, ann)
-    advance_days(database, 23)
-    buy(database, ann)
-    advance_days(database, 32)
-    refund(database, first)
-    sources = database.read(plans.list_sources, ann.account_id)
-    drop_flags(database, ann)
-    assert quota(database, ann) == 100
-    upgrade(database)
-    assert (quota(database, ann), database.read(plans.list_sources, ann.account_id)) == (1100, sources)
+    if has_plan:
+        buy(database, ann, replace(MONTH, tier_id="small", storage_bytes=100))
+        advance_days(database, 10)
+    year_id, month_id = order_transfer(database, ann, YEAR), order_transfer(database, ann)
+    advance_days(database, 1)
+    confirm_transfer(database, ann, year_id, "ULTABCQZXA")
+    confirm_transfer(database, ann, month_id, "ULTABCQZXB")
+    assert list_days(database, ann) == [(1000, 30), (200, 379 if has_plan else 360)]
 
 
-def test_extended_gift_keeps_queued_year_after_rollback_and_another_upgrade(database):
+def test_extending_a_gift_keeps_queued_year(database):
     ann = database.enroll(100)
     buy(database, ann, YEAR)
     give(database, ann, MONTH)
     buy(database, ann)
-    sources = database.read(plans.list_sources, ann.account_id)
-    drop_flags(database, ann)
-    assert database.read(plans.list_sources, ann.account_id) != sources
-    upgrade(database)
-    assert database.read(plans.list_sources, ann.account_id) == sources
+    assert list_days(database, ann) == [(1000, 30), (1000, 30), (200, 360)]
 
 
-@pytest.mark.parametrize("has_refund", [False, True])
-def test_upgrade_keeps_dates_of_plan_from_earlier_release(database, has_refund):
+@pytest.mark.parametrize("is_last_refunded", [False, True])
+def test_replay_keeps_conversion_that_only_one_copy_of_a_purchase_has(database, is_last_refunded):
     ann = database.enroll(100)
     buy(database, ann, YEAR)
-    upgrade_id = buy(database, ann) if has_refund else ""
     give(database, ann, MONTH)
     last_id = buy(database, ann)
-    if has_refund:
-        refund(database, upgrade_id)
-        database.sql("UPDATE payment SET refunded_at = (SELECT MAX(taken_back_at) FROM storage_grant)")
-    else:
-        # In 0.9.0, the last purchase converted the year, and its receipt showed the extra days.
-        database.age("payment", "from_at", DAY_US, f"payment_id = '{last_id}'")
-    drop_flags(database, ann)
-    sources = database.read(plans.list_sources, ann.account_id)
-    upgrade(database)
-    assert database.read(plans.list_sources, ann.account_id) == sources
+    # The migration gives an old purchase this value if the later records have a refund that came after it.
+    converted = journal_records(database)
+    grant = converted.rows[StorageGrant][last_id]
+    grant["converts_before"] = grant["granted_at"]
+    unconverted = journal_records(database)
+    if is_last_refunded:
+        refunded_at = grant["granted_at"] + 10 * DAY_US
+        unconverted.rows[Payment][last_id] |= {"state": "refunded", "refunded_at": refunded_at}
+        unconverted.rows[StorageGrant][last_id] |= {"taken_back_at": refunded_at}
+
+    database.run(money_replay.replay, converted)
+    assert list_days(database, ann) == [(1000, 30), (1000, 60)]
+    assert database.read(plans.get_plan, ann.account_id).until_at > database.read(now) + 89 * DAY_US
+    database.run(money_replay.replay, unconverted)
+    assert database.read(StorageGrant.get_by_id, last_id).converts_before == grant["granted_at"]
 
 
 def test_confirmed_renewal_ends_a_cut_while_plan_is_extended(database):
@@ -182,7 +193,8 @@ def test_upgrade_recognises_free_accounts_from_before_the_free_quota_was_lowered
     *_, raised, _ = [database.enroll(size_bytes) for size_bytes in (100, 100, 1, 500)]
     set_total(database, raised, 100)
     database.sql("UPDATE account SET is_quota_set_by_admin = NULL")
-    upgrade(database)
+    for statement in import_module("cloudgrpc.meta.migrations.0030_paid_storage").FILL_STATEMENTS:
+        database.sql(statement)
     assert database.read(overcommit.compute_sellable_bytes, replace(SOLD_OUT, new_account_bytes=10)) == -600
 
 

@@ -7,6 +7,7 @@ import pytest
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments.paid_storage import QuotaParts, compute_paid_storage
 from cloudgrpc.core.payments.plans import PlanPurchase, build_timeline, find_period_to_renew
+from support.metadata.purchases import credit_in_order
 
 pytestmark = pytest.mark.quick
 
@@ -19,8 +20,8 @@ def purchase(day, tier, refund_day=None, **fields):
     return PlanPurchase(f"{day:03}", *tier, day * DAY_US, refunded_at=refunded_at, **fields)
 
 
-def list_periods(purchases):
-    timeline = build_timeline(purchases)
+def list_periods(purchases, ordered_at=None):
+    timeline = build_timeline(credit_in_order(purchases, ordered_at))
     return [(period.storage_bytes, period.from_at / DAY_US, period.until_at / DAY_US) for period in timeline]
 
 
@@ -53,21 +54,18 @@ def test_refund_takes_no_time_from_other_purchases(purchases, periods):
 
 
 @pytest.mark.parametrize(
-    ("last", "periods"),
+    ("last", "order_day", "periods"),
     [
-        pytest.param(purchase(5, MEDIUM), [(50, 31, 61), (10, 61, 420)], id="same size"),
-        pytest.param(purchase(5, (20, 30, 700)), [(20, 31, 61), (10, 61, 420)], id="in between"),
+        pytest.param(purchase(5, MEDIUM), 5, [(50, 31, 61), (10, 61, 420)], id="same size"),
+        pytest.param(purchase(5, (20, 30, 700)), 5, [(20, 31, 61), (10, 61, 420)], id="in between"),
         pytest.param(
-            purchase(32, MEDIUM, ordered_at=30 * DAY_US),
-            [(10, 31, 32), (50, 32, 62), (10, 62, 420)],
-            id="confirmed after the gift ended",
+            purchase(32, MEDIUM), 30, [(10, 31, 32), (50, 32, 62), (10, 62, 420)], id="confirmed after the gift ended"
         ),
-        pytest.param(purchase(5, MEDIUM, keeps_queued_plans=False), [(50, 31, 240.5)], id="bought in 0.9.0"),
     ],
 )
-def test_queued_year_is_kept_unless_new_plan_is_larger_than_running_one(last, periods):
+def test_queued_year_is_kept_unless_new_plan_is_larger_than_running_one(last, order_day, periods):
     earlier = [purchase(0, YEAR), purchase(1, MEDIUM, is_gift=True)]
-    assert list_periods([*earlier, last]) == [(10, 0, 1), (50, 1, 31), *periods]
+    assert list_periods([*earlier, last], order_day * DAY_US) == [(10, 0, 1), (50, 1, 31), *periods]
 
 
 def test_renewal_repeats_last_paid_plan_instead_of_a_gift():

@@ -20,15 +20,20 @@ from cloudgrpc.core.payments.plans import (
     find_extension,
     list_reminder_times,
 )
+from support.metadata.purchases import credit_in_order
 
 pytestmark = pytest.mark.quick
 
 SMALL, LARGE = (10, 30, 500), (50, 30, 1000)  # storage, days and price
 
 
+def make_history(purchases):
+    return credit_in_order([PlanPurchase(str(n), *tier, day * DAY_US) for n, (day, tier) in enumerate(purchases)])
+
+
 def timeline(*purchases):
     """Return (storage, start day, end day) for each period. Each of `purchases` is a (day, tier) pair."""
-    result = build_timeline(PlanPurchase(f"{n:03}", *tier, day * DAY_US) for n, (day, tier) in enumerate(purchases))
+    result = build_timeline(make_history(purchases))
     return [(period.storage_bytes, period.from_at / DAY_US, period.until_at / DAY_US) for period in result]
 
 
@@ -52,7 +57,7 @@ TIERS = st.tuples(st.integers(1, 4), st.integers(1, 400), st.integers(1, 50_000)
 @pytest.mark.lengthy
 @given(st.lists(st.tuples(st.integers(0, 500), TIERS), max_size=8))
 def test_purchases_grant_storage_immediately_and_never_add_unpaid_time(purchases):
-    history = [PlanPurchase(str(n), *tier, day * DAY_US) for n, (day, tier) in enumerate(purchases)]
+    history = make_history(purchases)
     result = build_timeline(history)
     assert result == build_timeline(reversed(history))
     assert all(earlier.until_at <= later.from_at for earlier, later in pairwise(result))
@@ -64,7 +69,7 @@ def test_purchases_grant_storage_immediately_and_never_add_unpaid_time(purchases
 
 @given(st.lists(st.tuples(st.integers(0, 500), TIERS), max_size=6), TIERS, st.integers(1, 4))
 def test_gift_never_shortens_remaining_time_at_any_size(purchases, gift, size):
-    history = [PlanPurchase(str(n), *tier, day * DAY_US) for n, (day, tier) in enumerate(purchases)]
+    history = make_history(purchases)
     at = max((one.granted_at for one in history), default=0) + 1
 
     def time_us(result):

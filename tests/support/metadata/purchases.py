@@ -1,12 +1,13 @@
 """Helpers that record storage purchases directly in the metadata database."""
 
 import secrets
+from dataclasses import replace
 
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments.offers import StorageOffer
 from cloudgrpc.core.payments.payment_numbers import PaymentNumber
 from cloudgrpc.core.payments.phone import mask
-from cloudgrpc.meta import schema
+from cloudgrpc.core.payments.plans import build_timeline, compute_converts_before
 from cloudgrpc.meta.payments import payments, plans
 from cloudgrpc.meta.payments.payments import PaymentOrder
 from support.metadata.meta_database import visitor
@@ -16,13 +17,24 @@ MONTH = StorageOffer("month", "Month", "", 1000, 500, 500, days=30)
 TILL = PaymentNumber("M-Pesa till", "5123456", "Wanjiru Shop")
 
 TIMESTAMP_COLUMNS = {
-    "storage_grant": ["granted_at", "taken_back_at"],
+    "storage_grant": ["granted_at", "taken_back_at", "converts_before"],
     "plan": ["until_at", "ended_at", "settled_at", "check_at"],
     "payment": ["created_at", "completed_at", "from_at", "until_at", "refunded_at"],
     "countdown": ["stepped_at", "seen_at"],
     "account": ["created_at", "last_login_at"],
     "session": ["last_used_at"],
 }
+
+
+def credit_in_order(purchases, ordered_at=None):
+    """Return `PlanPurchase`s as crediting stores them. `ordered_at` is when the last one was ordered."""
+    credited = []
+    for new in sorted(purchases, key=lambda purchase: (purchase.granted_at, purchase.payment_id)):
+        at = ordered_at if ordered_at and new is purchases[-1] else new.granted_at
+        timeline = build_timeline(replace(purchase, refunded_at=None) for purchase in credited)
+        converts_before = compute_converts_before(timeline, new.storage_bytes, at, is_gift=new.is_gift)
+        credited.append(replace(new, converts_before=converts_before))
+    return credited
 
 
 def advance_days(database, days):
@@ -50,16 +62,3 @@ def buy(database, customer, offer=MONTH, policy=GENEROUS_POLICY):
     database.run(payments.mark_requested, payment_id, 1)
     assert database.run(payments.complete, payment_id)
     return payment_id
-
-
-def drop_flags(database, person):
-    """Leave an account as 0.9.0 does after a rollback."""
-    database.sql("UPDATE storage_grant SET keeps_queued_plans = FALSE, refund_keeps_dates = FALSE")
-    database.run(plans.settle, person.account_id)
-
-
-def upgrade(database):
-    """Fill in what an upgrade from 0.9.0 does, and settle the plans that are due."""
-    earlier_migrations = [name for name in database.read(schema.list_applied_migrations) if "paid_storage" not in name]
-    database.run(schema.fill_restored, earlier_migrations)
-    advance_days(database, 0)
