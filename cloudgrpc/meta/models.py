@@ -134,7 +134,6 @@ class Lease(Table):
     """A gateway's permission to run a background job that should only run on one gateway at a time.
 
     A lease is a hint, not a lock, so the job must be safe for two gateways to run concurrently.
-    `monitoring.task_errors` also keeps its records here.
     """
 
     # The job's name.

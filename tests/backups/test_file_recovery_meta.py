@@ -6,6 +6,8 @@ import io
 
 import pytest
 
+from cloudgrpc.core.accounts.mailboxes import hash_email
+from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.errors import Missing, NameTaken
 from cloudgrpc.meta.accounts import account_admin, closed_accounts
 from cloudgrpc.meta.backups import recovered_files
@@ -134,6 +136,7 @@ def test_file_is_recovered_once_even_if_owner_deletes_the_copy(database, alice):
     with pytest.raises(NameTaken):
         recover(database, alice, timeline, "by another gateway")
     purge(database, alice, copy_id)
+    database.sql("DELETE FROM event")
     assert not list_missing(database, timeline)
 
 
@@ -211,4 +214,11 @@ def test_erased_account_stays_erased_if_other_timeline_has_a_later_revocation(da
     database.sweep()
     database.run(closed_accounts.delete_emptied, 10)
     database.sql("UPDATE revocation SET recorded_at = 1")
+    database.sql("DELETE FROM event")
+    assert not list_missing(database, timeline)
+
+    database.age("erased_account", "erased_at", 2 * DAY_US)
+    for retention_days, email_hash in ((3, hash_email(alice.email)), (1, "")):
+        database.run(closed_accounts.forget_addresses, retention_days * DAY_US)
+        assert database.rows("SELECT email_hash FROM erased_account") == [(email_hash,)]
     assert not list_missing(database, timeline)

@@ -29,8 +29,7 @@ DAY = 24 * HOUR
 
 def mark_restored(database: Meta) -> None:
     """Mark the cluster as just restored from a backup."""
-    database.sql("UPDATE cluster SET restored_at = 1, backup_made_at = 1")
-    database.age("cluster", "restored_at", -database.run(now) + 1)
+    database.run(restore_mode.begin, backup_made_at=1)
 
 
 def read_reconciliation(database: Meta, *, sells: bool = False) -> Reconciliation:

@@ -131,7 +131,7 @@ def test_replay_reapplies_every_kind_of_revocation_in_any_file_order(database, r
             restored.run(revocation_replay.replay, records)
             assert [restored.rows(query) for query in queries] == expected
         counts = {"takedown": 2, "account": 5, "link": 2, "share": 2, "album_member": 1, "invitation": 1}
-        assert restored.read(revocation_replay.count_replayed, 0) == {**counts, "certificate": 1}
+        assert restored.read(revocation_replay.count_replayed) == {**counts, "certificate": 1}
         assert journal_records(restored).rows[TakenDown], "a second loss of the server would undo the takedown"
         assert not find_faults(restored)
 
@@ -147,13 +147,13 @@ def test_removed_member_stays_barred_after_restore_email_change_and_sweep(databa
     with restored_from(data) as restored:
         restored.run(revocation_replay.replay, later)
         restored.run(account_admin.rename, bob.email, "", "new@example.org", "boss", visitor())
-        restored.sql("UPDATE revocation SET recorded_at = 1")
+        restored.sql("UPDATE invitation_limit SET recorded_at = 1")
         restored.run(revocations.sweep)
         with pytest.raises(RemovedFromFolder):
             restored.run(invitation_links.join, replace(bob, email="new@example.org"), "digest 0")
         restored.run(links.disable, alice, link_id)
         restored.run(revocations.sweep)
-        assert restored.rows("SELECT subject FROM revocation") == [(link_id,)]
+        assert not restored.rows("SELECT 1 FROM invitation_limit")
 
 
 @pytest.mark.lengthy
@@ -306,7 +306,7 @@ def test_owner_and_admin_are_told_when_removed_files_reappear_in_share(database,
                 "/trashed/passport",
             )
         ]
-        summary = format_revocations(restored.read(revocation_replay.count_replayed, 0))
+        summary = format_revocations(restored.read(revocation_replay.count_replayed))
         assert "1 share, 5 shared files. Members can see" in summary
 
 
@@ -404,7 +404,10 @@ def test_replay_skips_applied_or_unknown_items_and_revokes_only_listed_credentia
     database.run(revocation_replay.replay, records)
     for table in ("access_key", "passkey", "session"):
         assert database.rows(f"SELECT account_id FROM {table}") == [(bob.account_id,)], table
-    assert database.run(revocation_replay.count_replayed, 0) == {"access_key": 1, "passkey": 1}
+    database.sql("DELETE FROM event")
+    assert database.run(revocation_replay.count_replayed) == {"access_key": 1, "passkey": 1}
+    database.run(restore_mode.begin, backup_made_at=1)
+    assert database.run(revocation_replay.count_replayed) == {}
 
 
 def test_newer_backup_is_rejected_while_server_awaits_its_backup(database):
@@ -424,7 +427,7 @@ def test_replay_enables_account_unless_suspended_and_signs_out_removed_account(d
     database.run(revocation_replay.replay, records)
     assert database.rows("SELECT account_id, disabled_reason FROM account WHERE disabled_at IS NULL") == [(enabled, "")]
     assert set(database.rows("SELECT account_id FROM session")) == {(enabled,), (suspended,)}
-    assert database.run(revocation_replay.count_replayed, 0) == {"account": 2}
+    assert database.run(revocation_replay.count_replayed) == {"account": 2}
 
 
 def test_replay_keeps_link_used_up_and_disables_link_changed_to_upload_only(database, alice):
@@ -435,7 +438,7 @@ def test_replay_keeps_link_used_up_and_disables_link_changed_to_upload_only(data
     database.sql("UPDATE link SET downloads = 0, access = 'read'")
     database.run(revocation_replay.replay, records)
     assert database.rows("SELECT link_id, downloads FROM link") == [(used_up, 1)]
-    assert database.run(revocation_replay.count_replayed, 0) == {"link": 2}
+    assert database.run(revocation_replay.count_replayed) == {"link": 2}
 
 
 def test_replay_applies_earlier_share_expiry_and_keeps_edit_permission(database, alice, bob):
@@ -558,7 +561,7 @@ def test_replay_signs_out_session_that_older_database_still_has(database, alice,
 def replay_late(database, records, forked_at=1):
     """Replay another timeline's revocations, after each of their subjects has changed again in this database."""
     for row in records.rows[Revocation].values():
-        database.run(revocations.store, RevocationKind(row["kind"]), row["subject"], row["recorded_at"] + 1)
+        database.run(revocations.store, Revocation, **{**row, "recorded_at": row["recorded_at"] + 1})
     database.run(revocation_replay.replay, records, unseen_after_at=forked_at)
 
 
@@ -623,6 +626,6 @@ def test_foreign_or_outdated_journal_does_not_enable_account(database, alice, so
 
 def test_revocation_is_newer_than_the_previous_one_even_if_clock_went_back(database):
     tomorrow = database.run(now) + DAY_US
-    database.run(revocations.store, RevocationKind.LINK, "link", tomorrow)
+    database.run(revocations.store, Revocation, kind="link", subject="link", recorded_at=tomorrow)
     database.run(revocations.record, RevocationKind.LINK, "link")
     assert database.run(revocations.get_recorded_at, RevocationKind.LINK, "link") > tomorrow

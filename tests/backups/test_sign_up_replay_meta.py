@@ -101,7 +101,7 @@ def test_restore_keeps_sign_up_closed_and_newer_user_disabled(database, alice, r
     with pytest.raises(AccountDisabled):
         sign_up(restored, spammer.email)
     if source == "change log":
-        summary = format_revocations(restored.run(revocation_replay.count_replayed, 0))
+        summary = format_revocations(restored.run(revocation_replay.count_replayed))
         assert "1 account, a stricter sign-up rule." in summary
 
 

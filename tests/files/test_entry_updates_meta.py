@@ -35,8 +35,8 @@ def overwrite(database: Meta, person: Caller, source_id: str, target_id: str, *,
     database.run(saves.overwrite, person, source, target, LIMITS, is_move=is_move)
 
 
-def link_revocations(database: Meta) -> list[str]:
-    return [subject for (subject,) in database.rows("SELECT subject FROM revocation WHERE kind = 'linked_file'")]
+def link_revocations(database: Meta) -> list[tuple[str, str]]:
+    return database.rows("SELECT subject, entry_id FROM revocation WHERE kind = 'linked_file'")
 
 
 @pytest.mark.lengthy
@@ -112,7 +112,7 @@ def test_moving_file_onto_another_outside_linked_folder_revokes_link_access(
         target_id = database.put(alice, "report.txt", 1, parent_id=target_folder_id)
         source_id = database.put(mount, "draft.txt", 2, parent_id=folder_id)
         overwrite(database, mount, source_id, target_id)
-    assert link_revocations(database) == [f"{link_id} {source_id}"]
+    assert link_revocations(database) == [(link_id, source_id)]
 
 
 def test_save_that_returns_file_to_share_hides_versions_written_elsewhere(

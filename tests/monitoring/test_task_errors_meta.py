@@ -82,7 +82,7 @@ def test_brief_failure_is_counted_without_warning_and_forgotten_after_a_day(data
 
 def test_successful_runs_write_nothing(database: Meta, clock: MovedClock) -> None:
     Gateway(database, clock, "a").run("led", times=2)
-    assert database.rows("SELECT * FROM lease") == []
+    assert database.rows("SELECT * FROM task_error_log") == []
 
 
 @on_sqlite

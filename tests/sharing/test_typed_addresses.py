@@ -94,7 +94,7 @@ def test_removal_by_typed_address_stops_account_from_rejoining(database: Meta, b
     moved = move_away(database, bob)
     manager = ShareManager(database.database)
     asyncio.run(manager.unshare(office.owner, "", office.clients, bob.email, bar_rejoining=True))
-    assert database.read(invitation_limits.applies, moved, link_id, invitation_limits.InvitationLimit.REMOVED)
+    assert database.read(invitation_limits.applies, moved, link_id, invitation_limits.LimitKind.REMOVED)
 
 
 def test_accepting_share_shows_new_address(database: Meta, alice: Caller, bob: Caller) -> None:

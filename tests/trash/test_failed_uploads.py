@@ -22,7 +22,7 @@ class Rclone(DavClient):
 
 
 def list_records(cluster):
-    return cluster.rows("SELECT name, due_at FROM pace WHERE name LIKE 'failed upload %'")
+    return cluster.rows("SELECT entry_id, until_at FROM failed_upload")
 
 
 @pytest.mark.parametrize("for_backups", [False, True], ids=["ordinary key", "backup key"])
@@ -93,10 +93,10 @@ def test_failed_upload_is_recorded_once_and_outlives_restart_until_it_expires(mo
     user.upload("plan.txt", b"old")
     limit_quota(user, 4)
     rclone("PUT", "/plan.txt", 507, b"too long")
-    ((_, due_at),) = list_records(cluster)
+    ((_, until_at),) = list_records(cluster)
     rclone("PUT", "/plan.txt", 507, b"too long")
-    ((_, later_due_at),) = list_records(cluster)
-    assert later_due_at == due_at or later_due_at - due_at >= 30_000_000
+    ((_, later_until_at),) = list_records(cluster)
+    assert later_until_at == until_at or later_until_at - until_at >= 30_000_000
 
     cluster.kill_gateway()
     cluster.start_gateway()

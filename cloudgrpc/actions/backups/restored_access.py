@@ -49,10 +49,9 @@ async def review(
     def read() -> RestoredAccessReview:
         items = restored_access.list_page(selection, after, limit + 1)
         page = items[: count_fitting(len(item.path.encode()) for item in items[:limit])]
-        backup_made_at = restored_access.get_backup_time()
         return RestoredAccessReview(
-            backup_made_at=backup_made_at,
-            revocations=revocation_replay.count_replayed(backup_made_at),
+            backup_made_at=restored_access.get_backup_time(),
+            revocations=revocation_replay.count_replayed(),
             changed=changed,
             working=restored_access.count(selection, is_suspended=False),
             suspended=restored_access.count(selection, is_suspended=True),

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.event_kinds import expand_type_filter
 from cloudgrpc.core.units import parse_timestamp_us
 from cloudgrpc.errors import CloudError, GatewayStopping, InvalidField, TooManyFollowers
+from cloudgrpc.meta.accounts import closed_accounts
 from cloudgrpc.meta.events import event_lists, events
 from cloudgrpc.meta.events.event_lists import EventFilter, EventRecord
 from cloudgrpc.system import clock
@@ -102,6 +103,7 @@ class EventFeed:
         await self._assign_numbers()
         while await self._db.run(events.delete_expired, self._keep_us, DELETE_BATCH_SIZE) == DELETE_BATCH_SIZE:
             pass
+        await self._db.run(closed_accounts.forget_addresses, self._keep_us)
 
     async def close(self) -> None:
         """End all streams with an error that tells clients to resume on another gateway."""

@@ -21,7 +21,7 @@ from cloudgrpc.core.sharing.removal import RemovalScope
 from cloudgrpc.errors import InvalidField, ListTooLong, ShareUnknown
 from cloudgrpc.meta.accounts import users
 from cloudgrpc.meta.links import invitation_limits
-from cloudgrpc.meta.links.invitation_limits import InvitationLimit
+from cloudgrpc.meta.links.invitation_limits import LimitKind
 from cloudgrpc.meta.sharing import access_reports, contacts, members, share_names, share_tombstones, sharing
 from cloudgrpc.meta.sharing.sharing import Terms
 from cloudgrpc.meta.transfers import revoked_uploads
@@ -200,9 +200,7 @@ class ShareManager:
             # This comes first, because a request can only be repeated while there's a share left to remove.
             folder_ids = {entry_id, *(share.entry_id for share in plan.removed)} if entry_id else None
             for address in sorted({share.current_email for share in plan.removed}):
-                await self._db.run(
-                    invitation_limits.add, principal.account_id, folder_ids, address, InvitationLimit.REMOVED
-                )
+                await self._db.run(invitation_limits.add, principal.account_id, folder_ids, address, LimitKind.REMOVED)
         await self._remove(principal, plan, entry_id)
         return plan
 

@@ -16,7 +16,6 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.files.saves import MAX_STEP_GAP_US
 from cloudgrpc.errors import CloudError
-from cloudgrpc.meta.accounts import rate_limits
 from cloudgrpc.meta.webdav import failed_uploads
 from cloudgrpc.system import clock
 
@@ -72,7 +71,7 @@ class FailedUploads:
         try:
             record = await self._db.read(failed_uploads.find_due_record, self._hash_key(key), names)
             if record:
-                await self._db.run(rate_limits.exhaust, record)
+                await self._db.run(failed_uploads.record, *record)
         except CloudError as error:
             log.debug("couldn't notify the other gateways about a failed upload: %s", error)
 

@@ -20,3 +20,8 @@ def normalize_mailbox(email: str) -> str:
 
 def hash_mailbox(email: str) -> str:
     return hashlib.sha256(normalize_mailbox(email).encode()).hexdigest()
+
+
+def hash_email(email: str) -> str:
+    """Hash one exact address. Unlike `hash_mailbox`, this tells a mailbox's addresses apart."""
+    return hashlib.sha256(email.encode()).hexdigest()

@@ -22,17 +22,26 @@ class RevocationKind(StrEnum):
     ACCOUNT = "account"
     LINK = "link"
     LINKED_FILE = "linked_file"
-    # Also used for folder offers, for the same reason as PASSKEY.
     SHARE = "share"
     SHARED_FILE = "shared_file"
+    FOLDER_OFFER = "folder_offer"
     BLOCK_LIST = "block_list"
     ALBUM_MEMBER = "album_member"
     ACCESS_KEY = "access_key"
-    # Also used for sessions and OpenID Connect links, because earlier releases reject a log with an unknown kind.
+    FORWARDER = "forwarder"
     PASSKEY = "passkey"
+    OIDC_LINK = "oidc_link"
+    SESSION = "session"
     CERTIFICATE = "certificate"
     INVITATION = "invitation"
 
+
+# The kinds that summaries count together with a similar one. `ReviewRestoredAccessResponse` lists the names they use.
+COUNTED_AS = {
+    RevocationKind.FOLDER_OFFER: RevocationKind.SHARE,
+    RevocationKind.FORWARDER: RevocationKind.ACCESS_KEY,
+    RevocationKind.OIDC_LINK: RevocationKind.PASSKEY,
+}
 
 # Summaries count a stricter sign-up rule under this name, alongside the kinds of revocation.
 SIGN_UP_RULE = "sign_up_rule"

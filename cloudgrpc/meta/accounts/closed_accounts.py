@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Unpack
 
-from peewee import ModelSelect, fn
+from peewee import ModelSelect, ModelUpdate, fn
 
 from cloudgrpc.core import event_kinds as kinds
+from cloudgrpc.core.accounts.mailboxes import hash_email
 from cloudgrpc.core.accounts.notifications import AccountClosedNotification, AccountReopenedNotification
 from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.core.payments.offers import TRANSFER
@@ -25,6 +26,7 @@ from cloudgrpc.meta.accounts.models import (
     Session,
 )
 from cloudgrpc.meta.backups import revocations
+from cloudgrpc.meta.backups.models import ErasedAccount
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
@@ -150,7 +152,14 @@ def erase(account: Account, **cause: Unpack[events.EventCause]) -> None:
     ).where(Account.account_id == account_id).execute()
     index_rows.delete_key(account_id)
     authors.update_email(account_id, account.email)
+    erased = ErasedAccount.insert(account_id=account_id, email_hash=hash_email(account.email), erased_at=now())
+    erased.on_conflict_ignore().execute()
     events.record(kinds.AccountRemoved(email=account.email, bytes=account.used_bytes), account_id=account_id, **cause)
+
+
+def forget_addresses(age_us: int) -> None:
+    """Clear the hashed email addresses of the accounts that were erased more than `age_us` ago."""
+    _forget_addresses(confirmed_now() - age_us)
 
 
 def erase_contents(account_id: str, root_id: str = "") -> None:
@@ -198,3 +207,8 @@ def _list_due_ids(moment: int, limit: int) -> ModelSelect[Account]:
 def _list_emptied_ids(limit: int) -> ModelSelect[Account]:
     query = Account.select(Account.account_id).where(Account.closes_at.is_null(False), ~_HAS_ROOT_FOLDER)
     return query.where(~fn.EXISTS(Entry.select(Entry.entry_id).where(Entry.account == Account.account_id))).limit(limit)
+
+
+@prepared.change
+def _forget_addresses(before: int) -> ModelUpdate:
+    return ErasedAccount.update(email_hash="").where(ErasedAccount.erased_at < before, ErasedAccount.email_hash != "")

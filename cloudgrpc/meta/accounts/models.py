@@ -197,10 +197,12 @@ class OidcLink(Table):
     subject = TextField()
     # The address that the provider last reported, or "". It's only used for display.
     email = TextField()
-    # The session that added the link or, if the account was created with it, a value of `oidc_reviews.ReviewState`.
+    # The session that added the link, or "" if the account was created with it.
     made_in = TextField()
     created_at = BigIntegerField()
     last_used_at = BigIntegerField(null=True)
+    # One of `oidc_reviews.ReviewState`.
+    review_state = TextField(default="unconfirmed")
 
     class Meta:
         table_name = "oidc_link"

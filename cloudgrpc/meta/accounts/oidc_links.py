@@ -131,7 +131,7 @@ def enroll(
         accounts.use_proof(identity.email, proof, session.peer)
         state = ReviewState.CONFIRMED
     caller = accounts.sign_up(identity.email, full_name, session, policy, site)
-    link_id = _insert(caller.account_id, identity, session.peer, made_in=state.value)
+    link_id = _insert(caller.account_id, identity, session.peer, state, made_in="")
     update_row(Session.digest, session.digest, oidc_link_id=link_id)
     return caller
 
@@ -156,7 +156,7 @@ def add(caller: Caller, ticket: OidcTicket, addresses: AddressPolicy, provider: 
     if addresses.gives_codes and oidc_reviews.is_under_review(caller.account_id):
         raise OidcReviewNeeded
     remove_own(caller, peer)
-    _insert(caller.account_id, identity, peer, made_in=caller.session_id)
+    _insert(caller.account_id, identity, peer, ReviewState.CONFIRMED, made_in=caller.session_id)
     notifications.add(caller.email, OidcLinkedNotification(provider=provider, identity=identity.label, added_at=now()))
 
 
@@ -194,12 +194,12 @@ def remove(account_id: str, **cause: Unpack[events.EventCause]) -> str:
     if link is None:
         return ""
     link.delete_instance()
-    revocations.record(RevocationKind.PASSKEY, link.link_id)
+    revocations.record(RevocationKind.OIDC_LINK, link.link_id)
     events.record(kinds.OidcUnlinked(issuer=link.issuer), account_id=account_id, **cause)
     return str(link.link_id)
 
 
-def _insert(account_id: str, identity: OidcIdentity, peer: PeerInfo, *, made_in: str) -> str:
+def _insert(account_id: str, identity: OidcIdentity, peer: PeerInfo, review_state: ReviewState, *, made_in: str) -> str:
     """Store a link and return its ID. Raises: OidcLinkTaken."""
     link_id = new_id()
     insert = OidcLink.insert(
@@ -209,6 +209,7 @@ def _insert(account_id: str, identity: OidcIdentity, peer: PeerInfo, *, made_in:
         subject=identity.subject,
         email=identity.email,
         made_in=made_in,
+        review_state=review_state.value,
         created_at=now(),
     )
     if not insert.on_conflict_ignore().as_rowcount().execute():

@@ -39,9 +39,9 @@ class SignedInUser(Protocol):
 
 
 class ReviewState(StrEnum):
-    """`OidcLink.made_in` for a link that created its account. 0.7.0 only writes "", and treats all three alike."""
+    """Whether the address's owner has accepted a link. One that a session added starts as confirmed."""
 
-    UNCONFIRMED = ""
+    UNCONFIRMED = "unconfirmed"
     OWNER_NOTIFIED = "notified"
     CONFIRMED = "confirmed"
 
@@ -54,8 +54,8 @@ def record_sign_in(caller: SignedInUser, *, is_paired: bool) -> None:
     if is_paired:
         # A pairing code doesn't prove the address, so the session counts as one that the link started.
         update_row(Session.session_id, caller.session_id, oidc_link_id=link.link_id)
-    elif link.made_in == ReviewState.UNCONFIRMED:
-        update_row(OidcLink.link_id, link.link_id, made_in=ReviewState.OWNER_NOTIFIED.value)
+    elif link.review_state == ReviewState.UNCONFIRMED:
+        update_row(OidcLink.link_id, link.link_id, review_state=ReviewState.OWNER_NOTIFIED.value)
         notice = OidcLinkedNotification(
             provider=urlsplit(link.issuer).hostname or link.issuer,
             # The address alone isn't enough, because an impostor's is the same as the owner's.
@@ -97,14 +97,12 @@ def confirm(caller: SignedInUser) -> None:
         return
     if not _has_proved_address(caller.session_id):
         raise OidcReviewNeeded
-    update_row(OidcLink.link_id, link.link_id, made_in=ReviewState.CONFIRMED.value)
+    update_row(OidcLink.link_id, link.link_id, review_state=ReviewState.CONFIRMED.value)
 
 
 @prepared.row(OidcLink)
 def _find_under_review(account_id: str) -> ModelSelect[OidcLink]:
-    is_open = (OidcLink.made_in == ReviewState.UNCONFIRMED.value) | (
-        OidcLink.made_in == ReviewState.OWNER_NOTIFIED.value
-    )
+    is_open = OidcLink.review_state != ReviewState.CONFIRMED.value
     return OidcLink.select().where(OidcLink.account == account_id, is_open)
 
 

@@ -54,12 +54,6 @@ def _lock(name: str) -> ModelInsert:
     return Pace.insert(name=name, due_at=0).on_conflict(conflict_target=[Pace.name], update={Pace.due_at: Pace.due_at})
 
 
-def exhaust(rule: RateLimit) -> None:
-    """Use up a limit, so that the next request has to wait for a whole interval."""
-    _lock(rule.name)
-    prepared.update_row(Pace.name, rule.name, due_at=now() + rule.at_once * rule.every_us)
-
-
 def refund(rules: Sequence[RateLimit]) -> None:
     """Refund one request that was counted by `take`."""
     for rule in sorted(rules, key=lambda rule: rule.name):

@@ -28,7 +28,15 @@ from cloudgrpc.meta.accounts.models import (
     Session,
     UsedChallenge,
 )
-from cloudgrpc.meta.backups.models import AbandonedTimeline, Backup, ChangeLog, ChangeMark, NodeBackup
+from cloudgrpc.meta.backups.models import (
+    AbandonedTimeline,
+    Backup,
+    ChangeLog,
+    ChangeMark,
+    LastRestore,
+    NodeBackup,
+    ReplayCount,
+)
 from cloudgrpc.meta.clock.models import Clock
 from cloudgrpc.meta.db import disable_timeouts, is_postgres, now
 from cloudgrpc.meta.encryption.models import GatewayKey, RemovedMasterKey
@@ -36,7 +44,7 @@ from cloudgrpc.meta.files.models import DisplacedEntry, DriveTotal, Entry, Entry
 from cloudgrpc.meta.files.tree import subtree_cte
 from cloudgrpc.meta.jobs.models import Job
 from cloudgrpc.meta.models import DATABASE, Cluster, Lease, NamedLock, Table, get_fields
-from cloudgrpc.meta.monitoring.models import AlertLog, OverloadWarning
+from cloudgrpc.meta.monitoring.models import AlertLog, OverloadWarning, TaskErrorLog
 from cloudgrpc.meta.nodes.models import Invite
 from cloudgrpc.meta.payments.models import Countdown, RejectedSale
 from cloudgrpc.meta.photos.models import Thumbnail
@@ -47,6 +55,7 @@ from cloudgrpc.meta.search.models import SearchIndex, SearchKey, SearchLocalNode
 from cloudgrpc.meta.sharing.models import FolderOffer
 from cloudgrpc.meta.tables import TABLES
 from cloudgrpc.meta.transfers.models import UploadPart, UploadTail
+from cloudgrpc.meta.webdav.models import FailedUpload
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -64,13 +73,18 @@ BATCH = 2_000
 # owner may have paid in the meantime. An offer of a folder may have been withdrawn. The wait for a lower retention
 # setting starts again too, and gateways report their own values again.
 #
-# A restore aborts unfinished uploads and rewinds, so upload tails are useless. All totals are recalculated. Locks, the
-# overload warning and used challenges only matter for a few minutes, and rejected sales for a few days. The search
-# index is rebuilt from the files.
+# A restore aborts unfinished uploads and rewinds, so upload tails are useless. All totals are recalculated. Locks,
+# failed uploads, the overload warning and used challenges only matter for a few minutes, and rejected sales and task
+# errors for a few days. The search index is rebuilt from the files. Each restore has its own progress and replay
+# counts.
 EXCLUDED_TABLES: frozenset[type[Table]] = frozenset(
     {
         Pace,
         Lease,
+        FailedUpload,
+        TaskErrorLog,
+        LastRestore,
+        ReplayCount,
         GatewayKey,
         RemovedMasterKey,
         NamedLock,

@@ -13,7 +13,7 @@ from cloudgrpc.core.backups.backup_format import BackupHeader, BackupTableHeadin
 from cloudgrpc.core.backups.change_log import REMOVED_PREFIX
 from cloudgrpc.meta.accounts.models import Account, AdminKey, SignUpChange, SiteSetting
 from cloudgrpc.meta.backups import backup, restoring
-from cloudgrpc.meta.backups.models import Revocation
+from cloudgrpc.meta.backups.models import InvitationLimit, RetiredShare, Revocation
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.links.models import Link, Report, TakenDown
 from cloudgrpc.meta.models import Cluster
@@ -47,7 +47,7 @@ KEY_COLUMNS: dict[type[Table], tuple[str, ...]] = {
     Payment: ("payment_id",),
     StorageGrant: ("payment_id",),
     Voucher: ("digest",),
-    Revocation: ("kind", "subject"),
+    Revocation: ("kind", "subject", "entry_id"),
     Link: ("link_id",),
     Share: ("share_id",),
     Contact: ("email", "other_email"),
@@ -61,11 +61,13 @@ KEY_COLUMNS: dict[type[Table], tuple[str, ...]] = {
     TransactionAlias: ("transaction_key",),
     AdminKey: ("name",),
     SignUpChange: ("change_id",),
+    InvitationLimit: ("link_id", "account_id", "email_hash", "kind"),
+    RetiredShare: ("account_id", "folder_id", "share_id"),
 }
 
 # The tables whose changes are replayed. Rows from the other tables are only used to apply those changes.
 REPLAYED_TABLES = (
-    *(Payment, Voucher, Revocation, SiteSetting),
+    *(Payment, Voucher, Revocation, InvitationLimit, RetiredShare, SiteSetting),
     *(IncomingTransaction, IncomingReversal, TransactionAlias, AdminKey, SignUpChange),
 )
 

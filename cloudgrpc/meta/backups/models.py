@@ -1,4 +1,4 @@
-"""Define the tables that track metadata backups.
+"""Define the tables that track metadata backups and restores, and what a restore must not undo.
 
 A backup is only useful while the chunks it references still exist, so each `Backup` row protects those chunks from
 early deletion. `NodeBackup` lists the restore points stored on the nodes.
@@ -98,6 +98,8 @@ class ChangeLog(Table):
     failure = TextField(default="")
     # When the last restore test started.
     tried_at = BigIntegerField(null=True)
+    # When a restore test last passed.
+    passed_at = BigIntegerField(null=True)
     # A `core.backups.timelines.History` as JSON, or "" if no name has been assigned since the upgrade from 0.6.0 or
     # earlier.
     history = TextField(default="")
@@ -127,16 +129,84 @@ class AbandonedTimeline(Table):
     has_no_files_left = BooleanField(default=False)
 
 
+class LastRestore(Table):
+    """The last time this database was restored, or found to be behind the nodes. The table has at most one row."""
+
+    restore_id = IntegerField(primary_key=True, default=1)
+    # Unlike `Cluster.restored_at`, this is kept once the server accepts writes.
+    restored_at = BigIntegerField()
+    # Whether Campay's payment list was compared with the database while it was read-only.
+    are_payments_compared = BooleanField(default=False)
+
+
+class ReplayCount(Table):
+    """How many things of one kind the replays of revocations have changed since the last restore."""
+
+    # A name used in summaries. See `core.backups.revocations`.
+    kind = TextField(primary_key=True)
+    count = BigIntegerField()
+
+
+class RecoveredVersion(Table):
+    """A version on an abandoned timeline that was copied to this one.
+
+    The row outlives the copy, so that a file that its owner then deletes permanently doesn't count as missing again.
+    """
+
+    version_id = TextField(primary_key=True)
+
+
+class ErasedAccount(Table):
+    """An account whose files must never be recovered from an abandoned timeline."""
+
+    account_id = TextField(primary_key=True)
+    # Identifies an owner who signed up on both timelines. Cleared when the events that name the address expire.
+    email_hash = TextField()
+    erased_at = BigIntegerField()
+
+
 class Revocation(Table):
     """When access for a link, key, account or similar was last revoked or changed. Outlives its subject."""
 
-    # The subject's ID: the link ID for a takedown, the account ID for a block list, and the email address for an
-    # invitation. For linked and shared files, see `links.withdrawals`. For a share that a folder transfer replaced, see
-    # `sharing.transferred_access.retire_shares`. For a removed member, see `links.invitation_limits`.
+    # The subject's ID: the link ID for a takedown or a linked file, the shared entry's ID for a shared file, the
+    # account ID for a block list, and the email address for an invitation.
     subject = TextField()
     # One of `core.backups.revocations.RevocationKind`.
+    kind = TextField()
+    # For a linked or shared file, the entry that was withdrawn (see `links.withdrawals`). Otherwise "".
+    entry_id = TextField(default="")
+    recorded_at = BigIntegerField(index=True)
+
+    class Meta:
+        primary_key = CompositeKey("subject", "kind", "entry_id")
+
+
+class InvitationLimit(Table):
+    """A limit on what one person gets from an invitation link. See `links.invitation_limits`.
+
+    It has no foreign keys, because it's replayed even if the restored backup lacks the link or the account.
+    """
+
+    link_id = TextField()
+    # One of these two identifies the person, and the other is "". The hash is for someone who hadn't signed up yet.
+    account_id = TextField()
+    email_hash = TextField()
+    # One of `links.invitation_limits.LimitKind`.
     kind = TextField()
     recorded_at = BigIntegerField(index=True)
 
     class Meta:
-        primary_key = CompositeKey("subject", "kind")
+        primary_key = CompositeKey("link_id", "account_id", "email_hash", "kind")
+
+
+class RetiredShare(Table):
+    """A share that ended because its member became the folder's owner. See `transferred_access.retire_shares`."""
+
+    # The new owner, and the folder's ID in their drive.
+    account_id = TextField()
+    folder_id = TextField()
+    share_id = TextField()
+    recorded_at = BigIntegerField(index=True)
+
+    class Meta:
+        primary_key = CompositeKey("account_id", "folder_id", "share_id")

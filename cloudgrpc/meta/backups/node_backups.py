@@ -13,7 +13,6 @@ from cloudgrpc.meta.backups.models import Backup, ChangeLog, NodeBackup
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.events.models import Event
 from cloudgrpc.meta.models import new_id
 
 if TYPE_CHECKING:
@@ -253,12 +252,13 @@ def begin_restore_test() -> None:
 
 
 def record_test_passed() -> None:
+    ChangeLog.update(passed_at=now()).execute()
     events.record(kinds.BackupTested())
 
 
 def has_test_passed_since(moment: int) -> bool:
     """Return whether a restore test has passed since the given time."""
-    return Event.select().where(Event.at >= moment, Event.kind == kinds.BackupTested.code).exists()
+    return ChangeLog.select().where(ChangeLog.passed_at >= moment).exists()
 
 
 def _find_last_tested_name(current: BackupSeries) -> str:

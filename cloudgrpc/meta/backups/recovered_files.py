@@ -14,6 +14,7 @@ from cloudgrpc.errors import NameTaken
 from cloudgrpc.meta.accounts import notifications, overcommit
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.backups import money_replay, revocations
+from cloudgrpc.meta.backups.models import RecoveredVersion
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import actors, changes, tree
 from cloudgrpc.meta.files.models import Entry, Version
@@ -132,7 +133,7 @@ def commit(
         # Another gateway has just recovered it.
         raise NameTaken(name=original.name)
     result = upload_commit.commit_one(replace(stored_upload, version_id=version_id, allows_disabled_account=True), keep)
-    # This outlives the copy, so that a file that its owner then deletes permanently doesn't count as missing again.
+    RecoveredVersion.insert(version_id=file.entry.version_id).on_conflict_ignore().execute()
     events.record(kinds.FileRecovered(version_id=file.entry.version_id))
     current = Entry.get_or_none(Entry.entry_id == original.entry_id)
     _copy_marks(result.file_id, original._replace(is_hidden=True) if current and current.is_hidden else original)

@@ -15,10 +15,9 @@ from cloudgrpc.errors import BackupAwaited, DriveMoving, DriveReplaced, DriveRes
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.backups import abandoned_timelines
-from cloudgrpc.meta.backups.models import Backup
+from cloudgrpc.meta.backups.models import Backup, LastRestore, ReplayCount
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.events.models import Event
 from cloudgrpc.meta.files import kept_items
 from cloudgrpc.meta.models import Cluster, new_id
 from cloudgrpc.meta.nodes.models import Node
@@ -134,6 +133,15 @@ def describe_contents() -> str:
     """Describe the data that a restore would destroy, or return "" if the database is empty."""
     tables = ((Account, "accounts"), (Node, "nodes"), (Payment, "payments"))
     return next((label for table, label in tables if table.select().exists()), "")
+
+
+def begin(backup_made_at: int) -> None:
+    """Make the database read-only because it has no changes from after this time, and forget any earlier restore."""
+    restored_at = now()
+    Cluster.update(restored_at=restored_at, backup_made_at=backup_made_at).execute()
+    ReplayCount.delete().execute()
+    LastRestore.delete().execute()
+    LastRestore.insert(restored_at=restored_at).execute()
 
 
 def await_backup(cluster_id: str) -> None:
@@ -263,7 +271,7 @@ def list_payments_to_recheck(mode: str) -> list[str] | None:
     Return None if nothing was restored, or if the payments have already been compared.
     """
     row = Cluster.get()
-    if row.restored_at is None or row.backup_made_at is None or _is_compared(row.restored_at):
+    if row.restored_at is None or row.backup_made_at is None or _is_compared():
         return None
     query = Payment.select(Payment.payment_id).where(
         (Payment.mode == mode) & may_differ_at_campay(row.backup_made_at or 0)
@@ -272,8 +280,7 @@ def list_payments_to_recheck(mode: str) -> list[str] | None:
 
 
 def was_restored_within(age_us: int) -> bool:
-    is_restore = Event.kind.in_([kinds.ClusterRestored.code, kinds.DatabaseRolledBack.code])
-    return Event.select().where(is_restore & (Event.at > now() - age_us)).exists()
+    return LastRestore.select().where(LastRestore.restored_at > now() - age_us).exists()
 
 
 def record_comparison(transactions: Sequence[CampayHistoryEntry], mode: str) -> list[str]:
@@ -290,7 +297,8 @@ def record_comparison(transactions: Sequence[CampayHistoryEntry], mode: str) -> 
             "missing from the database"
         )
         events.record(kinds.UnknownPaymentFound(transaction=text, reference=item.reference, payment_id=item.payment_id))
-    if row.restored_at is not None and not _is_compared(row.restored_at):
+    if row.restored_at is not None and not _is_compared():
+        LastRestore.update(are_payments_compared=True).execute()
         events.record(kinds.PaymentsCompared(missing=len(unknown)))
     return [item.payment_id for item in unknown]
 
@@ -324,7 +332,7 @@ def _build_reconciliation(row: Cluster, restored_at: int, *, sells: bool) -> Rec
         payments_waiting=int(payments),
         payments_attention=Payment.select().where(SQL("attention <> ''")).count(),
         # There's nothing to compare if there's no Campay account and no Campay payments.
-        is_compared=_is_compared(restored_at) or (not sells and not Payment.select().where(IS_CAMPAY_PAYMENT).exists()),
+        is_compared=_is_compared() or (not sells and not Payment.select().where(IS_CAMPAY_PAYMENT).exists()),
         sells=sells,
         payments_unknown=unknown,
         files_unknown=_unknown_strays().count(),
@@ -332,5 +340,5 @@ def _build_reconciliation(row: Cluster, restored_at: int, *, sells: bool) -> Rec
     )
 
 
-def _is_compared(restored_at: int) -> bool:
-    return Event.select().where((Event.kind == kinds.PaymentsCompared.code) & (Event.at >= restored_at)).exists()
+def _is_compared() -> bool:
+    return LastRestore.select().where(LastRestore.are_payments_compared).exists()

@@ -10,7 +10,6 @@ Each kind of revocation has a handler, which returns whether it changed anything
 
 from __future__ import annotations
 
-import json
 from collections import Counter
 from contextlib import suppress
 from dataclasses import asdict
@@ -20,6 +19,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.notifications import FilesSharedAgain, LinkNeedsCheck
 from cloudgrpc.core.backups.revocations import (
+    COUNTED_AS,
     SIGN_UP_RULE,
     RevocationKind,
     earlier_expiry,
@@ -32,10 +32,9 @@ from cloudgrpc.errors import BackupUnreadable
 from cloudgrpc.meta.accounts import email_change, invitations, notifications, overcommit, users
 from cloudgrpc.meta.accounts.models import AccessKey, Account, AdminKey, OidcLink, Passkey, Session, SiteSetting
 from cloudgrpc.meta.backups import journal, restored_access, restoring, revocations, sign_up_replay
-from cloudgrpc.meta.backups.models import Revocation
+from cloudgrpc.meta.backups.models import InvitationLimit, ReplayCount, RetiredShare, Revocation
 from cloudgrpc.meta.db import disable_timeouts, now, rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.events.models import Event
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.links import albums, links, takedowns, withdrawals
 from cloudgrpc.meta.links.models import AlbumMember, Link, Report, TakenDown
@@ -76,23 +75,26 @@ def replay(records: JournalRecords, *, unseen_after_at: int = 0) -> None:
         for row in sorted(records.rows[Revocation].values(), key=_sort_key):
             kind = _read_kind(row)
             subject = row["subject"]
-            local_at = revocations.get_recorded_at(kind, subject)
+            local_at = revocations.get_recorded_at(kind, subject, row["entry_id"])
             if row["recorded_at"] > max(oldest_at, local_at):
-                has_changed = HANDLERS[kind](subject, records)
-                revocations.store(kind, subject, row["recorded_at"])
+                has_changed = _apply(kind, row, records)
+                revocations.store(Revocation, **row)
                 if kind is RevocationKind.ACCOUNT:
                     replayed_account_ids.append(subject)
             else:
                 is_unseen = 0 < unseen_after_at < row["recorded_at"] < local_at
                 has_changed = is_unseen and kind in RESTRICT_HANDLERS and RESTRICT_HANDLERS[kind](subject, records)
             if has_changed:
-                changed[kind.value] += 1
+                changed[COUNTED_AS.get(kind, kind).value] += 1
+        for table in (InvitationLimit, RetiredShare):
+            for row in records.rows[table].values():
+                revocations.store(table, **row)
         changed += _restrict_sign_up(replayed_account_ids, records, unseen_after_at)
         _revoke_admin_keys(records)
     except restoring.BAD_DATA_ERRORS as error:
         raise BackupUnreadable(reason="its revocations conflict with the restored backup") from error
     if changed:
-        events.record(kinds.RevocationsReplayed(count=changed.total(), by_kind=dict(changed)))
+        _record_changes(changed)
 
 
 def replay_within_restore(files: Sequence[JournalRecords]) -> None:
@@ -105,12 +107,16 @@ def replay_within_restore(files: Sequence[JournalRecords]) -> None:
             replay(records)
 
 
-def count_replayed(backup_made_at: int) -> dict[str, int]:
-    """Count the changes made by replays, by kind, since restoring the backup from `backup_made_at`."""
-    total = Counter[str]()
-    for event in Event.select().where(Event.kind == kinds.RevocationsReplayed.code, Event.at > backup_made_at):
-        total.update(json.loads(event.details)["by_kind"])
-    return dict(total)
+def count_replayed() -> dict[str, int]:
+    """Count the changes made by replays since the last restore, by kind."""
+    return dict(rows(ReplayCount.select(ReplayCount.kind, ReplayCount.count)))
+
+
+def _record_changes(changed: Counter[str]) -> None:
+    for kind, count in changed.items():
+        insertion = ReplayCount.insert(kind=kind, count=count)
+        insertion.on_conflict(conflict_target=[ReplayCount.kind], update={"count": ReplayCount.count + count}).execute()
+    events.record(kinds.RevocationsReplayed(count=changed.total(), by_kind=dict(changed)))
 
 
 def _restrict_sign_up(account_ids: Sequence[str], records: JournalRecords, unseen_after_at: int) -> Counter[str]:
@@ -134,7 +140,13 @@ def _read_kind(revocation: Row) -> RevocationKind:
 
 def _sort_key(revocation: Row) -> tuple[bool, int]:
     """Sort withdrawn files last, so that owners aren't asked to check links or shares that get revoked anyway."""
-    return revocation["kind"] in {RevocationKind.LINKED_FILE, RevocationKind.SHARED_FILE}, revocation["recorded_at"]
+    return revocation["kind"] in WITHDRAWAL_HANDLERS, revocation["recorded_at"]
+
+
+def _apply(kind: RevocationKind, revocation: Row, records: JournalRecords) -> bool:
+    if kind in WITHDRAWAL_HANDLERS:
+        return WITHDRAWAL_HANDLERS[kind](revocation["subject"], revocation["entry_id"])
+    return HANDLERS[kind](revocation["subject"], records)
 
 
 def _apply_to_takedown(link_id: str, records: JournalRecords) -> bool:
@@ -261,8 +273,8 @@ def _apply_to_link(link_id: str, records: JournalRecords) -> bool:
     return bool(options != links.get_terms(link) or downloads != link.downloads)
 
 
-def _suspend_link(subject: str, _records: JournalRecords) -> bool:
-    link = withdrawals.find_link_to_suspend(subject)
+def _suspend_link(link_id: str, entry_id: str) -> bool:
+    link = withdrawals.find_link_to_suspend(link_id, entry_id)
     if link is None:
         return False
     Link.update(is_suspended=True).where(Link.link_id == link.link_id).execute()
@@ -271,13 +283,10 @@ def _suspend_link(subject: str, _records: JournalRecords) -> bool:
 
 
 def _apply_to_share(share_id: str, records: JournalRecords) -> bool:
-    """Delete a share that's missing from the file, or else apply the stricter permission and earlier expiry.
-
-    The ID may also be that of a folder offer that has ended.
-    """
+    """Delete a share that's missing from the file, or else apply the stricter permission and earlier expiry."""
     share = Share.get_or_none(Share.share_id == share_id)
     if share is None:
-        return bool(FolderOffer.delete().where(FolderOffer.offer_id == share_id).execute())
+        return False
     later = records.rows[Share].get(share_id)
     if later is None:
         share.delete_instance()
@@ -288,9 +297,13 @@ def _apply_to_share(share_id: str, records: JournalRecords) -> bool:
     return bool(permission != share.permission or until_at != share.until_at)
 
 
-def _report_shared_file(subject: str, _records: JournalRecords) -> bool:
+def _end_folder_offer(offer_id: str, _records: JournalRecords) -> bool:
+    return bool(FolderOffer.delete().where(FolderOffer.offer_id == offer_id).execute())
+
+
+def _report_shared_file(shared_id: str, entry_id: str) -> bool:
     """Notify the owner that a file is back in a share. See `withdrawals` for why the share stays active."""
-    entry = withdrawals.find_reshared_entry(subject)
+    entry = withdrawals.find_reshared_entry(shared_id, entry_id)
     if entry is None:
         return False
     notifications.add(entry.account.email, FilesSharedAgain(path=tree.get_owner_path(entry.entry_id)))
@@ -304,7 +317,7 @@ def _apply_to_block_list(account_id: str, records: JournalRecords, *, may_unbloc
     if account is None or later is None or not later["root_id"]:
         return False
     contact_rows = [row for row in records.rows[Contact].values() if row["email"] == later["email"]]
-    typed_emails = {row["other_email"]: row.get("typed_email") for row in contact_rows if row["consent"] == BLOCKED}
+    typed_emails = {row["other_email"]: row["typed_email"] for row in contact_rows if row["consent"] == BLOCKED}
     later_emails = set(typed_emails)
     restored_emails = set(contacts.map_blocked(account.email))
     if not may_unblock:
@@ -320,20 +333,29 @@ def _remove_album_member(member_id: str, _records: JournalRecords) -> bool:
     return bool(AlbumMember.delete().where(AlbumMember.member_id == member_id).execute())
 
 
-def _revoke_access_key(key_id: str, records: JournalRecords) -> bool:
-    if key_id == forwarder.SETTING:
-        later = records.rows[SiteSetting].get(forwarder.SETTING)
-        return forwarder.replay(later["value"] if later else "{}")
+def _revoke_access_key(key_id: str, _records: JournalRecords) -> bool:
     return bool(AccessKey.delete().where(AccessKey.key_id == key_id).execute())
 
 
-def _remove_credential(subject: str, _records: JournalRecords) -> bool:
-    """Remove the session, passkey or OpenID Connect link with this ID. Summaries don't count sessions."""
-    Session.delete().where(Session.session_id == subject).execute()
-    Session.delete().where((Session.passkey_id == subject) | (Session.oidc_link_id == subject)).execute()
-    passkey_count = Passkey.delete().where(Passkey.passkey_id == subject).execute()
-    link_count = OidcLink.delete().where(OidcLink.link_id == subject).execute()
-    return bool(passkey_count or link_count)
+def _apply_to_forwarder(setting_name: str, records: JournalRecords) -> bool:
+    later = records.rows[SiteSetting].get(setting_name)
+    return forwarder.replay(later["value"] if later else "{}")
+
+
+def _remove_passkey(passkey_id: str, _records: JournalRecords) -> bool:
+    Session.delete().where(Session.passkey_id == passkey_id).execute()
+    return bool(Passkey.delete().where(Passkey.passkey_id == passkey_id).execute())
+
+
+def _remove_oidc_link(link_id: str, _records: JournalRecords) -> bool:
+    Session.delete().where(Session.oidc_link_id == link_id).execute()
+    return bool(OidcLink.delete().where(OidcLink.link_id == link_id).execute())
+
+
+def _sign_out_session(session_id: str, _records: JournalRecords) -> bool:
+    """Delete a session. Return False, because summaries don't count sessions."""
+    Session.delete().where(Session.session_id == session_id).execute()
+    return False
 
 
 def _revoke_certificate(serial: str, records: JournalRecords) -> bool:
@@ -362,15 +384,23 @@ HANDLERS: dict[RevocationKind, Callable[[str, JournalRecords], bool]] = {
     RevocationKind.TAKEDOWN: _apply_to_takedown,
     RevocationKind.ACCOUNT: _apply_to_account,
     RevocationKind.LINK: _apply_to_link,
-    RevocationKind.LINKED_FILE: _suspend_link,
     RevocationKind.SHARE: _apply_to_share,
-    RevocationKind.SHARED_FILE: _report_shared_file,
+    RevocationKind.FOLDER_OFFER: _end_folder_offer,
     RevocationKind.BLOCK_LIST: _apply_to_block_list,
     RevocationKind.ALBUM_MEMBER: _remove_album_member,
     RevocationKind.ACCESS_KEY: _revoke_access_key,
-    RevocationKind.PASSKEY: _remove_credential,
+    RevocationKind.FORWARDER: _apply_to_forwarder,
+    RevocationKind.PASSKEY: _remove_passkey,
+    RevocationKind.OIDC_LINK: _remove_oidc_link,
+    RevocationKind.SESSION: _sign_out_session,
     RevocationKind.CERTIFICATE: _revoke_certificate,
     RevocationKind.INVITATION: _withdraw_invitation,
+}
+
+# Handlers for an entry that was withdrawn from a link or share. They take the subject and the entry's ID.
+WITHDRAWAL_HANDLERS: dict[RevocationKind, Callable[[str, str], bool]] = {
+    RevocationKind.LINKED_FILE: _suspend_link,
+    RevocationKind.SHARED_FILE: _report_shared_file,
 }
 
 # Handlers for the part of a revocation that still applies when this database has a later change to the same subject.

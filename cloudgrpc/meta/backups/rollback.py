@@ -42,7 +42,7 @@ from cloudgrpc.meta.clock.models import Clock
 from cloudgrpc.meta.db import disable_timeouts, is_postgres, locked, now, require_temp_files
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import DATABASE, Cluster, Lease, NamedLock, new_id
-from cloudgrpc.meta.monitoring.models import AlertLog
+from cloudgrpc.meta.monitoring.models import AlertLog, TaskErrorLog
 from cloudgrpc.meta.nodes.models import Invite, Node
 from cloudgrpc.meta.payments.models import Countdown
 from cloudgrpc.meta.tables import TABLES
@@ -56,7 +56,9 @@ if TYPE_CHECKING:
 UNLOGGED_CREDENTIALS = (Session, OtpChallenge, Proof, MailedCode, OperatorLink, Invite)
 
 # Tables that describe the running gateways and their admins, and so survive when the data is replaced.
-KEPT_ON_REPLACEMENT = frozenset({Cluster, ChangeLog, Clock, Lease, NamedLock, AlertLog, AdminKey, ConsoleSignOut})
+KEPT_ON_REPLACEMENT = frozenset(
+    {Cluster, ChangeLog, Clock, Lease, NamedLock, AlertLog, TaskErrorLog, AdminKey, ConsoleSignOut}
+)
 
 
 def record(divergence: TimelineDivergence, grace_us: int, retention_us: int) -> bool:
@@ -170,7 +172,7 @@ def _empty_sqlite_tables(names: list[str]) -> None:
 def _wait_for_admin(divergence: TimelineDivergence, state_at: int) -> None:
     """Treat the database as if it had just been restored from a backup made at `state_at`."""
     disable_timeouts()
-    Cluster.update(restored_at=now(), backup_made_at=state_at).execute()
+    restore_mode.begin(state_at)
     Node.update(inventory_at=None).execute()
     change_log.begin_after_restore()
     # Skip the entry and receipt numbers that the lost changes may have used. A day's worth is plenty, and the replay of

@@ -30,12 +30,16 @@ a limit, because a future value has only the following effect:
     Payment.from_at, Payment.until_at record what the receipt said
     Plan.until_at, Plan.ended_at, Plan.settled_at are recalculated at Plan.check_at
     ChangeLog.tried_at          makes the next restore test due
+    ChangeLog.passed_at         delays repeating an interrupted restore test
     ChangeLog.position_at, ChangeLog.behind_since_at are replaced by the next segment
     AbandonedTimeline.made_at, AbandonedTimeline.replayed_until_at mirror the times in the log on the nodes
     Original.created_at         keeps its row for longer if the account has too many
     AccessKey.reminded_at       makes the next reminder due
     ConsoleSignOut.ended_at     keeps its row for longer
     Revocation.recorded_at      keeps its row for longer, and its subject's next change is dated after it
+    InvitationLimit.recorded_at, RetiredShare.recorded_at keep their rows for longer
+    ErasedAccount.erased_at     keeps the hash of its address for as long as its event
+    LastRestore.restored_at     makes the comparisons with Campay continue for longer
     SignUpChange.changed_at     causes the sign-up rule's next change to be dated after it
     SearchIndex.created_at      makes new files wait for the admin, like existing ones
     Certificate.issued_at, Certificate.expires_at mirror the dates in the certificate
@@ -101,7 +105,8 @@ from cloudgrpc.meta.sharing import folder_offers
 from cloudgrpc.meta.sharing.models import FolderOffer, Share, ShareName
 from cloudgrpc.meta.sharing.share_names import RESERVED_US
 from cloudgrpc.meta.transfers.models import Upload
-from cloudgrpc.meta.webdav.models import DavLock
+from cloudgrpc.meta.webdav import failed_uploads
+from cloudgrpc.meta.webdav.models import DavLock, FailedUpload
 
 # Tolerance for timestamps that other transactions store while this one is running.
 SLACK_US = 5_000_000
@@ -206,6 +211,8 @@ def _build_wait_limits(max_durations: MaxDurations) -> list[TimestampLimit]:
         TimestampLimit(Lease.until_at, max_durations.lease_us, ends=True),
         # The admin would be warned about an overload that ended long ago.
         TimestampLimit(OverloadWarning.until_at, max_durations.lease_us, ends=True),
+        # rclone couldn't delete the file.
+        TimestampLimit(FailedUpload.until_at, failed_uploads.RECORD_US),
         # The row would never be deleted.
         TimestampLimit(UsedChallenge.expires_at, USED_NONCE_RETENTION_US),
         # A payment would stay open.

@@ -12,7 +12,6 @@ from __future__ import annotations
 import sqlite3
 from contextlib import closing, contextmanager
 from enum import StrEnum
-from operator import itemgetter
 from typing import TYPE_CHECKING, ClassVar, NamedTuple, TypeVar
 
 from cloudgrpc.core.backups.backup_format import BackupHeader, TableRows
@@ -329,7 +328,7 @@ class ExportSnapshot:
     def _insert(self, batch: TableRows) -> None:
         heading = batch.heading
         columns = [column for column in self.columns[heading.table].split(", ") if column in heading.columns]
-        selected = itemgetter(*map(heading.columns.index, columns))
+        indexes = [heading.columns.index(column) for column in columns]
         placeholders = ", ".join("?" * len(columns))
         statement = f"INSERT INTO {heading.table} ({', '.join(columns)}) VALUES ({placeholders})"
-        self._db.executemany(statement, map(selected, batch.rows))
+        self._db.executemany(statement, ([row[index] for index in indexes] for row in batch.rows))

@@ -7,16 +7,15 @@ Versions are compared by ID rather than by time, because the clocks of the two t
 
 from __future__ import annotations
 
-import json
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, ClassVar, NamedTuple
 
 from blake3 import blake3
 
+from cloudgrpc.core.accounts.mailboxes import hash_email
 from cloudgrpc.core.accounts.smoke_test_account import is_smoke_test_address
 from cloudgrpc.core.encryption.sealing import SEALED_PREFIX
-from cloudgrpc.core.event_kinds import AccountRemoved, FileRecovered
 from cloudgrpc.errors import KeyDamaged, MasterKeyMissing
 from cloudgrpc.meta.backups.revocation_replay import REMOVED_REASON
 from cloudgrpc.meta.export.snapshot import COLUMNS, ExportSnapshot, StoredEntry
@@ -25,7 +24,6 @@ from cloudgrpc.meta.links import takedowns
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from cloudgrpc.core.backups.backup_format import TableRows
     from cloudgrpc.core.encryption.sealing import ContentCipher, Keyring
     from cloudgrpc.meta.export.snapshot import SnapshotAccount
 
@@ -96,20 +94,14 @@ class TimelineSnapshot(ExportSnapshot):
         "node": "node_id, is_online",
         "taken_down": "account_id, size_bytes, digest",
         "revocation": "subject, kind, recorded_at",
-        "event": "kind, details, account_id",
+        "recovered_version": "version_id",
+        "erased_account": "account_id, email_hash",
     }
 
     @cached_property
-    def recovered_version_ids(self) -> set[str]:
-        """The versions from other timelines that were recovered here, even if the copies have since been deleted."""
-        events = self._db.execute("SELECT details FROM event WHERE kind = ?", [FileRecovered.code])
-        return {json.loads(details)["version_id"] for (details,) in events}
-
-    @cached_property
-    def removed_emails(self) -> dict[str, str]:
-        """The email addresses of the accounts that were removed here, by account ID."""
-        events = self._db.execute("SELECT account_id, details FROM event WHERE kind = ?", [AccountRemoved.code])
-        return {account_id: json.loads(details).get("email", "") for account_id, details in events}
+    def erased_accounts(self) -> dict[str, str]:
+        """The hashed email addresses of the accounts that were erased here, by account ID."""
+        return dict(self._db.execute("SELECT account_id, email_hash FROM erased_account"))
 
     @cached_property
     def deletion_times(self) -> dict[str, int]:
@@ -129,7 +121,9 @@ class TimelineSnapshot(ExportSnapshot):
         return self._exists("version WHERE version_id = ?", version_id)
 
     def has_recovered(self, file: TimelineFile) -> bool:
-        return file.entry.version_id in self.recovered_version_ids or self.has_version(file.recovered_version_id)
+        """Return whether another timeline's file was recovered here, even if the copy has since been deleted."""
+        is_recorded = self._exists("recovered_version WHERE version_id = ?", file.entry.version_id)
+        return is_recorded or self.has_version(file.recovered_version_id)
 
     def has_account(self, account_id: str) -> bool:
         return self._exists("account WHERE account_id = ?", account_id)
@@ -170,14 +164,6 @@ class TimelineSnapshot(ExportSnapshot):
         if mark is None and self._exists("entry WHERE parent_id = ? AND name = '.nomedia'", entry.entry_id):
             mark = True
         return PathPart(entry.entry_id, entry.name, None if mark is None else bool(mark), bool(is_foreign))
-
-    def _insert(self, batch: TableRows) -> None:
-        if batch.heading.table == "event":
-            kind = batch.heading.columns.index("kind")
-            batch = replace(
-                batch, rows=[row for row in batch.rows if row[kind] in {FileRecovered.code, AccountRemoved.code}]
-            )
-        super()._insert(batch)
 
     def _exists(self, rows: str, value: str) -> bool:
         return self._db.execute(f"SELECT 1 FROM {rows}", [value]).fetchone() is not None
@@ -251,9 +237,10 @@ def _was_erased(
     once_existed = target.has_account(account_id) or (shared is not None and shared.has_account(account_id))
     # Revocations are replayed across timelines, so one that `source` has too may only have disabled the account.
     has_later_revocation = target.get_revoked_at(account_id) > source.get_revoked_at(account_id)
-    has_removal_event = any(
-        removed_id == account_id or (email == owner.email and removed_id not in source.removed_emails)
-        for removed_id, email in target.removed_emails.items()
+    owner_hash = hash_email(owner.email)
+    is_recorded = any(
+        erased_id == account_id or (email_hash == owner_hash and erased_id not in source.erased_accounts)
+        for erased_id, email_hash in target.erased_accounts.items()
     )
     is_removal_replayed = source.get_disabled_reason(account_id) == REMOVED_REASON
-    return once_existed or has_later_revocation or has_removal_event or is_removal_replayed
+    return once_existed or has_later_revocation or is_recorded or is_removal_replayed

@@ -11,7 +11,7 @@ from cloudgrpc.errors import LinkEnded, Missing, RemovedFromFolder
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.links import invitation_limits, takedowns
-from cloudgrpc.meta.links.invitation_limits import InvitationLimit
+from cloudgrpc.meta.links.invitation_limits import LimitKind
 from cloudgrpc.meta.links.links import get_state, select_with_owners
 from cloudgrpc.meta.links.models import Link
 from cloudgrpc.meta.sharing import contacts, sharing
@@ -93,13 +93,13 @@ def _build_invitation(principal: Principal, link: Link) -> FolderInvitation:
         current = tree.resolve_entry(principal, link.entry_id).permission
     except Missing:
         current = ""
-    is_removed = invitation_limits.applies(principal, link.link_id, InvitationLimit.REMOVED)
+    is_removed = invitation_limits.applies(principal, link.link_id, LimitKind.REMOVED)
     if is_removed and not current:
         raise RemovedFromFolder
     share = _find_share(principal, link)
     # A share has no link ID once the owner has set its permission.
     is_viewer_by_choice = share is not None and share.permission == "read" and not share.link_id
-    is_limited = is_removed or invitation_limits.applies(principal, link.link_id, InvitationLimit.VIEW_ONLY)
+    is_limited = is_removed or invitation_limits.applies(principal, link.link_id, LimitKind.VIEW_ONLY)
     is_view_only = current != "write" and (is_viewer_by_choice or is_limited)
     offered = "read" if is_view_only else INVITATION_PERMISSIONS[link.access]
     is_member = current in {"own", "write", offered}

@@ -8,8 +8,7 @@ Shares aren't suspended, because their members' sync apps would delete the folde
 lost in the restore. A withdrawal from a share is still recorded, so that the replay can tell the owner what is shared
 again.
 
-The subject of such a revocation is the ID of the link or shared entry, then a space, then the withdrawn entry's ID or
-`ANY_ENTRY`.
+The subject of such a revocation is the link or the shared entry. Its `entry_id` is the withdrawn entry, or `ANY_ENTRY`.
 """
 
 from __future__ import annotations
@@ -33,7 +32,7 @@ if TYPE_CHECKING:
 
 # Recorded in place of a non-empty folder's ID. A backup may lack the folder but still have its contents in the link or
 # share, so the revocation must match any entry.
-ANY_ENTRY = "*"
+ANY_ENTRY = ""
 
 
 def record_deletion(entry: AccessibleEntry) -> None:
@@ -73,27 +72,25 @@ def record_transfer(link_id: str) -> None:
     A restore to before the transfer can't know which of them were deleted, so it suspends the link. That includes a
     file request, whose uploads would go to the former owner again.
     """
-    revocations.record(RevocationKind.LINKED_FILE, f"{link_id} {ANY_ENTRY}")
+    revocations.record(RevocationKind.LINKED_FILE, link_id, ANY_ENTRY)
 
 
-def find_link_to_suspend(subject: str) -> Link | None:
-    """Return the link named in a withdrawal's `subject`, if it needs suspending after a restore.
+def find_link_to_suspend(link_id: str, entry_id: str) -> Link | None:
+    """Return the link that an entry was withdrawn from, if it needs suspending after a restore.
 
     It does if it may expose the withdrawn entry and isn't suspended yet.
     """
-    link_id, _, entry_id = subject.partition(" ")
     if entry_id != ANY_ENTRY and link_id not in _find_links_showing(entry_id):
         return None
     link: Link | None = Link.get_or_none(Link.link_id == link_id, ~Link.is_suspended, ~Link.is_taken_down)
     return link
 
 
-def find_reshared_entry(subject: str) -> Entry | None:
-    """Return a revocation's withdrawn entry, if a restored share exposes it again.
+def find_reshared_entry(shared_id: str, entry_id: str) -> Entry | None:
+    """Return a withdrawn entry, if a restored share exposes it again.
 
     For `ANY_ENTRY`, return the shared entry itself.
     """
-    shared_id, _, entry_id = subject.partition(" ")
     if entry_id == ANY_ENTRY:
         entry_id = shared_id
     if not _filter_shared([shared_id]) or not tree.is_ancestor_or_self(shared_id, entry_id):
@@ -109,7 +106,7 @@ def _record_revocations(kind: RevocationKind, audience_ids: Set[str], entry: Acc
     has_contents = entry.is_folder and _has_children(entry.entry_id)
     entry_id = ANY_ENTRY if has_contents else entry.entry_id
     for audience_id in sorted(audience_ids):
-        revocations.record(kind, f"{audience_id} {entry_id}")
+        revocations.record(kind, audience_id, entry_id)
 
 
 def _find_links_showing(entry_id: str) -> set[str]:

@@ -1,4 +1,4 @@
-"""Database tables for alerts and the gateway overload warning."""
+"""Database tables for alerts, task errors and the gateway overload warning."""
 
 from __future__ import annotations
 
@@ -13,6 +13,15 @@ class AlertLog(Table):
     channel = TextField(primary_key=True)
     # A `core.monitoring.alerts.AlertState`, encoded as JSON.
     state = TextField()
+
+
+class TaskErrorLog(Table):
+    """The recent errors of one maintenance task."""
+
+    # Identifies the task, and also its gateway if each gateway runs its own.
+    name = TextField(primary_key=True)
+    # A `core.monitoring.task_errors.TaskErrors`, encoded as JSON.
+    errors = TextField()
 
 
 class OverloadWarning(Table):

@@ -1,7 +1,6 @@
 """Store each maintenance task's errors, so that every gateway can report them, even after a restart.
 
-Each record is a row in the lease table, which isn't backed up, so a failing task causes no traffic to the nodes. The
-row is stored as an expired lease, because an active one would mean that a gateway is running.
+The records aren't backed up, so a failing task causes no traffic to the nodes.
 """
 
 from __future__ import annotations
@@ -14,12 +13,10 @@ from msgspec.structs import replace
 from cloudgrpc.core.monitoring.task_errors import TaskError, TaskErrors
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import now
-from cloudgrpc.meta.models import Lease
+from cloudgrpc.meta.monitoring.models import TaskErrorLog
 
 if TYPE_CHECKING:
     from peewee import ModelSelect
-
-PREFIX = "task errors: "
 
 # Built at import time, because msgspec can crash if two threads make the first use of a type concurrently.
 _DECODER = msgspec.json.Decoder(TaskErrors)
@@ -43,7 +40,7 @@ def add_failures(key: str, task: str, gateway: str, error: TaskError, count: int
     moment = now()
     records = _read_all()
     for outdated_key in [other for other, record in records.items() if record.is_outdated(moment) and other != key]:
-        Lease.delete().where(Lease.name == PREFIX + outdated_key).execute()
+        TaskErrorLog.delete().where(TaskErrorLog.name == outdated_key).execute()
     previous = records.get(key)
     if previous is None or (previous.is_outdated(moment) and not previous.consecutive_errors):
         previous = TaskErrors(task, gateway, error, 0, 0, moment, moment, moment)
@@ -72,16 +69,15 @@ def record_recovery(key: str) -> None:
 
 
 def _read_all() -> dict[str, TaskErrors]:
-    return {name.removeprefix(PREFIX): _DECODER.decode(text) for name, text in _select_records()}
+    return {name: _DECODER.decode(text) for name, text in _select_records()}
 
 
 def _write(key: str, record: TaskErrors) -> None:
     text = msgspec.json.encode(record).decode()
-    Lease.insert(name=PREFIX + key, holder=text, until_at=0).on_conflict(
-        conflict_target=[Lease.name], update={Lease.holder: text}
-    ).execute()
+    insertion = TaskErrorLog.insert(name=key, errors=text)
+    insertion.on_conflict(conflict_target=[TaskErrorLog.name], update={TaskErrorLog.errors: text}).execute()
 
 
 @prepared.rows(tuple[str, str])
-def _select_records() -> ModelSelect[Lease]:
-    return Lease.select(Lease.name, Lease.holder).where(Lease.name.startswith(PREFIX))
+def _select_records() -> ModelSelect[TaskErrorLog]:
+    return TaskErrorLog.select(TaskErrorLog.name, TaskErrorLog.errors)

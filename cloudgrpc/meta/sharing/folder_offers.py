@@ -232,7 +232,7 @@ def _end(offer: FolderOffer, kind: type[kinds.FolderOfferEvent], **cause: Unpack
     if offer.new_entry_id:
         return
     # Backups leave out offers, but a database that has been rolled back still has them.
-    revocations.record(RevocationKind.SHARE, offer.offer_id)
+    revocations.record(RevocationKind.FOLDER_OFFER, offer.offer_id)
     event = kind(path=tree.get_owner_path(offer.entry_id), entry_id=offer.entry_id, email=offer.recipient.email)
     events.record(event, account_id=offer.account_id, **cause)
 

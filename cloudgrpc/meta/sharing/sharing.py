@@ -30,7 +30,7 @@ from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.changes import lock_entry, record
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.links import invitation_limits
-from cloudgrpc.meta.links.invitation_limits import InvitationLimit
+from cloudgrpc.meta.links.invitation_limits import LimitKind
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.prepared import fetch_records
 from cloudgrpc.meta.sharing import contacts, folder_offers, share_names, share_tombstones, typed_addresses
@@ -199,7 +199,7 @@ def create_or_update(
         revocations.record(RevocationKind.SHARE, share_id)
         if (existing.permission, terms.permission) == ("write", "read") and not link_id:
             # Otherwise they could leave, and join again as an editor.
-            invitation_limits.add(entry.owner_id, {entry.entry_id}, email, InvitationLimit.VIEW_ONLY)
+            invitation_limits.add(entry.owner_id, {entry.entry_id}, email, LimitKind.VIEW_ONLY)
     # An accepted share reaches the recipient's sync apps, so it needs a tombstone when it ends.
     share_tombstones.watch((Share.share_id == share_id) & (Share.consent == ACCEPTED))
     # By sharing with someone directly, the owner also accepts that person's shares, unless the owner has blocked them.

@@ -17,7 +17,7 @@ from cloudgrpc.errors import CopyInterrupted
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import access_keys, notifications, synced_computers
 from cloudgrpc.meta.backups import revocations
-from cloudgrpc.meta.backups.models import Revocation
+from cloudgrpc.meta.backups.models import RetiredShare
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.models import Entry
@@ -73,19 +73,23 @@ def retire_shares(plan: FolderTransferPlan, folder: AccessibleEntry) -> None:
 
     A restore to before a transfer must leave the recipient an editor, so that the folder can be offered to them again.
     Once they pass it on, they can be removed under another share ID, so their old shares count as revoked from then on.
-    Until then, each is remembered as a revocation of "account ID, new folder ID, share ID", which replay never matches.
+    Until then, each is remembered as a `RetiredShare`.
 
     Call this while the original is still in its place.
     """
     original = plan.proposal.folder
-    is_retired = Revocation.subject.startswith(f"{original.owner_id} ")
-    query = Revocation.select(Revocation.subject).where(Revocation.kind == RevocationKind.SHARE.value, is_retired)
-    for (subject,) in rows(query):
-        _, received_id, share_id = subject.split(" ")
+    retired = RetiredShare.select(RetiredShare.folder_id, RetiredShare.share_id)
+    for received_id, share_id in rows(retired.where(RetiredShare.account_id == original.owner_id)):
         if received_id in original.path_ids or tree.is_ancestor_or_self(original.entry_id, received_id):
             revocations.record(RevocationKind.SHARE, share_id)
     for share in plan.recipient_shares:
-        revocations.record(RevocationKind.SHARE, f"{folder.owner_id} {folder.entry_id} {share.share_id}")
+        revocations.store(
+            RetiredShare,
+            account_id=folder.owner_id,
+            folder_id=folder.entry_id,
+            share_id=share.share_id,
+            recorded_at=now(),
+        )
 
 
 def _end_access(plan: FolderTransferPlan) -> None:

@@ -1,21 +1,21 @@
-"""Tell every gateway that an access key's upload to an existing entry has just failed.
-
-The record is a rate limit on the key's deletion of that entry, so it expires by itself and stays out of backups.
-"""
+"""Tell every gateway that an access key's upload to an existing entry has just failed."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.accounts.rate_limit import RateLimit
 from cloudgrpc.core.files.saves import MAX_STEP_GAP_US
-from cloudgrpc.meta.accounts import access_key_auth, rate_limits
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.accounts import access_key_auth
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files.tree import get_key_id
 from cloudgrpc.meta.transfers.models import Upload
+from cloudgrpc.meta.webdav.models import FailedUpload
 from cloudgrpc.meta.webdav.path_lookup import locate
 
 if TYPE_CHECKING:
+    from peewee import ModelSelect
+
     from cloudgrpc.core.webdav.conditions import Names
     from cloudgrpc.meta.accounts.accounts import Caller
 
@@ -24,8 +24,8 @@ if TYPE_CHECKING:
 RECORD_US = 2 * MAX_STEP_GAP_US
 
 
-def find_due_record(key_digest: str, names: Names) -> RateLimit | None:
-    """Return the record to write for a failed upload to this path, or None if it doesn't need one.
+def find_due_record(key_digest: str, names: Names) -> tuple[str, str] | None:
+    """Return the key ID and entry ID to `record` for a failed upload to this path, or None if there's no need.
 
     Raises: the same as `access_key_auth.find`.
     """
@@ -33,8 +33,15 @@ def find_due_record(key_digest: str, names: Names) -> RateLimit | None:
     entry = locate(caller, names).entry
     if entry is None or (caller.key and caller.key.is_read_only):
         return None
-    record = _make_record(caller, entry.entry_id)
-    return None if rate_limits.get_wait_us([record]) >= MAX_STEP_GAP_US else record
+    key_id = get_key_id(caller)
+    return None if _is_recorded(key_id, entry.entry_id, now() + MAX_STEP_GAP_US) else (key_id, entry.entry_id)
+
+
+def record(key_id: str, entry_id: str) -> None:
+    FailedUpload.delete().where(FailedUpload.until_at < now()).execute()
+    FailedUpload.insert(key_id=key_id, entry_id=entry_id, until_at=now() + RECORD_US).on_conflict(
+        conflict_target=[FailedUpload.key_id, FailedUpload.entry_id], preserve=[FailedUpload.until_at]
+    ).execute()
 
 
 def has_just_failed(caller: Caller, entry_id: str) -> bool:
@@ -42,11 +49,13 @@ def has_just_failed(caller: Caller, entry_id: str) -> bool:
 
     A gateway that crashes can't record the failure, but its upload stays open until the lease expires.
     """
-    if rate_limits.get_wait_us([_make_record(caller, entry_id)]):
+    if _is_recorded(get_key_id(caller), entry_id, now()):
         return True
     is_running = (Upload.state == "open") & (Upload.lease_until_at > now()) & Upload.next_slot.is_null()
     return Upload.select().where(is_running, Upload.parent_id == entry_id, Upload.key_id == get_key_id(caller)).exists()
 
 
-def _make_record(caller: Caller, entry_id: str) -> RateLimit:
-    return RateLimit(f"failed upload {get_key_id(caller)} {entry_id}", every_us=RECORD_US, at_once=1)
+@prepared.exists
+def _is_recorded(key_id: str, entry_id: str, moment: int) -> ModelSelect[FailedUpload]:
+    is_match = (FailedUpload.key_id == key_id) & (FailedUpload.entry_id == entry_id)
+    return FailedUpload.select(FailedUpload.key_id).where(is_match, FailedUpload.until_at > moment)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from peewee import (
     BigIntegerField,
     BooleanField,
+    CompositeKey,
     ForeignKeyField,
     TextField,
 )
@@ -36,3 +37,14 @@ class DavProperties(Table):
     entry = ForeignKeyField(Entry, primary_key=True, on_delete="CASCADE")
     # A JSON object that maps each property's "{namespace}name" to its XML element.
     content = TextField()
+
+
+class FailedUpload(Table):
+    """An access key's failed upload to an existing entry. The next failure deletes any expired rows."""
+
+    key_id = TextField()
+    entry_id = TextField()
+    until_at = BigIntegerField()
+
+    class Meta:
+        primary_key = CompositeKey("key_id", "entry_id")

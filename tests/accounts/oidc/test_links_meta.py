@@ -138,7 +138,6 @@ def test_linking_needs_fresh_authentication(database, alice):
 
 def test_owner_is_told_once_about_identity_that_created_account(database):
     enroll(database, ticket())
-    assert database.rows("SELECT made_in FROM oidc_link") == [("",)], "this is also what 0.7.0 stored"
     log_in_with_code(database)
     owner = log_in_with_code(database)
     ((email, line),) = database.rows("SELECT email, line FROM notice WHERE kind = 'oidc_linked'")
@@ -211,8 +210,12 @@ def test_owner_revokes_all_of_impostors_access_in_one_step(database):
     assert database.rows("SELECT session_id FROM session") == [(owner.session_id,)]
     for table in ("oidc_link", "access_key", "passkey"):
         assert not database.rows(f"SELECT 1 FROM {table}")
-    # These are kinds that 0.7.0 can replay. "passkey" also covers the link and the other session.
-    assert sorted(database.rows("SELECT kind FROM revocation")) == [("access_key",)] + [("passkey",)] * 3
+    assert sorted(database.rows("SELECT kind FROM revocation")) == [
+        ("access_key",),
+        ("oidc_link",),
+        ("passkey",),
+        ("session",),
+    ]
 
 
 def test_unverified_address_cannot_sign_up_or_reveal_an_account_on_server_without_email(database, alice):

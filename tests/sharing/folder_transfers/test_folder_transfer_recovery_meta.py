@@ -171,6 +171,10 @@ def test_restore_does_not_readmit_recipient_who_passed_folder_on_and_was_removed
 
     office.transfer()
     office.accept(office.offer(other))
+    # The retired shares must survive a replay too.
+    transferred = journal_records(database)
+    database.sql("DELETE FROM retired_share")
+    database.run(revocation_replay.replay, transferred)
     offered = database.run(folder_transfers.offer, editor, office.find(editor, path).entry_id, owner.email, "")
     returned = office.accept(offered.offer.offer_id, person=owner)
     database.run(sharing.unshare_with, owner, returned.entry_id, editor.email)

@@ -27,6 +27,8 @@ IGNORED_TABLES = {
     "sqlite_sequence",
     "pace",
     "lease",
+    "failed_upload",
+    "task_error_log",
     "gateway_key",
     "removed_master_key",
     "named_lock",

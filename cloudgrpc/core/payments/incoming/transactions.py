@@ -93,7 +93,7 @@ class ReportedTransaction(Struct, frozen=True):
     is_reversed: bool = False
     # The SMS sender, if the forwarder delivered this transaction.
     sender: str = ""
-    # The most serious of the `holds`, which is all that clients and 0.7.0 read. Only `with_holds` sets it.
+    # The most serious of the `holds`, which is all that clients and queries read. Only `with_holds` sets it.
     hold: str = ""
     # The payment that used this transaction.
     payment_id: str = ""

@@ -1,7 +1,7 @@
 """Store the SMS forwarder's settings (a single row in the site settings) and its latest deliveries.
 
 An admin's change is recorded as a revocation, so that a restore can't bring back a revoked key, a removed sender or
-layout, or a higher cap. It uses the access key kind, because 0.5.0 rejects a journal that contains an unknown kind.
+layout, or a higher cap.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ def configure(rules: ForwarderRules, new_key_digest: str, peer: PeerInfo, operat
     """Replace the rules, and also the key if `new_key_digest` isn't empty. A new key clears the learned layouts."""
     overcommit.lock_quotas()
     _store(ForwarderSettings(rules, new_key_digest) if new_key_digest else msgspec.structs.replace(load(), rules=rules))
-    revocations.record(RevocationKind.ACCESS_KEY, SETTING)
+    revocations.record(RevocationKind.FORWARDER, SETTING)
     event = kinds.ForwarderChanged(
         senders=", ".join(rules.senders), has_new_key=bool(new_key_digest), confirms=rules.confirms
     )
@@ -56,14 +56,14 @@ def set_layouts(layouts: tuple[LearnedLayout, ...]) -> None:
 
 def revoke_layout(layout_id: str) -> None:
     set_layouts(tuple(layout for layout in load().layouts if layout.layout_id != layout_id))
-    revocations.record(RevocationKind.ACCESS_KEY, SETTING)
+    revocations.record(RevocationKind.FORWARDER, SETTING)
 
 
 def disconnect(peer: PeerInfo, operator: str) -> None:
     """Revoke the key and turn off automatic confirmation."""
     overcommit.lock_quotas()
     _store(ForwarderSettings(msgspec.structs.replace(load().rules, confirms=False)))
-    revocations.record(RevocationKind.ACCESS_KEY, SETTING)
+    revocations.record(RevocationKind.FORWARDER, SETTING)
     events.record(kinds.ForwarderDisconnected(), peer=peer, operator=operator)
 
 
