@@ -114,3 +114,26 @@ def test_migration_moves_state_out_of_events_rate_limits_and_leases(old_db):
         ("", "confirmed"),
         ("session", "confirmed"),
     ]
+
+
+def test_migration_splits_trash_marks_timeline_holds_and_terms(old_db):
+    account = "account (account_id, email, full_name, quota_bytes, used_bytes, root_id, created_at)"
+    insert(old_db, account, ("me", "me@example.org", "", 0, 0, "", 1))
+    entry = "entry (entry_id, account_id, kind, name, name_key, created_at, modified_at, trashed_at, trashed_by)"
+    for name, mark in (("a", "device"), ("b", "device "), ("c", "device shared")):
+        insert(old_db, entry, (name, "me", "folder", name, name, 1, 1, 1, mark))
+    columns = "position, point, generation, restore_name, made_at, replayed_until_at, is_reported, hold_id"
+    for position, hold_id in (("1", "report on opening"), ("2", "hold")):
+        insert(old_db, f"abandoned_timeline ({columns})", (position, "", 0, "", 0, 0, False, hold_id))
+    insert(old_db, "site_setting", ("terms ab12", "{}"), ("terms_en", '"Be kind"'))
+
+    old_db.run(schema.migrate)
+    assert old_db.rows("SELECT trashed_by, moved_to_id FROM entry ORDER BY entry_id") == [
+        ("device", None),
+        ("device", ""),
+        ("device", "shared"),
+    ]
+    timelines = old_db.rows("SELECT is_reported_on_opening, hold_id FROM abandoned_timeline ORDER BY position")
+    assert timelines == [(True, ""), (False, "hold")]
+    assert old_db.rows("SELECT * FROM terms_version") == [("ab12", "{}")]
+    assert old_db.rows("SELECT name FROM site_setting") == [("terms_en",)]

@@ -409,7 +409,7 @@ class MutedMailbox(Table):
 class SiteSetting(Table):
     """A setting changed by an admin. It overrides the configuration of every gateway."""
 
-    # A field of `core.accounts.site.SiteSettings`, or "picture", "places" or "terms <version>".
+    # A field of `core.accounts.site.SiteSettings`, or "picture", "places" or "forwarder".
     name = TextField(primary_key=True)
     # JSON.
     value = TextField()
@@ -425,6 +425,14 @@ class SignUpChange(Table):
 
     class Meta:
         table_name = "sign_up_change"
+
+
+class TermsVersion(Table):
+    """The wording of a version of the terms that someone has accepted."""
+
+    version = TextField(primary_key=True)
+    # A `core.accounts.terms.Terms`, encoded as JSON.
+    texts = TextField()
 
 
 class Acceptance(Table):

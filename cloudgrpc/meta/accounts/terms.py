@@ -1,7 +1,7 @@
 """Record which version of the terms each account accepted, and when.
 
 The terms change with the settings, but a customer may ask for the exact wording that they accepted. So the first time a
-version is accepted, its texts are also stored in the site settings.
+version is accepted, its texts are also stored.
 """
 
 import json
@@ -9,14 +9,14 @@ from typing import Any
 
 from cloudgrpc.core.accounts.terms import Terms
 from cloudgrpc.core.units import format_rfc3339
-from cloudgrpc.meta.accounts.models import Acceptance, SiteSetting
+from cloudgrpc.meta.accounts.models import Acceptance, TermsVersion
 from cloudgrpc.meta.db import now
 
 
 def accept(account_id: str, terms: Terms) -> None:
     """Record that the account has accepted these terms. Accepting them again keeps the original time."""
     texts = json.dumps(terms._asdict())
-    SiteSetting.insert(name=_setting_name(terms.version), value=texts).on_conflict_ignore().execute()
+    TermsVersion.insert(version=terms.version, texts=texts).on_conflict_ignore().execute()
     Acceptance.insert(account=account_id, version=terms.version, accepted_at=now()).on_conflict_ignore().execute()
 
 
@@ -30,10 +30,6 @@ def list_accepted(account_id: str) -> list[dict[str, Any]]:
     acceptances = Acceptance.select().where(Acceptance.account == account_id).order_by(Acceptance.accepted_at)
     accepted = []
     for acceptance in acceptances:
-        texts = json.loads(SiteSetting.get_by_id(_setting_name(acceptance.version)).value)
+        texts = json.loads(TermsVersion.get_by_id(acceptance.version).texts)
         accepted.append(texts | {"accepted_at": format_rfc3339(acceptance.accepted_at)})
     return accepted
-
-
-def _setting_name(version: str) -> str:
-    return f"terms {version}"

@@ -26,10 +26,6 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.backups.timelines import TimelineDivergence
 
-# The `hold_id`, until the server accepts writes, of a timeline that must then be reported. Setting `is_reported` any
-# earlier would ask the admin to choose again.
-REPORT_ON_OPENING = "report on opening"
-
 _POINT_DECODER = msgspec.json.Decoder(LogPoint)
 
 
@@ -47,7 +43,14 @@ def find_containing(point: LogPoint, recorded: Iterable[AbandonedTimeline]) -> A
     return next((row for row in recorded if decode_point(row).includes(point)), None)
 
 
-def add(divergence: TimelineDivergence, *, is_reported: bool, expires_at: int | None = None, hold_id: str = "") -> None:
+def add(
+    divergence: TimelineDivergence,
+    *,
+    is_reported: bool,
+    is_reported_on_opening: bool = False,
+    expires_at: int | None = None,
+    hold_id: str = "",
+) -> None:
     """Record a timeline, replacing any rows for earlier parts of it that were found on other nodes."""
     earlier = [row for row in list_newest_first() if divergence.point.includes(decode_point(row))]
     AbandonedTimeline.delete().where(AbandonedTimeline.position.in_([row.position for row in earlier])).execute()
@@ -61,6 +64,7 @@ def add(divergence: TimelineDivergence, *, is_reported: bool, expires_at: int | 
         is_reported=is_reported or any(row.is_reported for row in earlier),
         expires_at=expires_at,
         hold_id=hold_id,
+        is_reported_on_opening=is_reported_on_opening,
     )
     if expires_at is not None:
         events.record(kinds.TimelineAbandoned(made_at=divergence.made_at, expires_at=expires_at))
@@ -111,7 +115,8 @@ def start_expiry(grace_us: int, hold_id: str) -> None:
     `hold_id` is the ID of the `Backup` row that protects their chunks.
     """
     expires_at = now() + grace_us
-    AbandonedTimeline.update(is_reported=True).where(AbandonedTimeline.hold_id == REPORT_ON_OPENING).execute()
+    report = AbandonedTimeline.update(is_reported=True, is_reported_on_opening=False)
+    report.where(AbandonedTimeline.is_reported_on_opening).execute()
     for row in list_undecided():
         events.record(kinds.TimelineAbandoned(made_at=row.made_at, expires_at=expires_at))
     change = AbandonedTimeline.update(expires_at=expires_at, hold_id=hold_id)

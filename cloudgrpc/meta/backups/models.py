@@ -127,6 +127,8 @@ class AbandonedTimeline(Table):
     hold_id = TextField(default="")
     # Whether the database had all the timeline's files when it was last read to its end.
     has_no_files_left = BooleanField(default=False)
+    # Whether to set `is_reported` once the server accepts writes. Any earlier would ask the admin to choose again.
+    is_reported_on_opening = BooleanField(default=False)
 
 
 class LastRestore(Table):

@@ -77,8 +77,8 @@ def record(divergence: TimelineDivergence, grace_us: int, retention_us: int) -> 
         # the same generation and the recovery picked one.
         own_ends = [LogPoint(name, writer, {}) for writer, name in change_log.get_history(log).items() if writer]
         is_rival = is_same_generation and not all(map(point.includes, own_ends))
-        hold_id = abandoned_timelines.REPORT_ON_OPENING if is_rival or divergence.has_stranded_files else ""
-        abandoned_timelines.add(divergence, is_reported=False, hold_id=hold_id)
+        needs_report = is_rival or divergence.has_stranded_files
+        abandoned_timelines.add(divergence, is_reported=False, is_reported_on_opening=needs_report)
     elif is_same_generation and not divergence.is_brief:
         _wait_for_admin(divergence, log.position_at or cluster.created_at)
     else:

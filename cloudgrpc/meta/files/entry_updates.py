@@ -364,6 +364,7 @@ def _trash(update: TrashEntry, batch: _Batch) -> None:
         trashed_from_id=entry.parent_id,
         trashed_path="/" + "/".join(entry.owner_names[:-1]),
         trashed_by=tree.get_device_id(update.principal),
+        moved_to_id=None,
         deleted_by="" if entry.is_own else update.principal.account_id,
     )
 
@@ -466,6 +467,7 @@ def _keep(principal: Principal, entry: AccessibleEntry, batch: _Batch) -> None:
         trashed_from_id=entry.parent_id,
         trashed_path="/" + "/".join(entry.owner_names[:-1]),
         trashed_by=tree.get_device_id(principal),
+        moved_to_id=None,
         deleted_by="",
     )
 

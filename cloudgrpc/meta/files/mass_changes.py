@@ -223,7 +223,7 @@ def list_open_reports(principal: Principal) -> list[MassChangeReport]:
 def _build_report(account_id: str, change: MassChange) -> MassChangeReport:
     whereabouts = moved_originals.locate(account_id, change.key_id, change.since_at)
     names = [destination.name or destination.owner_email for destination in whereabouts.destinations]
-    is_all_moved = bool(names) and not whereabouts.deletion_marks
+    is_all_moved = bool(names) and not whereabouts.has_losses
     return MassChangeReport(**asdict(change), moved_to=sorted(names), is_all_moved=is_all_moved)
 
 
@@ -347,8 +347,8 @@ def _build_notification(account_id: str, change: MassChange, losses: Sequence[Sh
         count=change.entry_count,
         bytes=change.size_bytes,
         shared_folders=", ".join(paths),
-        all_moved_to="" if whereabouts.deletion_marks else owners,
-        some_moved_to=owners if whereabouts.deletion_marks else "",
+        all_moved_to="" if whereabouts.has_losses else owners,
+        some_moved_to=owners if whereabouts.has_losses else "",
     )
 
 

@@ -64,8 +64,10 @@ class Entry(Table):
     trashed_from_id = TextField(null=True)
     trashed_path = TextField(default="")
 
-    # The device that last moved the entry to the trash. See `tree.get_device_id` and `moved_originals`.
+    # The device that last moved the entry to the trash. See `tree.get_device_id`.
     trashed_by = TextField(default="")
+    # Null unless that device moved it to another drive. See `moved_originals`.
+    moved_to_id = TextField(null=True)
 
     # The account that last moved the entry to the trash, or "" for the owner.
     deleted_by = TextField(default="")

@@ -184,8 +184,9 @@ def list_page(
     )
     if key_id:
         device_id = tree.replace_nul(key_id)
-        marks = moved_originals.locate(principal.account_id, device_id, since_at=0).deletion_marks
-        query = query.where((Entry.trashed_by == device_id) | (is_own & Entry.trashed_by.in_(marks)))
+        unreachable_ids = moved_originals.locate(principal.account_id, device_id, since_at=0).unreachable_ids
+        is_lost = Entry.moved_to_id.is_null() | (is_own & Entry.moved_to_id.in_(unreachable_ids))
+        query = query.where(Entry.trashed_by == device_id, is_lost)
     if after:
         timestamp, entry_id = after
         # The `<=` comparison looks redundant, but the database needs it as a separate condition to use an index.

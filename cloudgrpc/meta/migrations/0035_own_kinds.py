@@ -84,6 +84,16 @@ OTHER_FACTS = [
     """UPDATE oidc_link SET
         review_state = CASE made_in WHEN '' THEN 'unconfirmed' WHEN 'notified' THEN 'notified' ELSE 'confirmed' END,
         made_in = CASE WHEN made_in IN ('notified', 'confirmed') THEN '' ELSE made_in END""",
+    # After a move to another drive, the device's ID was followed by a space and the shared entry's ID, if any.
+    "ALTER TABLE entry ADD COLUMN moved_to_id TEXT",
+    """UPDATE entry SET moved_to_id = SUBSTR(trashed_by, {find}(trashed_by, ' ') + 1),
+        trashed_by = SUBSTR(trashed_by, 1, {find}(trashed_by, ' ') - 1) WHERE {find}(trashed_by, ' ') > 0""",
+    "ALTER TABLE abandoned_timeline ADD COLUMN is_reported_on_opening BOOLEAN NOT NULL DEFAULT FALSE",
+    "UPDATE abandoned_timeline SET is_reported_on_opening = TRUE, hold_id = '' WHERE hold_id = 'report on opening'",
+    "CREATE TABLE terms_version (version TEXT NOT NULL PRIMARY KEY, texts TEXT NOT NULL)",
+    """INSERT INTO terms_version (version, texts)
+        SELECT SUBSTR(name, 7), value FROM site_setting WHERE SUBSTR(name, 1, 6) = 'terms '""",
+    "DELETE FROM site_setting WHERE SUBSTR(name, 1, 6) = 'terms '",
 ]
 
 
