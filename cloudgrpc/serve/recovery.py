@@ -107,7 +107,7 @@ def _restart(server: Server, folder: Path, listed: list[ListedDisk]) -> set[str]
 
 
 def _request_restart(state: ServerState, listed: list[ListedDisk]) -> None:
-    # Kits from earlier releases have no list of disks.
+    # A kit may have no list of disks.
     if listed:
         disks.restore_list(state, listed)
     state.must_restart = True

@@ -7,6 +7,7 @@ import re
 from functools import partial
 from typing import TYPE_CHECKING
 
+from cloudgrpc.old_formats import fstab_lines
 from cloudgrpc.setup import disks, machine
 from cloudgrpc.system.fstab_check import FSTAB
 from cloudgrpc.terminal.language import tr
@@ -22,9 +23,6 @@ OPTIONS = "defaults,nofail,x-systemd.device-timeout=0"
 # exFAT and NTFS have no owners or permissions, so this denies access to everyone except the `uid=` user.
 PRIVATE_UMASK = "umask=077"
 
-# Release 0.6.0 didn't escape spaces in mount points. Spaces that only align the columns are valid.
-UNESCAPED_LINE = re.compile(rf"(UUID=\S+) (/\S* +\S.*) (\S+ {re.escape(OPTIONS)}(?:,{PRIVATE_UMASK})? 0 [02])")
-
 
 def plan_mount(plan: machine.SetupPlan, mount: MountedFileSystem, owner: tuple[int, int] | None = None) -> bool:
     """Plan to mount this disk at boot, replacing any other disk at its mount point.
@@ -32,7 +30,7 @@ def plan_mount(plan: machine.SetupPlan, mount: MountedFileSystem, owner: tuple[i
     Return whether the disk will be mounted at boot. For exFAT or NTFS, `owner` is the user and group that may access
     the disk.
     """
-    text = repair_text(machine.read(FSTAB))
+    text = fstab_lines.repair(machine.read(FSTAB))
     is_listed = mount.point in disks.parse_fstab_mount_points(text)
     if mount.point == disks.ROOT or (not is_listed and disks.is_mounted_at_boot(mount)):
         return True
@@ -54,18 +52,19 @@ def plan_changed_uuid(plan: machine.SetupPlan, mount: MountedFileSystem) -> None
 
 
 def plan_repair(plan: machine.SetupPlan) -> None:
-    """Plan to repair entries written by release 0.6.0 that prevent booting."""
+    """Plan to repair any of our entries that would prevent booting."""
     text = machine.read(FSTAB)
-    if repair_text(text) != text:
+    repaired = fstab_lines.repair(text)
+    if repaired != text:
         description = tr("repair a line in {fstab} that would prevent this machine from booting", fstab=FSTAB)
-        new_lines = [line for line in repair_text(text).splitlines() if line not in text.splitlines()]
-        plan.add("\n    ".join([description, *new_lines]), partial(_edit, repair_text))
+        new_lines = [line for line in repaired.splitlines() if line not in text.splitlines()]
+        plan.add("\n    ".join([description, *new_lines]), partial(_edit, fstab_lines.repair))
         plan.announce(description, tr("A line in {fstab} was repaired.", fstab=FSTAB))
 
 
 def plan_owner(plan: machine.SetupPlan, point: Path, owner: tuple[int, int]) -> None:
     """Plan to give `owner` access to an exFAT or NTFS disk, if our entry currently assigns it to root."""
-    text = repair_text(machine.read(FSTAB))
+    text = fstab_lines.repair(machine.read(FSTAB))
     change = partial(with_owner, point=point, owner=owner)
     if change(text) != text:
         plan.add(tr("set the owner of {folder} in {fstab}", folder=point, fstab=FSTAB), partial(_edit, change))
@@ -101,28 +100,6 @@ def with_line(text: str, new_line: str) -> str:
             lines[index] = f"# {line}\n{new_line}"
             return _join_lines(lines)
     return _join_lines([*lines, new_line])
-
-
-def repair_text(text: str) -> str:
-    """Return the fstab text with the spaces in our own entries escaped.
-
-    Release 0.6.0 didn't recognise its own unescaped entries, so there may be duplicates. Drop such an entry if its
-    mount point also has a valid entry or a later one of ours.
-    """
-    points = disks.parse_fstab_mount_points(
-        "\n".join(line for line in text.splitlines() if not UNESCAPED_LINE.fullmatch(line))
-    )
-    taken_points = set(map(_escape, points))
-    lines = []
-    for line in reversed(text.splitlines()):
-        fields = UNESCAPED_LINE.fullmatch(line)
-        if not fields:
-            lines.append(line)
-        elif _escape(fields[2]) not in taken_points:
-            taken_points.add(_escape(fields[2]))
-            lines.append(f"{fields[1]} {_escape(fields[2])} {fields[3]}")
-    lines.reverse()
-    return text if lines == text.splitlines() else _join_lines(lines)
 
 
 def _read_uuid(mount: MountedFileSystem) -> str:

@@ -68,7 +68,7 @@ def hand_over(source: Path, args: argparse.Namespace, *, revives_gateway: bool) 
     """
     with rollback_space.explain_full_disk(), lock_releases():
         program = machine.add_release(source) / NAME
-    # Fails with a clear error if the release can't run on this machine, or doesn't have the command.
+    # Fails with a clear error if the release can't run on this machine.
     machine.run(str(program), "upgrade", "--help")
 
     command = [str(program), "upgrade"]
@@ -76,8 +76,6 @@ def hand_over(source: Path, args: argparse.Namespace, *, revives_gateway: bool) 
         command.append("--yes")
     if args.dry_run:
         command.append("--dry-run")
-    # Release 0.4.0 doesn't have this flag, but never receives it, because `setup` only hands over to a copy of its own
-    # release.
     if revives_gateway:
         command.append("--revive-gateway")
     return subprocess.call(command, env=os.environ | language.child_environment())  # noqa: S603 - the operator has named the release

@@ -37,11 +37,10 @@ TIMER = "cloudgrpc-export.timer"
 # The file that stores the two paths of the `ExportDestination`. It survives `uninstall`, and only root can change it.
 RECORD = RECORDS / "nightly-export"
 
-# The file that names the export's owner. It's separate because release 0.6.0 can't read a third line in `RECORD`.
+# The file that names the export's owner.
 OWNER_RECORD = RECORDS / "nightly-export-owner"
 
-# The .env variable that gets the export folder into the recovery kit. It isn't a setting, because release 0.6.0 would
-# reject an unknown setting.
+# The .env variable that gets the export folder into the recovery kit.
 FOLDER_VARIABLE = "NIGHTLY_EXPORT_FOLDER"
 
 NTFS_PACKAGE = "ntfs-3g"

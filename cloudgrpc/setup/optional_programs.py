@@ -14,8 +14,7 @@ from cloudgrpc.terminal.language import tr
 if TYPE_CHECKING:
     from cloudgrpc.config import Config
 
-# Set for the `setup --yes` that ends an upgrade, because `upgrade` asks first. It isn't a flag, because after a
-# rollback, an older release's `setup` would reject it.
+# Set for the `setup --yes` that ends an upgrade, because `upgrade` asks first.
 SKIP_VARIABLE = "_CLOUDGRPC_SKIP_OPTIONAL_PROGRAMS"
 
 

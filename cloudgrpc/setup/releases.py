@@ -120,23 +120,20 @@ def _install_wheel(wheel: Path, folder: Path) -> None:
     _run("python3", "-I", "-m", "venv", folder / "venv")
     # With --only-binary, pip reports a package that has no wheel for this machine, instead of starting a compiler.
     install = (folder / "venv/bin/python", "-I", "-m", "pip", "install", "--quiet", "--only-binary=:all:")
-    if lock is None:
-        _run(*install, wheel)
-    else:
-        requirements = folder / "packages.txt"
-        requirements.write_bytes(lock)
-        _run(*install, "--no-deps", "--require-hashes", "--requirement", requirements)
-        _run(*install, "--no-deps", wheel)
+    requirements = folder / "packages.txt"
+    requirements.write_bytes(lock)
+    _run(*install, "--no-deps", "--require-hashes", "--requirement", requirements)
+    _run(*install, "--no-deps", wheel)
     os.sync()
     _link(folder / NAME, folder / "venv/bin" / NAME)
 
 
-def _read_lock_file(wheel: Path) -> bytes | None:
-    """Return the wheel's pinned dependencies, or None for releases before 0.5.0, which don't list them."""
+def _read_lock_file(wheel: Path) -> bytes:
+    """Return the wheel's pinned dependencies. Raises: SetupFailed."""
     try:
         with zipfile.ZipFile(wheel) as archive:
-            return archive.read(LOCK_FILE) if LOCK_FILE in archive.namelist() else None
-    except zipfile.BadZipFile as error:
+            return archive.read(LOCK_FILE)
+    except (zipfile.BadZipFile, KeyError) as error:
         raise SetupFailed(reason=tr("{file} isn't a CloudGrpc release", file=wheel)) from error
 
 

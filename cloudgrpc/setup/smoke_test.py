@@ -73,7 +73,6 @@ def have_all_reported(earlier: NodeListing, later: NodeListing) -> bool:
 def _collect_liveness_timestamps(listing: NodeListing) -> set[tuple[str, str, str]]:
     """Return (node ID, key, timestamp) for each online node's last heartbeat and last probe response."""
     online = [node for node in listing if node["status"] != "offline"]
-    # Gateways running release 0.4.0 don't report "last_answer".
     return {(node["node_id"], key, node[key]) for node in online for key in LIVENESS_KEYS if node.get(key)}
 
 

@@ -157,7 +157,7 @@ def _finish(switch: ReleaseSwitch) -> None:
     # Only the target release's own `setup` can write its version of the Caddy site.
     if server_setup.SITE.exists() and machine.try_run(str(PROGRAM), "setup", "--yes", env=environment).returncode:
         print(tr("The proxy may still be using its previous settings. Run: {cloudgrpc:setup}"))
-    # A release can't read backups that a newer release stored on the nodes, so it needs its own backup.
+    # Don't wait for the next scheduled backup, so that the nodes have one with this release's schema.
     if switch.has_gateway:
         machine.try_run_cli("admin", "backups", "--now")
 

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Run a CloudGrpc command in the image. With no arguments, run a complete server, unless the deployment is set up for a
-# gateway only. Deployments from 0.6.0 and earlier rely on the image starting a gateway by default.
+# gateway only, or /data already contains a gateway's data folder.
 set -eu
 
 has_own_settings() {
@@ -15,9 +15,9 @@ elif [ ! -e cloudgrpc-data ] && [ -n "${CLOUDGRPC_URL:-}" ]; then
     exec cloudgrpc serve
 elif has_own_settings; then
     exec cloudgrpc gateway --host 0.0.0.0
-elif [ -e cloudgrpc-data ] || [ -n "${DRIVE_NAME:-}" ]; then
+elif [ -e cloudgrpc-data ]; then
     # A gateway that other machines can reach needs TLS.
-    cloudgrpc certs init ${DRIVE_NAME:+--name "$DRIVE_NAME"} --yes
+    cloudgrpc certs init --yes
     exec cloudgrpc gateway --host 0.0.0.0
 else
     exec cloudgrpc serve

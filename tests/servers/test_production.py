@@ -6,7 +6,6 @@ import json
 import os
 import socket
 import subprocess
-import sys
 from contextlib import closing
 from pathlib import Path
 from string import Template
@@ -21,7 +20,6 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clusters.settings import IDLE
 from support.clusters.tls_cluster import TlsCluster
 from support.docs.manual import ROOT
-from support.faults.namespaces import Internet
 from support.processes.installed_programs import installed
 from support.processes.program import HOST, _is_listening, free_port
 from support.servers.campay_sandbox import SandboxServer
@@ -250,24 +248,6 @@ def test_container_secrets_are_generated_once_and_accepted_by_its_settings(run):
     assert secrets_by_run[0] == secrets_by_run[1]
     assert len(secrets_by_run[0]) == 5
     assert run("secrets list")[0] == 0
-
-
-def test_image_default_command_serves_tls_before_and_after_restart(tmp_path):
-    (tmp_path / "cloudgrpc").write_text(f'#!/bin/sh\nexec {sys.executable} -P -m cloudgrpc "$@"')
-    (tmp_path / "cloudgrpc").chmod(0o755)
-    environment = {"PATH": f"{tmp_path}:{os.environ['PATH']}", "PYTHONPATH": str(ROOT), "DRIVE_NAME": "drive.example"}
-    with Internet() as internet:
-        inside = internet.host().inside.prefix
-        curl = [*inside, installed("curl"), "-fsS", "--retry", "60", "--retry-delay", "1", "--retry-connrefused"]
-        curl += ["--noproxy", "*", "--connect-to", "::127.0.0.9:", "--cacert", "cloudgrpc-data/certs/ca.crt"]
-        for _ in range(2):
-            command = [*inside, "sh", DEPLOY / "entrypoint.sh"]
-            with subprocess.Popen(command, cwd=tmp_path, env=environment, stdout=subprocess.PIPE) as container:
-                try:
-                    assert any(b"listens on" in line for line in container.stdout)
-                    assert b"<html" in subprocess.check_output([*curl, "https://drive.example:8080/"], cwd=tmp_path)
-                finally:
-                    container.kill()
 
 
 def test_proxy_returns_503_with_retry_after_while_gateway_is_down(site):

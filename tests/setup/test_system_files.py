@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from cloudgrpc.doctor import checks_setup
+from cloudgrpc.old_formats import fstab_lines
 from cloudgrpc.setup import fstab, machine, system_files
 from cloudgrpc.setup.disks import MountedFileSystem
 from support.processes.installed_programs import installed
@@ -46,26 +47,26 @@ def test_fstab_line_from_0_6_0_is_reported_and_repaired(fstab_path):
     (finding,) = checks_setup.check_fstab(fstab_path)
     assert (finding.status, PASSPORT in finding.words) == ("wrong", True)
 
-    repaired = fstab.repair_text(ROOT_LINE + 2 * LINE_FROM_0_6_0)
+    repaired = fstab_lines.repair(ROOT_LINE + 2 * LINE_FROM_0_6_0)
     assert [entry["target"] for entry in parse_fstab(fstab_path, repaired)] == ["/", PASSPORT]
-    assert fstab.repair_text(repaired) == repaired
+    assert fstab_lines.repair(repaired) == repaired
 
 
 def test_fstab_repair_keeps_the_admins_own_lines():
     own = "# A comment.\nLABEL=copy /media/anna/My\\040Passport ntfs nofail 0 0\nUUID=bb /mnt/a b ext4 defaults 0 2"
-    assert fstab.repair_text(own) == own
-    assert fstab.repair_text(LINE_FROM_0_6_0 + own) == f"{own}\n"
+    assert fstab_lines.repair(own) == own
+    assert fstab_lines.repair(LINE_FROM_0_6_0 + own) == f"{own}\n"
 
 
 @pytest.mark.parametrize("gap", ["  ", "     ", " \t "])
 def test_fstab_repair_keeps_a_valid_line_whose_columns_are_aligned(fstab_path, gap):
     aligned = f"UUID=bb /mnt/disk1{gap}ext4 {fstab.OPTIONS} 0 2\n"
     assert parse_fstab(fstab_path, aligned)[0]["target"] == "/mnt/disk1"
-    assert fstab.repair_text(aligned) == aligned
+    assert fstab_lines.repair(aligned) == aligned
 
 
 def test_fstab_gives_export_owner_access_to_ntfs_disk(fstab_path):
-    text = fstab.with_owner(fstab.repair_text(LINE_FROM_0_6_0), Path(PASSPORT), (1000, 1001))
+    text = fstab.with_owner(fstab_lines.repair(LINE_FROM_0_6_0), Path(PASSPORT), (1000, 1001))
     assert parse_fstab(fstab_path, text)[0]["options"].endswith("umask=077,uid=1000,gid=1001")
     assert fstab.with_owner(text, Path(PASSPORT), (1000, 1001)) == text
 

@@ -9,7 +9,7 @@ import pytest
 from cloudgrpc import __version__
 from cloudgrpc.meta import schema_steps
 from support.processes.installed_programs import installed
-from support.releases.executable import RELEASE_0_4_0, RELEASE_0_6_0
+from support.releases.executable import RELEASE_0_4_0, RELEASE_0_6_0, RELEASE_0_10_0
 from support.servers.drive import EMAIL, RELEASED, Drive
 from support.servers.family import type_at_terminal
 from support.servers.machines import PYTHON
@@ -19,6 +19,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(1500)]
 
 HOME = "/var/lib/cloudgrpc"
 RELEASED_STATE, NEW_STATE = ("0.3.0", "0017_office_and_scale"), (__version__, schema_steps.list_names()[-1])
+LAST_RELEASE_STATE = ("0.10.0", "0034_s3")
 BREAK_UPLOADS = """
 if sys.argv[1:] == ["gateway"]:
     from cloudgrpc.actions.webdav.path_uploads import PathUploads
@@ -60,61 +61,42 @@ def check_state(drive, state):
 
 
 @pytest.mark.parametrize("engine", ["sqlite", pytest.param("postgres", marks=pytest.mark.release)])
-def test_rollback_to_release_reports_lost_data_and_keeps_key_changes(world, engine):
+def test_back_refuses_after_migration_and_manual_restores_pre_upgrade_backup(world, engine):
     if engine == "postgres":
         installed("pg_ctlcluster")
-    drive = set_up_cluster(world, RELEASED, "--postgres local" * (engine == "postgres"))
+    drive = set_up_cluster(world, RELEASE_0_10_0, "--postgres local" * (engine == "postgres"))
     server = drive.server
-    if engine == "postgres":  # test_second_year.py covers this for SQLite
-        with drive.uploading():
-            server.power_cut(*drive.interrupt_upgrade())
-            drive.wait_for_guard()
-        check_state(drive, RELEASED_STATE)
-
-    stored, names = list(drive.stored), drive.names()
-    server.sh("sudo /opt/venv/cloudgrpc setup --yes")
+    stored = list(drive.stored)
+    output = server.sh(f"sudo cloudgrpc upgrade {server.pack(__version__)} --yes")
+    assert "migrate the database" in output
+    assert "--back" not in output
+    assert "wait for a fix" in server.sh("sudo cloudgrpc upgrade --back --yes", exit_code=15)
     check_state(drive, NEW_STATE)
 
-    drive.key, stolen = drive.device("tablet"), drive.key
-    server.sh("cloudgrpc admin access-key end alice@example.org phone --yes")
-    later = drive.names() - names
-    if engine == "postgres":
-        assert "KEEP the old server" in server.sh("cloudgrpc move --yes")  # because it has local nodes
-        assert "is moving" in server.sh("cloudgrpc upgrade --back --yes", exit_code=15)
-        server.sh("cloudgrpc move --cancel --yes")
-    output = server.sh("cloudgrpc upgrade --back --yes")
-    assert f"uploaded files: {len(later)};" in output
-    assert "disabled links, removed shares and closed accounts will work again" in output
-    assert drive.names() == names
-    drive.stored = stored
-    check_state(drive, RELEASED_STATE)
-    assert "401" in drive.customer.sh(f"{drive.curl(stolen)} {drive.url('first')}", exit_code=22)
+    # Follow the steps in the manual.
+    server.sh("systemctl stop cloudgrpc-gateway.service; sudo cloudgrpc admin reset-database --force --yes")
+    server.sh("sudo cloudgrpc upgrade --back --yes")
+    server.sh("systemctl stop caddy.service")
+    server.sh(f"sudo cloudgrpc admin restore {HOME}/before-upgrade/{LAST_RELEASE_STATE[1]}.backup --yes")
+    server.sh("sudo cloudgrpc admin restored-access --suspend --yes")
+    server.sh("systemctl start caddy.service")
+    drive.wait(lambda: json.loads(server.sh("sudo cloudgrpc admin reconcile --json"))["nodes_waiting"] == [])
+    server.sh("sudo cloudgrpc admin reconcile --open --force --yes")
+    drive.key, drive.stored = drive.device("tablet"), stored
+    assert not drive.names()
+    check_state(drive, LAST_RELEASE_STATE)
 
 
 @pytest.mark.release
-def test_upgrade_from_0_6_0_can_roll_back_and_upgrade_again(world):
-    drive = set_up_cluster(world, RELEASE_0_6_0)
-    server = drive.server
-    stored = list(drive.stored)
-    server.sh("sudo /opt/venv/cloudgrpc upgrade --yes")
-    check_state(drive, NEW_STATE)
-
-    settings = server.sh(f"cat {HOME}/config.toml")
-    server.sh(f"cat >> {HOME}/config.toml", "[search]\n")
-    refusal = server.sh("cloudgrpc upgrade --back --yes", exit_code=15)
-    assert "remove any settings and section headings" in refusal
-    server.sh(f"cat > {HOME}/config.toml", settings)
-
-    output = server.sh("cloudgrpc upgrade --back --yes")
-    assert "uploaded files: 1;" in output
-    assert "completed payments: 0" in output
-    assert "disabled links, removed shares and closed accounts will work again" in output
-    assert "transferred folders will return to their former owners" in output
-    assert "still read-only" not in output
-    drive.stored = stored
-    check_state(drive, ("0.6.0", "0021_lasting"))
-
-    server.sh("sudo /opt/venv/cloudgrpc upgrade --yes")
+def test_upgrade_of_postgres_undoes_itself_after_power_cut(world):
+    """test_second_year.py covers this for SQLite."""
+    installed("pg_ctlcluster")
+    drive = set_up_cluster(world, RELEASED, "--postgres local")
+    with drive.uploading():
+        drive.server.power_cut(*drive.interrupt_upgrade())
+        drive.wait_for_guard()
+    check_state(drive, RELEASED_STATE)
+    drive.server.sh("sudo /opt/venv/cloudgrpc setup --yes")
     check_state(drive, NEW_STATE)
 
 
@@ -143,16 +125,20 @@ def test_multi_gateway_survives_killed_upgrade_and_same_schema_rollback_is_lossl
         assert server.sh("ls /opt/cloudgrpc/current/offered").split() == server.sh("ls -d cloudgrpc-9*").split()
         started = {name.removeprefix("cloudgrpc-").split(".")[0] for name in server.sh("cat /run/starts").split()}
         assert started >= {"gateway", "gateway@2", "node@one", "node@two"}
-        assert "LOSE" not in server.sh("cloudgrpc upgrade --back --yes")
+        settings = server.sh(f"cat {HOME}/config.toml")
+        server.sh(f"cat >> {HOME}/config.toml", "[newer]\n")
+        assert "remove any settings" in server.sh("cloudgrpc upgrade --back --yes", exit_code=15)
+        server.sh(f"cat > {HOME}/config.toml", settings)
+        server.sh("cloudgrpc upgrade --back --yes")
     assert server.sh("readlink /opt/cloudgrpc/current") == first
     check_state(drive, NEW_STATE)
 
 
 @pytest.mark.release
-def test_upgrade_of_degraded_cluster_works_and_data_lost_in_rollback_is_restorable(world):
+def test_upgrade_of_degraded_cluster_works(world):
     drive = set_up_cluster(world, RELEASE_0_4_0, "--set limits.codes_per_day=1")
     server = drive.server
-    remote_node = drive.add_remote_machine()  # stays on 0.4.0; every upload needs it once node "one" is distrusted
+    remote_node = drive.add_remote_machine()  # every upload needs it once node "one" is distrusted
     remote_node.sh(
         f"{remote_node.release('first', RELEASE_0_4_0)} setup node --yes --capacity 5 --join -", drive.invite("home")
     )
@@ -166,20 +152,6 @@ def test_upgrade_of_degraded_cluster_works_and_data_lost_in_rollback_is_restorab
 
     assert "only the web app" not in server.sh("sudo /opt/venv/cloudgrpc upgrade --yes")
     assert server.sh(f"ls {HOME}/before-upgrade").split() == ["0018_bad_days.backup"]
-    check_state(drive, NEW_STATE)
-
-    later_backup = f"{HOME}/before-upgrade/{NEW_STATE[1]}.backup"
-    assert later_backup in server.sh("cloudgrpc upgrade --back --yes")
-    assert not drive.names()
-
-    # Follow the steps in the manual.
-    server.sh("sudo /opt/venv/cloudgrpc upgrade --yes")
-    server.sh("systemctl stop cloudgrpc-gateway.service; cloudgrpc admin reset-database --force --yes")
-    server.sh("systemctl start cloudgrpc-gateway.service")
-    drive.wait(lambda: server.sh("cloudgrpc admin --status --json || true").startswith("{"))
-    server.sh(f"cloudgrpc admin restore {later_backup} --yes")
-    drive.wait(lambda: server.sh("cloudgrpc admin reconcile --open --yes --json 2>/dev/null || true"))
-    drive.key = drive.device("tablet")
     check_state(drive, NEW_STATE)
 
 

@@ -67,7 +67,7 @@ def back_up(meta: Meta) -> bytes:
 
 
 def journal_records(database: Meta) -> journal.JournalRecords:
-    """Return the records that a rollback would read from this database."""
+    """Return the records that a replay would read from this database."""
     return database.read(journal.read_database)
 
 

@@ -33,6 +33,7 @@ RELEASE_0_6_0 = "0e1ede37"
 RELEASE_0_7_0 = "030f443"
 RELEASE_0_8_0 = "e2d4a7d9"
 RELEASE_0_9_0 = "048d977e"
+RELEASE_0_10_0 = "1f656d580"
 # The cache of earlier release archives, with one folder per commit.
 RELEASED_ARCHIVES = Path("/var/tmp/cloudgrpc-released")
 NODES = 2
