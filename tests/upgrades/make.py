@@ -1,25 +1,31 @@
-"""Writes the archives for test_upgrades.py. Each is a snapshot of a cluster run by a version with an older schema.
+"""Writes the archives of old data. Each is a snapshot of a cluster run by a version with an older schema.
 
     NNNN_name.sqlite.tar.gz      data/           the data folder: metadata.sqlite3, node storage, secrets
                                  truth.json      the user data that the cluster is expected to contain
+                                 metadata.backup the file from `admin backup`
     NNNN_name.postgres.tar.gz    data/           the same, without metadata.sqlite3
                                  database.sql    the database, dumped by pg_dump
-                                 truth.json
+                                 truth.json, metadata.backup
+    VERSION.sqlite.tar.gz        a release whose schema's archive has no backups (use `--name VERSION`)
 
-Before you merge a new migration, take a snapshot of the data that the previous version produces. Check out that version
+The backup file and the nodes' full backup are taken before the last payments and the cases in `revocations.py`, so only
+the database and the nodes' change log have those. Archives before 0034_s3 have none of this.
+
+Before you add a release's first migration, take a snapshot of the data that the last release produces. Check it out
 next to this one. The current test harness then runs it and fills a cluster on each database engine:
 
-    git worktree add --detach /tmp/before COMMIT            the last commit without the new migration
+    git worktree add --detach /tmp/before COMMIT            the last release
     .venv/bin/python tests/upgrades/make.py /tmp/before     writes both archives in about 30 s
     git worktree remove /tmp/before
 
-The old version runs unmodified from its own checkout, using this checkout's Python packages. Features that it doesn't
+The old version runs from its own checkout, using this checkout's Python packages. Features that it doesn't
 have yet are skipped (see `FEATURE_MIGRATIONS`). Add a new migration's features here, so that the next archive includes
 them.
 """
 
 from __future__ import annotations
 
+import argparse
 import contextlib
 import hashlib
 import io
@@ -30,6 +36,7 @@ import subprocess
 import sys
 import tarfile
 import tempfile
+import time
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -37,11 +44,17 @@ HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parent), str(HERE.parents[1])]
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb  # noqa: E402 - found by the line above
-from support.clients.admin_cli import admin_key  # noqa: E402
+from support.clients.admin_cli import admin_args, admin_key  # noqa: E402
+from support.clients.direct_client import upload_with_checksum  # noqa: E402
+from support.clients.file_transfers import digest  # noqa: E402
 from support.clusters.cluster import LocalCluster  # noqa: E402
+from support.processes.program import free_port  # noqa: E402
 from support.runs.reaper import Reaper  # noqa: E402
 from support.servers.campay_sandbox import SandboxServer  # noqa: E402
+from support.servers.oidc_providers import FakeProvider, OidcProvider  # noqa: E402
 from support.servers.postgres import Database, Postgres, wheel_install  # noqa: E402
+from upgrades import revocations  # noqa: E402
+from upgrades.saved_archives import BACKUP_FILE, list_periods  # noqa: E402
 
 if TYPE_CHECKING:
     from support.clients.grpc_user import GrpcUser
@@ -57,7 +70,20 @@ FEATURE_MIGRATIONS = {
     "attributes": 10,
     "links": 11,
     "access_keys": 13,
+    "node_backups": 17,
+    "plans": 17,
+    "journal": 18,
+    "change_log": 21,
+    "direct_uploads": 34,
 }
+PUBLIC_URL = "https://drive.example.org"
+TIERS = [
+    {"tier_id": "starter", "name": "Starter", "storage_mb": 250, "price_xaf": 500},
+    {"tier_id": "basic", "name": "Basic", "storage_mb": 512, "price_xaf": 900},
+    {"tier_id": "premium", "name": "Premium", "storage_mb": 2048, "price_xaf": 2500},
+    {"tier_id": "year", "name": "Year", "storage_mb": 2, "price_xaf": 600, "days": 360},
+    {"tier_id": "month", "name": "Month", "storage_mb": 5, "price_xaf": 500, "days": 30},
+]
 CHUNK = 4 << 20
 YEARS_S = 50 * 365 * 86400
 # Keep uploads, trash and closed accounts for 50 years, so that they still exist whenever the tests are run.
@@ -66,15 +92,18 @@ LONG_RETENTION: dict[str, Any] = {
     "drive_trash_days": 50 * 365,
     "upkeep_closed_account_s": YEARS_S,
 }
-# The gateway rejects the payment sandbox on PostgreSQL, which is used in production. This launcher disables only that
-# check.
-SANDBOX_LAUNCHER = """
+# The gateway rejects the payment sandbox on PostgreSQL, which is used in production, and only lets files of several
+# megabytes be uploaded directly. This launcher disables only those two checks.
+LAUNCHER = """
 import importlib
+import sys
 from cloudgrpc import cli
 gateway = importlib.import_module(cli.MODULES["gateway"])  # each version has its own place for it
 gateway._check_campay = lambda config: None
 if hasattr(gateway, "payment_sandbox"):
     gateway.payment_sandbox.check = lambda *_, **__: None
+if direct_uploads := sys.modules.get("cloudgrpc.actions.transfers.direct_uploads"):
+    direct_uploads.DIRECT_THRESHOLD_BYTES = 0
 cli.main()
 """
 
@@ -94,32 +123,81 @@ class OldCluster(LocalCluster):
         return {key: value for key, value in variables.items() if key not in unknown}
 
 
-def make_archives(checkout: Path, server: Postgres, output_folder: Path) -> None:
-    name = max((checkout / "cloudgrpc" / "meta" / "migrations").glob("[0-9]*.py")).stem
-    for engine in ("sqlite", "postgres"):
-        database = server.fresh_database() if engine == "postgres" else None
-        with tempfile.TemporaryDirectory() as folder, SandboxServer() as campay:
-            settings = {**LONG_RETENTION, **campay.variables(), "web_public_url": "http://drive.example.org"}
-            cluster = OldCluster(checkout, Path(folder), database, **settings)
-            try:
-                launcher = None
-                if database:
-                    launcher = Path(folder) / "launcher.py"
-                    launcher.write_text(SANDBOX_LAUNCHER)
-                cluster.start_gateway(launcher)
-                for node in ("node1", "node2"):
-                    cluster.start_node(node)
-                expected = fill(cluster, int(name[:4]))
-                for program in reversed(cluster.programs.values()):  # nodes first, so that no chunk is in transit
-                    program.stop()
-            except BaseException:
-                print(cluster.tail())
-                raise
-            finally:
-                cluster.close()
-            path = output_folder / f"{name}.{engine}.tar.gz"
-            _pack(path, cluster.data, {"step": name, **expected}, dump_database(database) if database else b"")
-            print(f"{path.name}: {path.stat().st_size >> 10} KiB", flush=True)
+def make_archive(checkout: Path, database: Database | None, name: str) -> None:
+    step = max((checkout / "cloudgrpc" / "meta" / "migrations").glob("[0-9]*.py")).stem
+    number = int(step[:4])
+    with (
+        tempfile.TemporaryDirectory() as folder,
+        SandboxServer() as campay,
+        FakeProvider(PUBLIC_URL, Path(folder)) as provider,
+    ):
+        settings = {**LONG_RETENTION, **campay.variables(), **provider.settings(), "web_port": free_port()}
+        settings["upkeep_backup_s"] = 3600
+        if number >= FEATURE_MIGRATIONS["plans"]:
+            settings["payments_tiers"] = json.dumps(TIERS)
+        cluster = OldCluster(checkout, Path(folder), database, **settings)
+        try:
+            launcher = None
+            if database or number >= FEATURE_MIGRATIONS["direct_uploads"]:
+                launcher = Path(folder) / "launcher.py"
+                launcher.write_text(LAUNCHER)
+            cluster.start_gateway(launcher)
+            for node in ("node1", "node2"):
+                cluster.start_node(node)
+            expected = fill(cluster, number)
+            expected |= back_up_and_revoke(cluster, number, provider)
+            # The gateway stops first, because it sends the end of its change log to the nodes.
+            for program in cluster.programs.values():
+                program.stop()
+        except BaseException:
+            print(cluster.tail())
+            raise
+        finally:
+            cluster.close()
+        path = HERE / f"{name or step}.{'postgres' if database else 'sqlite'}.tar.gz"
+        truth = {"step": step, "made_at_s": time.time(), **expected}
+        _pack(path, Path(folder), truth, dump_database(database) if database else b"")
+        print(f"{path.name}: {path.stat().st_size >> 10} KiB", flush=True)
+
+
+def back_up_and_revoke(cluster: OldCluster, step: int, provider: OidcProvider) -> dict[str, Any]:
+    """Take both kinds of backup, and then make the changes that a recovery must keep."""
+    has = {feature: since <= step for feature, since in FEATURE_MIGRATIONS.items()}
+    owner, member = cluster.enroll("owner@example.org"), cluster.enroll("member@example.org")
+    scene = revocations.Scene(cluster, owner, member, provider)
+    cases = {case.name: case.run(scene) for case in revocations.CASES if case.since <= step}
+    expected: dict[str, Any] = {"revoked": {name: next(case) for name, case in cases.items()}}
+    if has["plans"]:
+        # The first month is an upgrade, which converts the year.
+        _, first_month_id, _ = (_redeem_voucher(scene, tier) for tier in ("year", "month", "month"))
+        expected["periods_in_backup"] = list_periods(member)
+
+    _run_admin(cluster, "backup", str(cluster.folder / BACKUP_FILE))
+    if has["node_backups"]:
+        _run_admin(cluster, "backups", "--now")
+
+    for case in cases.values():
+        next(case, None)
+    if has["plans"]:
+        scene.call_as_admin("RefundPayment", payment_id=first_month_id, reason="a mistake")
+        _redeem_voucher(scene, "year")
+        expected["periods"] = list_periods(member)
+    if has["journal"] and not has["change_log"]:
+        # These releases write their journal during maintenance, and offer no way to wait for it.
+        time.sleep(15)
+    return expected
+
+
+def _redeem_voucher(scene: revocations.Scene, tier: str) -> str:
+    (voucher,) = scene.call_as_admin("CreateVouchers", tier_id=tier, count=1).vouchers
+    request = pb.RedeemVoucherRequest(session_token=scene.member.token, code=voucher.code)
+    return scene.cluster.payments.RedeemVoucher(request).payment.payment_id
+
+
+def _run_admin(cluster: OldCluster, *words: str) -> None:
+    """Run the old version's own admin command."""
+    command = [sys.executable, "-m", "cloudgrpc", *admin_args(cluster, *words)]
+    subprocess.run(command, env=cluster.environment(), cwd=cluster.logs, check=True)
 
 
 def fill(cluster: OldCluster, step: int) -> dict[str, Any]:
@@ -139,6 +217,10 @@ def fill(cluster: OldCluster, step: int) -> dict[str, Any]:
         files[path] = _upload(alice, name, size, parent_id, seed=path)
     _upload(alice, "notes.txt", 500, "", seed="notes 1")
     files["/notes.txt"] = _upload(alice, "notes.txt", 700, "", seed="notes 2")
+    if has["direct_uploads"]:
+        content = _random_bytes("direct", 5_000)
+        upload_with_checksum(alice, "direct.bin", content, digest(content))
+        files["/direct.bin"] = hashlib.sha256(content).hexdigest()
     trashed = alice.upload("old.txt", _random_bytes("old", 300))
     alice.delete(trashed.file_id)
     expected["trash"] = ["old.txt"]
@@ -240,8 +322,10 @@ def dump_database(database: Database) -> bytes:
     return subprocess.run([str(wheel_install() / "bin" / "pg_dump"), *args], stdout=subprocess.PIPE, check=True).stdout
 
 
-def _pack(path: Path, data: Path, expected: dict[str, Any], sql: bytes) -> None:
+def _pack(path: Path, folder: Path, expected: dict[str, Any], sql: bytes) -> None:
+    data = folder / "data"
     with tarfile.open(path, "w:gz") as archive:
+        archive.add(folder / BACKUP_FILE, BACKUP_FILE, filter=_strip_owner)
         archive.add(data, "data", filter=lambda entry: None if entry.name.endswith(".lock") else _strip_owner(entry))
         parts = {"truth.json": json.dumps(expected, indent=1).encode(), **({"database.sql": sql} if sql else {})}
         for name, content in parts.items():
@@ -257,10 +341,15 @@ def _strip_owner(entry: tarfile.TarInfo) -> tarfile.TarInfo:
 
 
 if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description="Write the archives of a checkout's data.")
+    parser.add_argument("checkout", type=Path)
+    parser.add_argument("--name", default="", help="write one SQLite archive with this name")
+    args = parser.parse_args()
     with contextlib.ExitStack() as ending:
         reaper = Reaper()
         ending.callback(reaper.close)
-        postgres = Postgres(reaper)
-        ending.callback(postgres.stop)
-        for folder in sys.argv[1:]:
-            make_archives(Path(folder).resolve(), postgres, HERE)
+        make_archive(args.checkout.resolve(), None, args.name)
+        if not args.name:
+            postgres = Postgres(reaper)
+            ending.callback(postgres.stop)
+            make_archive(args.checkout.resolve(), postgres.fresh_database(), "")

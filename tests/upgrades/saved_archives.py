@@ -8,6 +8,7 @@ import tarfile
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.servers.postgres import wheel_install
 
 if TYPE_CHECKING:
@@ -15,6 +16,7 @@ if TYPE_CHECKING:
 
 HERE = Path(__file__).resolve().parent
 ENGINES = ("sqlite", "postgres")
+BACKUP_FILE = "metadata.backup"
 
 
 def archive_path(step: str, engine: str) -> Path:
@@ -37,3 +39,9 @@ def load_dump(dump: Path, database: Database) -> None:
     args = ["-h", database.host, "-p", str(database.port), "-U", database.user, "-d", database.name]
     psql = [str(wheel_install() / "bin" / "psql"), "-q", "-X", "-v", "ON_ERROR_STOP=1", "-f", str(dump), *args]
     subprocess.run(psql, stdout=subprocess.DEVNULL, check=True)
+
+
+def list_periods(user) -> list[list[Any]]:
+    """Return the size and dates of each period in a user's plan."""
+    sources = user.cluster.payments.GetStorageTiers(pb.GetStorageTiersRequest(session_token=user.token)).sources
+    return [[source.storage_bytes, source.valid_from, source.valid_until] for source in sources if source.valid_until]

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 STEPS = schema_steps.list_names()
-ARCHIVED_STEPS = sorted(path.name.removesuffix(".sqlite.tar.gz") for path in HERE.glob("*.sqlite.tar.gz"))
+ARCHIVED_STEPS = sorted(path.name.removesuffix(".sqlite.tar.gz") for path in HERE.glob("*_*.sqlite.tar.gz"))
 
 
 def check_out(commit, folder):
