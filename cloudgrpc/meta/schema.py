@@ -2,19 +2,15 @@
 
 from __future__ import annotations
 
-import importlib.util
 from typing import TYPE_CHECKING
 
 from playhouse.migrations import Runner
 
 from cloudgrpc.errors import CopyUnfinished, SchemaNewer
 from cloudgrpc.meta import schema_steps
-from cloudgrpc.meta.accounts import mailboxes, notifications, quota
 from cloudgrpc.meta.db import disable_timeouts, is_postgres, now
-from cloudgrpc.meta.files import invalid_names, missing_types, names, totals
+from cloudgrpc.meta.migrations import backfills
 from cloudgrpc.meta.models import DATABASE, Cluster, new_id
-from cloudgrpc.meta.photos import media
-from cloudgrpc.meta.sharing import share_names, share_tombstones
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection
@@ -58,9 +54,10 @@ def migrate(last: str | None = None, *, back_up: Callable[[], None] | None = Non
             back_up()
         # The triggers refer to columns that a migration may drop. The gateway recreates them afterwards.
         drop_change_triggers()
+    needs_backfills = backfills.are_needed(runner.applied())
     applied: list[str] = runner.up(last)
-    if applied and applied[-1] == schema_steps.list_names()[-1]:
-        fill_derived()
+    if needs_backfills and applied[-1:] == schema_steps.list_names()[-1:]:
+        backfills.run()
     return applied
 
 
@@ -73,38 +70,6 @@ def list_change_triggers() -> dict[str, str]:
 def drop_change_triggers() -> None:
     for name, table in list_change_triggers().items():
         DATABASE.execute_sql(f"DROP TRIGGER {name} ON {table}" if is_postgres() else f"DROP TRIGGER {name}")
-
-
-def fill_derived() -> None:
-    """Backfill the derived columns that are missing from an older database or backup.
-
-    This uses the current code, which needs the current schema, so it runs after the last migration and never inside
-    one.
-    """
-    invalid_names.replace_control_characters()
-    names.add_sort_keys()
-    share_names.name_legacy_shares()
-    share_names.replace_controls()
-    share_tombstones.watch_legacy()
-    quota.recount_items()
-    mailboxes.backfill()
-    missing_types.fill()
-    media.add_missing()
-    notifications.add_missing_jobs()
-    totals.recount()
-
-
-def fill_restored(backup_migrations: Collection[str]) -> None:
-    """Call `fill` in each migration that a restored backup lacks, for when column defaults aren't enough.
-
-    Backups from 0.7.0 to 0.9.0 don't list migrations 0022 to 0027, none of which has a `fill`.
-    """
-    for name in sorted(set(list_applied_migrations()) - set(backup_migrations)):
-        spec = importlib.util.spec_from_file_location(name, schema_steps.FOLDER / f"{name}.py")
-        if spec and spec.loader:
-            spec.loader.exec_module(migration := importlib.util.module_from_spec(spec))
-            if hasattr(migration, "fill"):
-                migration.fill(DATABASE.obj)
 
 
 def _check_copy_finished() -> None:

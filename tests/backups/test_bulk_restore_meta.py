@@ -14,9 +14,9 @@ from cloudgrpc.core.backups import backup_format
 from cloudgrpc.core.backups.backup_format import DIGEST_BYTES, FORMAT, BackupHeader, BackupTableHeading, TableRows
 from cloudgrpc.core.encryption.rotation import parse_master_keys
 from cloudgrpc.errors import BackupUnreadable
-from cloudgrpc.meta import schema
 from cloudgrpc.meta.backups import backup, restoring
 from cloudgrpc.meta.db import SQLITE_FILE
+from cloudgrpc.meta.migrations import backfills
 from cloudgrpc.meta.models import DATABASE
 from support.metadata import generated
 from support.metadata.backups import another_database, back_up, find_faults, restore
@@ -63,7 +63,7 @@ def full_backup(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPat
         meta.add_node("node1")
         meta.add_node("node2")
         meta.run(generated.files, account_id, 0, FILES, 2)
-        meta.run(schema.fill_derived)
+        meta.run(backfills.run)
         return back_up(meta)
 
 

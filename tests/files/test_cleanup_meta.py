@@ -13,7 +13,6 @@ from blake3 import blake3
 from cloudgrpc.core.files.attributes import FileAttributes
 from cloudgrpc.core.photos.captions import Caption
 from cloudgrpc.errors import LastCopy, Missing, OwnerOnly
-from cloudgrpc.meta import schema, schema_steps
 from cloudgrpc.meta.files import changes, copying, duplicates, favourites, files, largest_files, trash
 from cloudgrpc.meta.files.copying import CopyTarget
 from cloudgrpc.meta.links import albums
@@ -22,6 +21,7 @@ from cloudgrpc.meta.photos import captions, hidden_photos, photo_dates
 from cloudgrpc.meta.sharing import sharing
 from cloudgrpc.meta.transfers import upload_commit, upload_start
 from support.metadata.meta_database import HOUR, KEEP, LIMITS, upload_request
+from support.metadata.migrations import run_fill
 
 pytestmark = pytest.mark.quick
 
@@ -115,7 +115,7 @@ def test_largest_files_lists_file_for_drive_owner_not_uploader(database, alice, 
 def test_largest_files_includes_files_from_earlier_release_after_upgrade(database, alice, put):
     put("old", "abc")
     database.sql("UPDATE version SET owner_id = ''")
-    database.run(schema.fill_restored, [step for step in schema_steps.list_names() if step != "0020_selling"])
+    run_fill(database, "0020_selling")
     assert [item.path for item in largest(database, alice)] == ["/old"]
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import requests
 
 from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE
-from cloudgrpc.meta import schema
+from cloudgrpc.meta.migrations import backfills
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.cookie_client import CookieClient
 from support.clients.grpc_user import small_file
@@ -51,7 +51,7 @@ def test_audio_type_reported_by_chrome_is_kept_and_plays_from_link(user):
 def test_upgrade_fills_in_missing_mime_types(database, alice):
     for name in [*TYPES, "typed.jpg"]:
         database.commit(database.begin(alice, name, 0, mime_type=UNKNOWN_TYPE if name in TYPES else "text/plain"))
-    database.run(schema.fill_derived)
+    database.run(backfills.run)
     rows = database.rows("SELECT name, mime_type FROM entry JOIN version ON version.entry_id = entry.entry_id")
     assert dict(rows) == {**TYPES, "typed.jpg": "text/plain"}
 

@@ -14,11 +14,11 @@ import pytest
 
 import cloudgrpc
 from cloudgrpc.core.files.paths import MAX_NAME_BYTES
-from cloudgrpc.meta import schema
 from cloudgrpc.meta.files import brief_lists, changes, copying, folder_lists, names, trash
 from cloudgrpc.meta.files.changes import MoveTarget
 from cloudgrpc.meta.files.copying import CopyTarget
 from cloudgrpc.meta.files.trash import RestoreTarget
+from cloudgrpc.meta.migrations import backfills
 from cloudgrpc.text.collation import fold, path_key, sort_key
 from support.metadata.meta_database import KEEP, LIMITS
 
@@ -125,5 +125,5 @@ def test_upgrade_fills_in_sort_keys_for_existing_entries(
     for name in ORDERED[:7]:
         database.put(alice, name)
     database.sql("UPDATE entry SET sort_key = ''")
-    database.run(schema.fill_derived)
+    database.run(backfills.run)
     assert list_names(database, alice) == ORDERED[:7]

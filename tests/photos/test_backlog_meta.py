@@ -10,7 +10,6 @@ from cloudgrpc.core.files.attributes import FileAttributes
 from cloudgrpc.core.jobs import PREVIEW, VIDEO_COPY
 from cloudgrpc.core.photos import dates
 from cloudgrpc.core.photos.takeout import SidecarMetadata
-from cloudgrpc.meta import schema
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.encryption.plain_data import EncryptedChunk
 from cloudgrpc.meta.files import changes, copying, files, versions
@@ -18,6 +17,7 @@ from cloudgrpc.meta.files.attributes import set_attributes
 from cloudgrpc.meta.files.changes import MoveTarget
 from cloudgrpc.meta.files.copying import CopyTarget
 from cloudgrpc.meta.jobs import queue
+from cloudgrpc.meta.migrations import backfills
 from cloudgrpc.meta.models import DATABASE, new_id
 from cloudgrpc.meta.monitoring import cluster_totals
 from cloudgrpc.meta.nodes import node_admin
@@ -27,6 +27,7 @@ from cloudgrpc.meta.photos.timeline import PhotoFilter
 from cloudgrpc.meta.replication import consistency
 from cloudgrpc.meta.transfers import upload_commit
 from support.metadata.meta_database import HOUR, KEEP, LIMITS
+from support.metadata.migrations import run_fill
 
 FACTS = DecodedMetadata(640, 480, 0, ["2024:03:15 18:30:12"])
 
@@ -201,7 +202,7 @@ def test_upgrade_queues_previews_for_existing_photos(database, alice):
     file = add_photo(database, alice, "IMG-20230704-WA0007.jpg")
     database.put(alice, "notes.txt", 100)
     database.sql("DELETE FROM media")
-    database.run(schema.fill_derived)
+    database.run(backfills.run)
     assert media_states(database) == ["waiting"]
     assert database.read(files.find_file, alice, file.file_id).media == file.media
 
@@ -225,11 +226,9 @@ def test_upgrade_rereads_undated_camcorder_videos_and_likely_motion_photos(datab
         claimed = database.run(backlog.claim, version_id)
         database.run(backlog.finish, claimed, DecodedMetadata(640, 480, 0, []), plan_previews(database), HOUR)
         names[version_id] = name
-    database.run(schema.fill_restored, [step for step in schema.list_applied_migrations() if step < "0023"])
-    assert "waiting" not in media_states(database), "an ordinary restore would read the files again"
     migration = importlib.import_module("cloudgrpc.meta.migrations.0023_oidc")
     database.run(lambda: migration.reread_media(DATABASE.obj))
-    database.run(schema.fill_derived)
+    database.run(backfills.run)
     assert {names[subject] for (subject,) in database.rows("SELECT subject FROM job")} == set(reread)
 
 
@@ -246,8 +245,8 @@ def test_upgrade_rereads_undated_photos_without_losing_previews(database, alice)
     old = make_previews(database, file)
     for is_decoded in (False, True):
         database.sql("UPDATE media SET is_dated = FALSE, taken_at = 0")
-        database.run(schema.fill_restored, schema.list_applied_migrations()[:17])
-        database.run(schema.fill_derived)
+        run_fill(database, "0018_bad_days")
+        database.run(backfills.run)
         assert media_states(database) == ["waiting"]
         assert database.read(previews.find, file.version_id, "thumbnail").picture.chunk_id == old[0]
         if is_decoded:
@@ -278,7 +277,7 @@ def test_upgrade_queues_existing_sidecar_files(database, alice):
     database.sql("DELETE FROM side_file")
     database.sql("DELETE FROM job")
     for _ in range(2):
-        database.run(schema.fill_derived)
+        database.run(backfills.run)
     assert database.rows("SELECT kind, subject, account_id FROM job") == [
         ("side_file", sidecar.version_id, alice.account_id)
     ]
@@ -297,7 +296,7 @@ def test_reread_video_keeps_its_small_copy(database, alice):
     copy = StoredRendition(-1000, 10, plan_previews(database)[0].chunk)
     database.run(backlog.attach_chunks, version_id, [copy])
     database.sql("UPDATE media SET state = 'waiting'")
-    database.run(schema.fill_derived)
+    database.run(backfills.run)
     assert database.run(backlog.finish, database.run(backlog.claim, version_id), FACTS, plan_previews(database), HOUR)
     assert database.read(video_copies.find_stored, version_id) == (copy.chunk.chunk_id, 10)
 

@@ -12,15 +12,16 @@ from cloudgrpc.actions.photos.hidden_photos import HiddenPhotos
 from cloudgrpc.core.photos import dates, takeout
 from cloudgrpc.core.units import parse_timestamp_us
 from cloudgrpc.errors import InvalidField, OwnerOnly
-from cloudgrpc.meta import schema, schema_steps
 from cloudgrpc.meta.accounts import exports
 from cloudgrpc.meta.files import changes, copying, file_search, files, trash
 from cloudgrpc.meta.files.copying import CopyTarget
+from cloudgrpc.meta.migrations import backfills
 from cloudgrpc.meta.photos import hidden_photos, on_this_day, photo_dates, timeline
 from cloudgrpc.meta.photos.imported_metadata import ImportedMetadata
 from cloudgrpc.meta.photos.timeline import PhotoFilter
 from cloudgrpc.meta.sharing import sharing
 from support.metadata.meta_database import KEEP, LIMITS
+from support.metadata.migrations import run_fill
 
 pytestmark = pytest.mark.quick
 
@@ -143,8 +144,8 @@ def test_import_marks_existing_photos_but_keeps_owners_choices(database, alice, 
 def test_upgrade_rereads_sidecar_files(database, alice):
     sidecar = read_entry(database, alice, database.put(alice, "a.jpg.json", 1))
     database.run(photo_dates.record_sidecar, sidecar.version_id, alice.account_id, takeout.SidecarMetadata(IN_2019))
-    database.run(schema.fill_restored, [step for step in schema_steps.list_names() if step < "0021"])
-    database.run(schema.fill_derived)
+    run_fill(database, "0021_lasting")
+    database.run(backfills.run)
     assert database.rows("SELECT subject FROM job") == [(sidecar.version_id,)]
 
 

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import pytest
 
-from cloudgrpc.meta import schema
 from cloudgrpc.meta.files import copying, file_search
 from cloudgrpc.meta.files.copying import CopyTarget
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.photos import hidden_photos, received_photos
 from photos.test_sidecars_meta import send_as_visitor
 from support.metadata.meta_database import KEEP, LIMITS
+from support.metadata.migrations import run_fill
 
 pytestmark = pytest.mark.quick
 
@@ -46,7 +46,5 @@ def test_mark_is_filled_in_from_0_9_0_rows(database, alice, was_hidden_by_owner)
     receive(database, alice, database.mkdir(alice, "Homework"))
     database.sql(f"UPDATE version SET is_hidden_on_arrival = FALSE, is_foreign = {not was_hidden_by_owner}")
     database.run(hidden_photos.set_hidden, alice, [database.put(alice, "private.jpg", 1)], is_hidden=True)
-    database.run(
-        schema.fill_restored, [name for name in database.read(schema.list_applied_migrations) if name < "0028"]
-    )
+    run_fill(database, "0029_own_tables")
     assert list_searchable(database, alice) == (set() if was_hidden_by_owner else {"homework.jpg"})

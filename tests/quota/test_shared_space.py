@@ -19,6 +19,7 @@ from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.meta.nodes import nodes
 from support.clients.admin_cli import admin, admin_json
 from support.clusters.settings import IDLE
+from support.metadata.migrations import run_fill
 from support.processes.program import ROOT
 from support.releases.executable import RELEASE_0_5_0
 
@@ -107,7 +108,7 @@ def test_quotas_from_earlier_release_track_disks_if_chosen_by_setup(database, wr
     database.run(accounts.create, "a@example.org", "A", written_gb * GIB)
     database.run(accounts.create, "limited@example.org", "L", 5 * GIB)
     database.run(Account.update(follows_disks=None).execute)
-    database.run(schema.fill_restored, [name for name in schema.list_applied_migrations() if name != "0021_lasting"])
+    run_fill(database, "0021_lasting")
 
     set_disks(database, 2000, 2000)
     policy = OvercommitPolicy(written_gb * GIB, 2, 1000, accepted_copies=2, has_shared_quotas=True, is_unnamed=True)

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.errors import Missing
-from cloudgrpc.meta import schema
 from cloudgrpc.meta.accounts import account_admin
 from cloudgrpc.meta.files import changes, tree
+from cloudgrpc.meta.migrations import backfills
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.sharing import share_names, sharing
 from cloudgrpc.meta.sharing.share_names import RESERVED_US
@@ -116,7 +116,7 @@ def test_shares_from_version_0_2_keep_their_names(database: Meta, alice: Caller,
     database.run(changes.trash, alice, trashed)
     database.sql(f"UPDATE share SET name = '' WHERE email = '{bob.email}'")
     database.run(share_names.release_all, bob.email)
-    database.run(share_names.name_legacy_shares)
+    database.run(backfills.run)
     share(database, alice, later := make_folder(database, alice), bob)
     assert ids_by_name(database, bob) == {"Reports": first, "Reports (2)": second, "Reports (4)": later}
     assert database.read(share_names.get_folder_name, bob.email) == "shared (2)"
@@ -136,6 +136,6 @@ def test_shares_of_disabled_owner_work_again_once_enabled(database: Meta, alice:
 def test_upgrade_renames_entries_and_shares_with_noncharacters(database: Meta, alice: Caller, bob: Caller) -> None:
     ids = [database.mkdir(alice, name) for name in ("a_b", "a\ufffeb", "c\U0001ffff")]
     share(database, alice, ids[2], bob.email, READ)
-    database.run(schema.fill_derived)
+    database.run(backfills.run)
     assert [database.read(tree.resolve_entry, alice, entry_id).name for entry_id in ids] == ["a_b", "a_b (2)", "c_"]
     assert ids_by_name(database, bob) == {"c_": ids[2]}

@@ -7,8 +7,9 @@ needed, so this also works on the disks of a server that is no longer running.
 from __future__ import annotations
 
 import asyncio
-from contextlib import suppress
+from contextlib import closing, suppress
 from dataclasses import dataclass, replace
+from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING, TypeVar
 
@@ -273,12 +274,11 @@ class BackupReader:
         Raises: BackupUnreadable, LocalFile.
         """
         kinds = {file_set.prefix: file_set for file_set in (self.bases, self.segments, self.journals)}
-        records = journal.JournalRecords()
-        with spool.open_spool(self.folder) as file:
+        with spool.open_spool(self.folder) as file, closing(journal.JournalReader()) as reader:
             for stored in files:
                 await spool.receive(file, kinds[stored.prefix].read(stored))
-                await run_in_thread(lambda: records.add(file))
-        return records
+                await run_in_thread(partial(reader.add, file, is_journal=stored.prefix == JOURNAL_PREFIX))
+            return await run_in_thread(reader.finish)
 
     def read(self, backup: RestorePoint) -> AsyncIterator[bytes]:
         """Yield a backup file with the state at this restore point. Raises: BackupUnreadable, LocalFile."""

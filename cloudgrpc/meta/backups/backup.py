@@ -229,9 +229,21 @@ def get_column_names(table: type[Table]) -> list[str]:
 
 def _read_section(section: BackupSection) -> Iterator[list[Any]]:
     """Yield the rows of a section in batches."""
-    booleans = [index for index, field in enumerate(section.fields) if isinstance(field, BooleanField)]
     for batch in _fetch_batches(section.query):
-        yield [_convert_booleans(row, booleans) for row in batch] if booleans and not is_postgres() else batch
+        yield batch if is_postgres() else convert_booleans(batch, section.fields)
+
+
+def convert_booleans(batch: list[Any], fields: list[Any]) -> list[Any]:
+    """Convert SQLite's 0 and 1 to False and True in the rows' Boolean columns."""
+    booleans = [index for index, field in enumerate(fields) if isinstance(field, BooleanField)]
+    if not booleans:
+        return batch
+    rows = list(map(list, batch))
+    for row in rows:
+        for index in booleans:
+            if row[index] is not None:
+                row[index] = bool(row[index])
+    return rows
 
 
 def select_all(table: type[Table]) -> Select:
@@ -262,12 +274,3 @@ def _fetch_batches(query: Select) -> Iterator[list[Any]]:
     while batch := DATABASE.execute_sql(f"FETCH {BATCH} FROM backup").fetchall():
         yield batch
     DATABASE.execute_sql("CLOSE backup")
-
-
-def _convert_booleans(row: tuple[Any, ...], booleans: list[int]) -> list[Any]:
-    """Convert SQLite's 0 and 1 to False and True in the given columns of a row."""
-    values = list(row)
-    for index in booleans:
-        if values[index] is not None:
-            values[index] = bool(values[index])
-    return values

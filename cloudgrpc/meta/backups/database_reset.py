@@ -13,6 +13,7 @@ from cloudgrpc.meta import connection, db, schema
 from cloudgrpc.meta.backups.backup import get_table_name
 from cloudgrpc.meta.models import DATABASE
 from cloudgrpc.meta.tables import TABLES
+from cloudgrpc.old_formats.backups import FORMER_TABLES
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -20,9 +21,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc import config
 
-# Tables that a migration has dropped or renamed. Snapshots and resets of a database with an older schema must still
-# find them.
-FORMER_TABLES = ["journal_change", "money_change", "wanted_copy"]
+# Snapshots and resets also work on a database that hasn't been migrated yet.
 OWN_TABLES = [*(get_table_name(table) for table in TABLES), *FORMER_TABLES, "schema_step", schema.COPY_MARKER_TABLE]
 
 

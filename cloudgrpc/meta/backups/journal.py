@@ -1,8 +1,7 @@
 """Read the payments and revocations that a restore must not undo.
 
 These are the rows of a few tables, which `money_replay` and `revocation_replay` apply after a restore. They come from a
-backup and its change log, from the database that a restore replaces, or from a journal: a differential backup of these
-tables that releases up to 0.9.0 stored on the nodes.
+backup and its change log, from the database that a restore replaces, or from a journal (see `old_formats.backups`).
 """
 
 from __future__ import annotations
@@ -16,6 +15,7 @@ from cloudgrpc.meta.backups import backup, restoring
 from cloudgrpc.meta.backups.models import InvitationLimit, RetiredShare, Revocation
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.links.models import Link, Report, TakenDown
+from cloudgrpc.meta.migrations import old_backups
 from cloudgrpc.meta.models import Cluster
 from cloudgrpc.meta.nodes.models import Certificate
 from cloudgrpc.meta.payments.models import (
@@ -30,17 +30,15 @@ from cloudgrpc.meta.payments.models import (
 from cloudgrpc.meta.sharing.models import Contact, Share
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
     from typing import BinaryIO
 
     from cloudgrpc.meta.models import Table
 
-# A row from a file, keyed by column name. Rows written by an earlier release lack the newer columns.
+# A row from a file, keyed by column name.
 Row = dict[str, Any]
 
-# Journals store the payments and vouchers that 0.4.0 couldn't represent under the table's name plus this suffix.
-NEWER_SUFFIX = "_0020"
-
-# The journal's tables, each with the columns that identify a row. Journals from 0.4.0 only have the first five.
+# The journal's tables, each with the columns that identify a row.
 KEY_COLUMNS: dict[type[Table], tuple[str, ...]] = {
     Account: ("account_id",),
     Plan: ("account_id",),
@@ -83,22 +81,6 @@ class JournalRecords:
     def has_payments_or_revocations(self) -> bool:
         return any(self.rows[table] for table in REPLAYED_TABLES)
 
-    def add(self, file: BinaryIO) -> None:
-        """Apply a journal, a backup or the next segment, without accessing the database.
-
-        The caller must already have verified the file's digest.
-
-        Raises: BackupUnreadable.
-        """
-        tables_by_name = {backup.get_table_name(table): table for table in KEY_COLUMNS}
-        tables_by_name |= {backup.get_table_name(table) + NEWER_SUFFIX: table for table in (Payment, Voucher)}
-        for part in restoring.read_parts(file):
-            if isinstance(part, BackupHeader):
-                restoring.check_schema(part)
-                self.cluster_id = part.cluster_id
-            elif table := tables_by_name.get(part.heading.table.removeprefix(REMOVED_PREFIX)):
-                self.add_rows(table, part)
-
     def add_rows(self, table: type[Table], batch: TableRows) -> None:
         for values in batch.rows:
             row = dict(zip(batch.heading.columns, values, strict=True))
@@ -107,6 +89,36 @@ class JournalRecords:
                 self.rows[table].pop(key, None)
             else:
                 self.rows[table][key] = row
+
+
+class JournalReader:
+    """Collects the records in a journal, or in a backup and its segments, without accessing the database.
+
+    Raises: BackupUnreadable, LocalFile.
+    """
+
+    def __init__(self) -> None:
+        self._records = JournalRecords()
+        self._converter = old_backups.BackupConverter(KEY_COLUMNS)
+
+    def add(self, file: BinaryIO, *, is_journal: bool = False) -> None:
+        """Apply the next file. The caller must already have verified its digest."""
+        self._collect(self._converter.add(restoring.read_parts(file), is_journal=is_journal))
+
+    def finish(self) -> JournalRecords:
+        self._collect(self._converter.finish())
+        return self._records
+
+    def close(self) -> None:
+        self._converter.close()
+
+    def _collect(self, parts: Iterable[BackupHeader | TableRows]) -> None:
+        tables_by_name = {backup.get_table_name(table): table for table in KEY_COLUMNS}
+        for part in parts:
+            if isinstance(part, BackupHeader):
+                self._records.cluster_id = part.cluster_id
+            elif table := tables_by_name.get(part.heading.table.removeprefix(REMOVED_PREFIX)):
+                self._records.add_rows(table, part)
 
 
 def read_database() -> JournalRecords:

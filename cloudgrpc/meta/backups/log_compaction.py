@@ -1,8 +1,8 @@
 """Merge change log segments into a single segment, or into the backup they follow.
 
 The latest value of each changed row is collected in a scratch database to limit memory use. This module doesn't use the
-server's database or models, so it also works on logs from an earlier schema. The restore then converts the result like
-any other backup.
+server's database or models, so it also works on logs from an earlier schema. The result is then converted like any
+other backup.
 """
 
 from __future__ import annotations

@@ -26,6 +26,7 @@ from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.links import reports
 from cloudgrpc.meta.links.links import describe_target
 from cloudgrpc.meta.links.models import AlbumMember, Link
+from cloudgrpc.meta.migrations import old_backups
 from cloudgrpc.meta.models import Cluster
 from cloudgrpc.meta.sharing.models import Share
 
@@ -85,7 +86,7 @@ class RestoredAccessItem:
 
 @dataclass(frozen=True)
 class LaterBackup:
-    """The data read from a later backup. `rows` contains the available `TERMS` columns, by table and key."""
+    """The data read from a later backup. `rows` contains the `TERMS` columns, by table and key."""
 
     header: BackupHeader
     rows: dict[str, dict[str, Row]]
@@ -162,13 +163,13 @@ def read_later_backup(file: BinaryIO) -> LaterBackup:
     by_table: dict[str, dict[str, Row]] = {table: {} for table in TERMS}
     records = journal.JournalRecords()
     sign_up_tables = {backup.get_table_name(table): table for table in sign_up_replay.TABLES}
-    for part in restoring.read_parts(file):
+    for part in old_backups.convert(restoring.read_parts(file), [*journal.KEY_COLUMNS, AlbumMember]):
         if isinstance(part, BackupHeader):
             header = part
             continue
         if wanted := TERMS.get(part.heading.table):
-            if wanted[0] not in part.heading.columns:
-                raise BackupUnreadable(reason=f"its {part.heading.table} table has no IDs")
+            if not set(wanted) <= set(part.heading.columns):
+                raise BackupUnreadable(reason=f"its {part.heading.table} table is missing columns")
             for values in part.rows:
                 row = {name: value for name, value in zip(part.heading.columns, values, strict=True) if name in wanted}
                 by_table[part.heading.table][str(row.pop(wanted[0]))] = row
@@ -232,8 +233,7 @@ def _apply_later_terms(table: Any, name: str, later: LaterBackup) -> int:
     for row in list(table.select().dicts()):
         is_same_row = key == row[key.name]
         later_row = later.rows[name].get(row[key.name])
-        # A backup from an older release lacks some columns, which keep their restored values.
-        terms = None if later_row is None else tighten(row, {**row, "account_id": row["account"], **later_row})
+        terms = None if later_row is None else tighten(row, later_row)
         if terms is None:
             deleted += table.delete().where(is_same_row).execute()
             continue
@@ -287,9 +287,9 @@ def _disable_changed_accounts(later: LaterBackup) -> int:
     disabled = 0
     for account_id, email, closes_at in rows(query):
         later_row = later.rows["account"].get(account_id)
-        if later_row is None or (later_row.get("closes_at") and not closes_at):
+        if later_row is None or (later_row["closes_at"] and not closes_at):
             reason = "it was closed or removed after the restored backup was created"
-        elif later_row.get("disabled_at"):
+        elif later_row["disabled_at"]:
             reason = later_row["disabled_reason"]
         elif later_row["email"] != email:
             reason = "its email address was changed after the restored backup was created"

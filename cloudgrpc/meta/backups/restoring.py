@@ -13,7 +13,8 @@ from cloudgrpc.core.backups.backup_format import DIGEST_BYTES, BackupHeader, Tab
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.errors import BackupUnreadable, GatewayNotEmpty
-from cloudgrpc.meta import schema, schema_steps
+from cloudgrpc.meta import schema
+from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.accounts.models import (
     AccessKey,
     AdminKey,
@@ -24,7 +25,7 @@ from cloudgrpc.meta.accounts.models import (
     SignUpChange,
     SiteSetting,
 )
-from cloudgrpc.meta.backups import bulk_loading, change_log, legacy_rows, restore_mode
+from cloudgrpc.meta.backups import bulk_loading, change_log, restore_mode
 from cloudgrpc.meta.backups.backup import (
     INCLUDED_TABLES,
     MOVE_ONLY_TABLES,
@@ -36,7 +37,9 @@ from cloudgrpc.meta.db import disable_timeouts, is_postgres, now, rows
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.events.models import Event
+from cloudgrpc.meta.files import totals
 from cloudgrpc.meta.files.models import Entry
+from cloudgrpc.meta.migrations import backfills, old_backups
 from cloudgrpc.meta.models import DATABASE, Cluster, Table, new_id
 from cloudgrpc.meta.nodes.models import Certificate, Node, RemovedNode
 from cloudgrpc.meta.payments import receipt_numbers
@@ -45,6 +48,7 @@ from cloudgrpc.meta.replication.models import Chunk, Copy
 from cloudgrpc.meta.search import index_state
 from cloudgrpc.meta.transfers import uploads
 from cloudgrpc.meta.transfers.models import Upload
+from cloudgrpc.old_formats import backups as old_files
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -54,8 +58,6 @@ PIECE_BYTES = 1 << 20
 # Clients that were following events before the restore have seen event numbers above the last one in the backup. New
 # events must be numbered higher still.
 SKIPPED_EVENT_NUMBERS = 1_000_000
-ENTRY_NUMBERS_MIGRATION = "0016_photos_and_devices"
-CHANGE_LOG_MIGRATION = "0021_lasting"
 BAD_DATA_ERRORS = (peewee.IntegrityError, peewee.DataError, peewee.ProgrammingError, OverflowError, ValueError)
 # Tables whose existing rows survive a restore.
 PRESERVED_TABLES: frozenset[type[Table]] = frozenset(
@@ -94,7 +96,7 @@ def restore(file: BinaryIO, operator: str, *, with_keys: bool = False, is_move: 
     Afterwards the server is read-only until an admin reconciles it. Numbers that may have been issued after the backup
     are skipped. A move loses no data, so it keeps its receipt numbers, fingerprint and admin keys.
 
-    Raises: GatewayNotEmpty, BackupUnreadable, MasterKeyMissing (files would be unreadable without that key).
+    Raises: GatewayNotEmpty, BackupUnreadable, LocalFile, MasterKeyMissing (files would be unreadable without that key).
     """
     disable_timeouts()
     _lock_tables()
@@ -121,14 +123,17 @@ def restore(file: BinaryIO, operator: str, *, with_keys: bool = False, is_move: 
         OidcLink.delete().execute()
     sealing.check_master_keys()
     _update_sequence_and_statistics()
-    schema.fill_restored(header.schema)
-    schema.fill_derived()
+    if backfills.are_needed(header.schema):
+        backfills.run()
+    else:
+        quota.recount_items()
+        totals.recount()
     # Estimate the time span of the lost changes. Usually that's the backup's age. But `with_keys` means that the
     # change log on the nodes has nothing newer, so the server may just have been idle for months. In that case, assume
     # at most a day.
     age_us = now() - header.made_at
-    lost_us = min(age_us, DAY_US) if with_keys and CHANGE_LOG_MIGRATION in header.schema else age_us
-    has_numbers = ENTRY_NUMBERS_MIGRATION in header.schema
+    lost_us = min(age_us, DAY_US) if with_keys and old_files.has_change_log(header.schema) else age_us
+    has_numbers = old_files.has_entry_numbers(header.schema)
     if is_move:
         _skip_lost_numbers(lost_us, has_numbers=has_numbers)
     else:
@@ -169,20 +174,18 @@ def _insert_all(
     """Insert all rows from a backup, and return its header and the row count per table.
 
     The tables in `MOVE_ONLY_TABLES`, such as sessions, only appear in the final backup before a move, and only a move
-    restores them. `legacy_rows.convert` converts rows from older releases to the current schema.
+    restores them.
     """
     header = None
     counts = {get_table_name(table): 0 for table in INCLUDED_TABLES}
-    for part in read_parts(file):
+    for part in old_backups.convert(read_parts(file)):
         if isinstance(part, BackupHeader):
             header = part
-            check_schema(header)
         # The cluster row comes before these tables. If it says that the server was stopped, this is the final backup
         # before a move, and its `MOVE_ONLY_TABLES` tables are skipped. In any other backup, `_insert_part` rejects
         # them.
         elif is_move or not (part.heading.table in map(get_table_name, MOVE_ONLY_TABLES) and restore_mode.is_stopped()):
-            for converted in legacy_rows.convert(part):
-                _insert_part(loader, converted, TABLES_WITH_KEYS + MOVE_ONLY_TABLES if is_move else TABLES_WITH_KEYS)
+            _insert_part(loader, part, TABLES_WITH_KEYS + MOVE_ONLY_TABLES if is_move else TABLES_WITH_KEYS)
             counts[part.heading.table] = counts.get(part.heading.table, 0) + len(part.rows)
     return header, counts
 
@@ -202,22 +205,6 @@ def _read_pieces(file: BinaryIO) -> Iterator[bytes]:
             break
         remaining -= len(piece)
         yield piece
-
-
-def check_schema(header: BackupHeader) -> None:
-    """Reject a backup from a newer version.
-
-    An older backup may be missing columns, which get their defaults or are backfilled.
-
-    Raises: BackupUnreadable.
-    """
-    unknown = sorted(set(header.schema) - set(schema_steps.list_names()))
-    if unknown:
-        raise BackupUnreadable(
-            reason=(
-                f"it was created by a newer version, CloudGrpc {header.program} (schema migration {', '.join(unknown)})"
-            )
-        )
 
 
 def _insert_part(loader: bulk_loading.BulkLoader, batch: TableRows, tables: list[type[Table]]) -> None:
@@ -288,8 +275,8 @@ def _skip_lost_numbers(age_us: int, *, has_numbers: bool) -> None:
     """Skip past the entry numbers that were issued after the backup.
 
     Sync apps identify entries by number, so a number must never be reused. `age_us` is the backup's age. `has_numbers`
-    is false if the backup predates the `ENTRY_NUMBERS_MIGRATION` migration, in which case all entries are renumbered
-    above the skipped range.
+    is false if the backup's entries were only numbered by this restore, in which case they're all renumbered above
+    the skipped range.
     """
     highest = int(Entry.select(fn.MAX(Entry.entry_number)).scalar() or 0)
     last = (

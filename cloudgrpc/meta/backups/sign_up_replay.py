@@ -30,7 +30,7 @@ def tighten_rule(records: JournalRecords, *, unseen_after_at: int = 0) -> bool:
     """Apply the restrictions in the file's sign-up rule, and return whether the rule changed.
 
     A rule that an admin chose later stays, unless they hadn't seen the file's (see `revocation_replay.replay`).
-    Releases up to 0.9.0 didn't date their changes, so of two undated rules the stricter one wins.
+    Of two undated rules, the stricter one wins.
     """
     ours = SignUpChange.get_or_none()
     theirs = next(iter(records.rows[SignUpChange].values()), None)
@@ -65,7 +65,7 @@ def keep_suspension(account_id: str, records: JournalRecords) -> bool:
     later = records.rows[Account].get(account_id)
     if later is None or not later["root_id"]:
         return False
-    if later["disabled_at"] is None and not later.get("are_links_suspended"):
+    if later["disabled_at"] is None and not later["are_links_suspended"]:
         return False
     if Account.get_or_none(Account.account_id == account_id):
         return False
@@ -78,7 +78,7 @@ def keep_suspension(account_id: str, records: JournalRecords) -> bool:
     if successor.account_id in records.rows[Account] or successor.disabled_at is not None:
         return False
     is_successor = Account.account_id == successor.account_id
-    if later.get("are_links_suspended"):
+    if later["are_links_suspended"]:
         Account.update(are_links_suspended=True).where(is_successor).execute()
     if later["disabled_at"] is not None:
         Account.update(disabled_at=now(), disabled_reason=later["disabled_reason"]).where(is_successor).execute()

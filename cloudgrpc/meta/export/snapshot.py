@@ -1,8 +1,7 @@
 """Load the data for an export from a metadata backup into a temporary database, which also stores its tasks.
 
-A restore would take several times as long, because it validates and derives everything. Columns are read by name, so
-backups from any release work. SQLite keeps the database in an anonymous file, which limits memory use and leaves
-nothing behind after a crash.
+A restore would take several times as long, because it validates and derives everything. SQLite keeps the database in an
+anonymous file, which limits memory use and leaves nothing behind after a crash.
 """
 
 # ruff: noqa: S608 - all names in these statements come from COLUMNS
@@ -19,6 +18,7 @@ from cloudgrpc.core.files.exported_account import FORMAT, ExportedAccount, Expor
 from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.errors import LocalFile
 from cloudgrpc.meta.backups import restoring
+from cloudgrpc.meta.migrations import old_backups
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 S = TypeVar("S", bound="ExportSnapshot")
 
-# The first column of each table is indexed. Columns that are missing from an older backup are null.
+# The first column of each table is indexed.
 COLUMNS = {
     "account": "account_id, email, full_name, root_id, wrapped_key, hides_screenshots",
     "entry": (
@@ -87,7 +87,7 @@ class SnapshotAccount(NamedTuple):
     full_name: str
     root_id: str
     wrapped_key: str
-    hides_screenshots: bool | None
+    hides_screenshots: bool
 
 
 class StoredEntry(NamedTuple):
@@ -157,9 +157,8 @@ class ExportSnapshot:
         self._db.executescript(SCHEMA)
         for table, columns in self.columns.items():
             self._db.execute(f"CREATE TABLE {table} ({columns})")
-        for part in restoring.read_parts(backup):
+        for part in old_backups.convert(restoring.read_parts(backup)):
             if isinstance(part, BackupHeader):
-                restoring.check_schema(part)
                 self.made_at = part.made_at
             elif part.heading.table in self.columns:
                 self._insert(part)
@@ -327,7 +326,7 @@ class ExportSnapshot:
 
     def _insert(self, batch: TableRows) -> None:
         heading = batch.heading
-        columns = [column for column in self.columns[heading.table].split(", ") if column in heading.columns]
+        columns = self.columns[heading.table].split(", ")
         indexes = [heading.columns.index(column) for column in columns]
         placeholders = ", ".join("?" * len(columns))
         statement = f"INSERT INTO {heading.table} ({', '.join(columns)}) VALUES ({placeholders})"

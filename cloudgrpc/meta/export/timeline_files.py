@@ -36,9 +36,6 @@ DELETED = """
     SELECT entry_id, deleted_at FROM deleted
 """
 
-# Backups up to 0.9.0 lack this column, and mark a visitor's version with `is_foreign` instead.
-IS_HIDDEN_ON_ARRIVAL = "IFNULL(is_hidden_on_arrival, is_foreign AND made_by = '' AND mode IS NULL AND link_target = '')"
-
 
 class PathPart(NamedTuple):
     entry_id: str
@@ -153,7 +150,7 @@ class TimelineSnapshot(ExportSnapshot):
         return [digest for (digest,) in self._db.execute(query, [file.owner.account_id, file.entry.size_bytes])]
 
     def get_origin(self, version_id: str) -> VersionOrigin:
-        query = f"SELECT mime_type, made_by, is_foreign, {IS_HIDDEN_ON_ARRIVAL} FROM version WHERE version_id = ?"
+        query = "SELECT mime_type, made_by, is_foreign, is_hidden_on_arrival FROM version WHERE version_id = ?"
         mime_type, made_by, is_foreign, is_hidden_on_arrival = self._db.execute(query, [version_id]).fetchone()
         return VersionOrigin(mime_type, made_by or "", bool(is_foreign), bool(is_hidden_on_arrival))
 

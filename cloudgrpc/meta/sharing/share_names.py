@@ -11,14 +11,13 @@ from typing import TYPE_CHECKING, Any
 from peewee import Expression, ModelInsert, ModelSelect, fn
 
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.core.files.paths import find_free_name, make_loose_key, name_key, replace_control_chars
+from cloudgrpc.core.files.paths import find_free_name, make_loose_key, name_key
 from cloudgrpc.core.sharing.consent import ACCEPTED
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.sharing.models import Contact, Share, ShareName
 
@@ -43,12 +42,12 @@ def reserve(email: str, owner_email: str, entry_id: str, wanted: str) -> str:
     which reserves the name of the folder containing all their shares.
     """
     if not _renew(email, "", ""):
-        _insert(email, "", "", _find_free_folder_name(email, avoids_trash=True))
+        insert(email, "", "", find_free_folder_name(email, avoids_trash=True))
     owner = owner_folder_name(owner_email)
     if previous_name := _renew(email, owner, entry_id):
         return previous_name
-    name = _make_unique(name_key(wanted), lambda name: _is_taken(email, owner, key=make_loose_key(name)))
-    _insert(email, owner, entry_id, name)
+    name = make_unique(name_key(wanted), lambda name: _is_taken(email, owner, key=make_loose_key(name)))
+    insert(email, owner, entry_id, name)
     return name
 
 
@@ -65,8 +64,8 @@ def get_folder_name(email: str) -> str:
 
 def release_folder_name(email: str) -> None:
     """Rename a recipient's shares folder, because they want to use its current name for something else."""
-    ShareName.update(name=_find_free_folder_name(email, avoids_trash=True, also=get_folder_name(email))).where(
-        _matches(email, "", "")
+    ShareName.update(name=find_free_folder_name(email, avoids_trash=True, also=get_folder_name(email))).where(
+        matches(email, "", "")
     ).execute()
 
 
@@ -77,7 +76,7 @@ def change_email(account_id: str, before: str, email: str) -> None:
     """
     release_all(email)
     ShareName.update(email=email).where(ShareName.email == before).execute()
-    affected = _with_owners(Share.name).where((Share.email == email) | (Share.account == account_id))
+    affected = select_with_owners(Share.name).where((Share.email == email) | (Share.account == account_id))
     for share_id, recipient, owner_email, entry_id, name in rows(affected):
         Share.update(name=reserve(recipient, owner_email, entry_id, name)).where(Share.share_id == share_id).execute()
 
@@ -95,7 +94,7 @@ def expire(limit: int) -> int:
     """
     due = _list_due_names(confirmed_now(), limit)
     for email, owner, entry_id in due:
-        is_due = _matches(email, owner, entry_id) & (ShareName.check_at <= confirmed_now())
+        is_due = matches(email, owner, entry_id) & (ShareName.check_at <= confirmed_now())
         shares = Share.select().where(Share.email == email)
         if entry_id:
             shares = shares.join(Account).where(Share.entry == entry_id, fn.REPLACE(Account.email, "/", "_") == owner)
@@ -110,50 +109,7 @@ def expire(limit: int) -> int:
     return len(due)
 
 
-def replace_controls() -> None:
-    """Replace control characters in share names, as `invalid_names` does for entries."""
-    for share_id, email, owner_email, entry_id, old_name in rows(_with_owners(Share.name)):
-        if replace_control_chars(old_name) != old_name:
-            ShareName.delete().where(_matches(email, owner_folder_name(owner_email), entry_id)).execute()
-            name = reserve(email, owner_email, entry_id, replace_control_chars(old_name))
-            Share.update(name=name).where(Share.share_id == share_id).execute()
-
-
-def name_legacy_shares() -> None:
-    """Store the share names that version 0.2 computed on every listing.
-
-    This runs after a migration, or after restoring a backup made by that version. Version 0.2 numbered only the shares
-    that it listed, in creation order.
-    """
-    query = _with_owners(Entry.name, Share.until_at, Account.root_id).switch(Share).join(Entry).where(Share.name == "")
-    unnamed = rows(query)
-    ancestry = Ancestry()
-    current_time = now()
-    ancestry.load(row[3] for row in unnamed)
-
-    def is_hidden(row: tuple[Any, ...]) -> bool:
-        *_, entry_id, _, until_at, root_id = row
-        return (until_at is not None and until_at <= current_time) or ancestry.get_relative_names(
-            entry_id, root_id
-        ) is None
-
-    for email in {row[1] for row in unnamed}:
-        _insert(email, "", "", _find_free_folder_name(email, avoids_trash=False))
-    assigned: set[tuple[str, str, str]] = set()
-    for share_id, email, owner_email, entry_id, preferred_name, *_ in sorted(unnamed, key=is_hidden):
-        name = _reserve_exact(email, owner_folder_name(owner_email), entry_id, name_key(preferred_name), assigned)
-        Share.update(name=name).where(Share.share_id == share_id).execute()
-
-
-def _reserve_exact(email: str, owner: str, entry_id: str, wanted: str, assigned: set[tuple[str, str, str]]) -> str:
-    """Reserve a name like `reserve`, but allow names that differ only in the type of space character."""
-    name = _make_unique(wanted, lambda name: (email, owner, name) in assigned)
-    assigned.add((email, owner, name))
-    _insert(email, owner, entry_id, name)
-    return name
-
-
-def _find_free_folder_name(email: str, *, avoids_trash: bool, also: str = "") -> str:
+def find_free_folder_name(email: str, *, avoids_trash: bool, also: str = "") -> str:
     """Return a name for a recipient's shares folder that isn't used in their root folder and isn't `also`.
 
     With `avoids_trash`, the names of deleted entries are avoided too, because an app may still be syncing to one of
@@ -165,10 +121,10 @@ def _find_free_folder_name(email: str, *, avoids_trash: bool, also: str = "") ->
         trashed = Entry.select(Entry.entry_id).where(Entry.trashed_from_id == root_id, Entry.name_key == name)
         return name == also or tree.find_live_child(root_id, name) is not None or (avoids_trash and trashed.exists())
 
-    return _make_unique(DEFAULT_FOLDER_NAME, is_taken) if root_id else DEFAULT_FOLDER_NAME
+    return make_unique(DEFAULT_FOLDER_NAME, is_taken) if root_id else DEFAULT_FOLDER_NAME
 
 
-def _make_unique(name: str, is_taken: Callable[[str], bool]) -> str:
+def make_unique(name: str, is_taken: Callable[[str], bool]) -> str:
     return find_free_name(name, is_taken) if is_taken(name) else name
 
 
@@ -180,12 +136,12 @@ def _renew(email: str, owner: str, entry_id: str) -> str:
     name, is_unused = row
     # Only write to the row if it's marked unused. Otherwise, owners who share with the same person would block each
     # other.
-    if is_unused and not ShareName.update(is_unused=False).where(_matches(email, owner, entry_id)).execute():
+    if is_unused and not ShareName.update(is_unused=False).where(matches(email, owner, entry_id)).execute():
         return ""
     return str(name)
 
 
-def _insert(email: str, owner: str, entry_id: str, name: str) -> None:
+def insert(email: str, owner: str, entry_id: str, name: str) -> None:
     _insert_row(email, owner, entry_id, name, make_loose_key(name), check_at=now() + RESERVED_US)
 
 
@@ -195,18 +151,18 @@ def _insert_row(email: str, owner: str, entry_id: str, name: str, key: str, *, c
     return row.on_conflict_ignore()
 
 
-def _matches(email: str, owner: str, entry_id: str) -> Expression:
+def matches(email: str, owner: str, entry_id: str) -> Expression:
     return (ShareName.email == email) & (ShareName.owner == owner) & (ShareName.entry_id == entry_id)
 
 
-def _with_owners(*columns: Any) -> ModelSelect[Share]:
+def select_with_owners(*columns: Any) -> ModelSelect[Share]:
     query = Share.select(Share.share_id, Share.email, Account.email, Share.entry, *columns).join(Account)
     return query.order_by(Share.created_at, Share.share_id)
 
 
 @prepared.row(tuple[str, int])
 def _get_name(email: str, owner: str, entry_id: str) -> ModelSelect[ShareName]:
-    return ShareName.select(ShareName.name, ShareName.is_unused).where(_matches(email, owner, entry_id))
+    return ShareName.select(ShareName.name, ShareName.is_unused).where(matches(email, owner, entry_id))
 
 
 @prepared.exists

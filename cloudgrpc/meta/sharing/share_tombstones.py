@@ -44,7 +44,7 @@ if TYPE_CHECKING:
 RETENTION_US = 30 * DAY_US
 REMOVED = 0
 
-_IS_WATCHED = ShareName.entry_number > 0
+IS_WATCHED = ShareName.entry_number > 0
 
 
 @dataclass(frozen=True)
@@ -99,17 +99,6 @@ def watch(shares: Any, *, ended_at: int | None = None) -> None:
             owner_number=owner_number,
             is_folder=kind == "folder",
         )
-
-
-def watch_legacy() -> None:
-    """Start watching the accepted shares in a database or backup that predates watched names.
-
-    They start as REMOVED, so that no one is notified about a share that ended long ago. Maintenance then reactivates
-    the ones that are still live.
-    """
-    name_matches = (ShareName.email == Share.email) & (ShareName.entry_id == Share.entry)
-    is_watched = fn.EXISTS(ShareName.select(ShareName.name).where(name_matches, _IS_WATCHED))
-    watch((Share.consent == ACCEPTED) & ~is_watched, ended_at=REMOVED)
 
 
 def start_silently(email: str, owner_email: str, entry_id: str) -> None:
@@ -209,7 +198,7 @@ def _watch_name(
 
 @prepared.change
 def _end_live_name(email: str, owner: str, entry_id: str, moment: int) -> ModelUpdate:
-    is_live = _IS_WATCHED & ShareName.ended_at.is_null()
+    is_live = IS_WATCHED & ShareName.ended_at.is_null()
     return ShareName.update(ended_at=moment).where(
         _matches_owner(email, owner), ShareName.entry_id == entry_id, is_live
     )
@@ -218,10 +207,10 @@ def _end_live_name(email: str, owner: str, entry_id: str, moment: int) -> ModelU
 @prepared.rows(ShareTombstone)
 def _list_watched_names(email: str) -> ModelSelect[ShareName]:
     columns = [getattr(ShareName, field.name) for field in fields(ShareTombstone)]
-    return ShareName.select(*columns).where(ShareName.email == email, _IS_WATCHED).order_by(ShareName.entry_number)
+    return ShareName.select(*columns).where(ShareName.email == email, IS_WATCHED).order_by(ShareName.entry_number)
 
 
 @prepared.rows(str)
 def _list_recipients(after: str, limit: int) -> ModelSelect[ShareName]:
-    query = ShareName.select(ShareName.email).distinct().where(ShareName.email > after, _IS_WATCHED)
+    query = ShareName.select(ShareName.email).distinct().where(ShareName.email > after, IS_WATCHED)
     return query.order_by(ShareName.email).limit(limit)

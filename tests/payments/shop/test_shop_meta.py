@@ -15,7 +15,6 @@ from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments.offers import StorageOffer
 from cloudgrpc.errors import InvalidField, NotInvited, PoolPromised, QuotaExceeded, SoldOut, VoucherUsed
-from cloudgrpc.meta import schema
 from cloudgrpc.meta.accounts import (
     account_admin,
     accounts,
@@ -29,6 +28,7 @@ from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.meta.backups import money_replay
 from cloudgrpc.meta.clock.timestamp_repair import MaxDurations, TimestampRepair
 from cloudgrpc.meta.db import now
+from cloudgrpc.meta.migrations import backfills
 from cloudgrpc.meta.payments import (
     deletion_countdowns,
     payment_admin,
@@ -267,7 +267,7 @@ def test_upgrade_fixes_mailbox_digest_stored_without_dots(database):
     database.add_node("pool")
     enroll(database, "j.oe@example.org", GENEROUS_POLICY)
     database.sql(f"UPDATE mailbox SET digest = '{hash_mailbox('joe@example.org')}'")  # as 0.3.0 stored it
-    database.run(schema.fill_derived)
+    database.run(backfills.run)
     assert not database.read(mailboxes.has_claimed_free_storage, "joe@example.org")
     assert database.read(mailboxes.has_claimed_free_storage, "j.oe+2@example.org")
 

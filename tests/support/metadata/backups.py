@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import io
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import asdict
 from typing import TYPE_CHECKING, Any
 
@@ -71,10 +71,10 @@ def journal_records(database: Meta) -> journal.JournalRecords:
     return database.read(journal.read_database)
 
 
-def read_records(file: io.BytesIO) -> journal.JournalRecords:
-    records = journal.JournalRecords()
-    records.add(file)
-    return records
+def read_records(file: io.BytesIO, *, is_journal: bool = False) -> journal.JournalRecords:
+    with closing(journal.JournalReader()) as reader:
+        reader.add(file, is_journal=is_journal)
+        return reader.finish()
 
 
 def restore(meta: Meta, data: bytes) -> restoring.BackupRestoreResult:

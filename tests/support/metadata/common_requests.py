@@ -8,7 +8,6 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.files.name_patterns import NamePattern
-from cloudgrpc.meta import schema
 from cloudgrpc.meta.accounts import users
 from cloudgrpc.meta.files import (
     auto_free,
@@ -22,6 +21,7 @@ from cloudgrpc.meta.files import (
     storage_use,
 )
 from cloudgrpc.meta.files.file_search import SearchFilter
+from cloudgrpc.meta.migrations import backfills
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.photos import timeline
 from cloudgrpc.meta.photos.timeline import PhotoFilter
@@ -69,7 +69,7 @@ def grow(database: Meta, person: Caller, first: int, end: int, *, is_analysed: b
     )
     if is_analysed:
         vacuum_analyse(database)
-    database.run(schema.fill_derived)
+    database.run(backfills.run)
     if is_analysed:
         vacuum_analyse(database)
 
