@@ -16,6 +16,8 @@ if TYPE_CHECKING:
 
 HERE = Path(__file__).resolve().parent
 ENGINES = ("sqlite", "postgres")
+# The schema of the last release, which also names its archives.
+LAST_RELEASE = "0034_s3"
 BACKUP_FILE = "metadata.backup"
 
 

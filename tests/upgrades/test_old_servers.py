@@ -13,16 +13,16 @@ from support.clients.grpc_user import rejected
 from support.clusters.exports import export, tree
 from support.clusters.settings import IDLE
 from upgrades.revocations import list_live
-from upgrades.saved_archives import BACKUP_FILE, list_periods, unpack
+from upgrades.saved_archives import BACKUP_FILE, LAST_RELEASE, list_periods, unpack
 
 pytestmark = pytest.mark.slow
 
-LAST_RELEASE = "0034_s3"
 ARCHIVES = [*(f"0.{minor}.0" for minor in range(1, 10)), LAST_RELEASE]
 # CI takes the last release, and one for each earlier kind of file: a backup, a journal and an unlisted schema.
 SHORT_RUN = {"0.2.0", "0.5.0", "0.9.0", LAST_RELEASE}
 SETTINGS = {
     **IDLE,
+    "web_public_url": "https://drive.example.org",
     "drive_trash_days": 36_000,
     "drive_upload_days": 36_000,
     "cluster_heartbeat_s": 0.3,

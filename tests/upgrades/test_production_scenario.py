@@ -4,14 +4,14 @@ import hashlib
 
 import pytest
 
-from upgrades.saved_archives import unpack
+from upgrades.saved_archives import LAST_RELEASE, unpack
 
 pytestmark = pytest.mark.story
 
 
 def test_upgrade_from_last_release_reads_old_files_and_stores_new_ones(make_production):
     cluster = make_production(nodes=2, start=False)
-    truth = unpack("0018_bad_days", "sqlite", cluster.folder, None)
+    truth = unpack(LAST_RELEASE, "sqlite", cluster.folder, None)
     cluster.start()
     alice = cluster.login(truth["people"][0])
     for path, expected in truth["files"].items():
