@@ -6,6 +6,7 @@ Later sources override earlier ones. All errors are reported together, each with
 from __future__ import annotations
 
 import functools
+import logging
 import os
 import re
 import unicodedata
@@ -21,6 +22,7 @@ from cloudgrpc.config.rules import validate_config
 from cloudgrpc.config.settings import Config, Logging, Prefixes, PublicUrl, Texts, Tier
 from cloudgrpc.config.urls import parse_server_url
 from cloudgrpc.errors import SettingsWrong
+from cloudgrpc.old_formats.settings import REMOVED_SETTINGS
 from cloudgrpc.text import numbers, text_files
 from cloudgrpc.text.reasons import format_setting_error, join_reasons
 
@@ -79,7 +81,6 @@ VARIABLE_ALIASES = {
     "CAMPAY_APP_USERNAME": ("campay", "username"),
     "CAMPAY_APP_PASSWORD": ("campay", "password"),
     "CAMPAY_BASE_URL": ("campay", "base_url"),
-    # Earlier releases ignore this name after a rollback, but reject unknown names that start with the prefix.
     "CAMPAY_ALLOW_SANDBOX": ("campay", "allow_sandbox"),
     "CLOUDGRPC_CA": ("tls", "ca_file"),
 }
@@ -183,6 +184,12 @@ def _is_known(section: str, key: str) -> bool:
     )
 
 
+@functools.cache
+def _log_removed(source: str) -> None:
+    """Log a removed setting, only once however often the settings are loaded."""
+    logging.getLogger(__name__).warning("%s is ignored, because this setting has been removed", source)
+
+
 def _from_file(path: Path, required: bool, errors: list[str], scope: ClientScope | None) -> Raw:
     """Return the TOML file's values by section and key, each with its source for error messages.
 
@@ -207,6 +214,8 @@ def _from_file(path: Path, required: bool, errors: list[str], scope: ClientScope
         for key, value in table.items():
             if _is_known(section, key):
                 raw[section, key] = (f"{path}: [{section}] {key}", value)
+            elif (section, key) in REMOVED_SETTINGS:
+                _log_removed(f"{path}: [{section}] {key}")
             else:
                 errors.append(
                     f"{path}: [{section}] {key}: unknown key; choose from {', '.join(_section_fields(section))}"
@@ -329,6 +338,8 @@ def _from_environment(variables: Mapping[str, str], source: str, errors: list[st
             section, key = _split_variable(name)
             if _is_known(section, key):
                 raw[section, key] = (f"{source}: {name}", value)
+            elif (section, key) in REMOVED_SETTINGS:
+                _log_removed(f"{source}: {name}")
             else:
                 errors.append(f"{source}: {name}: unknown setting")
     return raw

@@ -51,7 +51,7 @@ Pause = Annotated[float, Meta(gt=0, le=86400)]  # seconds
 MIB = 1 << 20
 GIB = 1 << 30
 
-# Releases up to 0.4.0 only sold storage in Cameroon, so these apply wherever no country or currency is specified.
+# These apply wherever no country or currency is specified. Stored settings and prices rely on them.
 DEFAULT_COUNTRY = "CM"
 DEFAULT_CURRENCY = "XAF"
 

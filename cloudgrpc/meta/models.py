@@ -119,7 +119,7 @@ class Cluster(Table):
     master_key_id = TextField(default="")
     # The key that the most recently started gateway uses to hash codes and tokens.
     digest_key_id = TextField(default="")
-    # The smallest node's capacity under release 0.5.0. See `shared_quotas.is_measured_quota`.
+    # The smallest node's capacity when this column was added. See `old_formats.shared_space.is_measured_quota`.
     smallest_node_bytes = BigIntegerField(default=0)
     # The retention settings in effect (see `core.retention`), or null until a gateway has stored its own.
     keep_versions = BigIntegerField(null=True)

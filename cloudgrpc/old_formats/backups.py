@@ -1,6 +1,9 @@
 """Work out which schema a backup, change log segment or journal was written with, and what its tables are called.
 
 Some releases listed fewer migrations than they had applied, so that the previous release would accept their files.
+
+The files that 0.6.0 and earlier stored on the nodes have no writer, generation or history. Those can't be derived from
+one file, so `core.backups.timelines` orders such files by name.
 """
 
 from __future__ import annotations

@@ -161,7 +161,7 @@ def _check_code(code: JoinCode, gateways: str) -> str:
     """
     if not NODE_ID.match(code.node_id):
         raise JoinCodeUnreadable(reason=tr("it doesn't contain a node ID"))
-    if code.cluster_place and not gateways:
+    if not gateways:
         host, port = code.cluster_place
         if error := _probe_port(host, port):
             raise SetupFailed(

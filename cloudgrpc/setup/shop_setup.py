@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.config import Drive
-from cloudgrpc.core.accounts.shared_quotas import has_shared_quotas, is_legacy_shared_space
+from cloudgrpc.core.accounts.shared_quotas import has_shared_quotas, is_shared_space_implied
 from cloudgrpc.errors import SetupFailed
 from cloudgrpc.setup import server_defaults
 from cloudgrpc.setup.answers import is_yes
@@ -42,13 +42,12 @@ def ask(answers: SetupAnswers, settings: SettingsFile, *, is_new: bool) -> None:
 
 
 def _keep_chosen_quota(settings: SettingsFile) -> None:
-    """Set `shared_space` explicitly if --set changes the quota in settings from release 0.5.0.
+    """Set `shared_space` explicitly if --set changes the quota in settings that only imply it.
 
-    That release's `setup` calculated the quota from the nodes' capacity. Without `shared_space`, the admin's chosen
-    quota could be mistaken for such a value (see `is_measured_quota`).
+    Otherwise the admin's quota could be mistaken for one that `setup` measured (see `old_formats.shared_space`).
     """
     saved = settings.copy_original().load([])
-    if is_legacy_shared_space(saved) and settings.load([]).drive.new_account_mb != saved.drive.new_account_mb:
+    if is_shared_space_implied(saved) and settings.load([]).drive.new_account_mb != saved.drive.new_account_mb:
         settings.put("drive", shared_space=True)
 
 

@@ -262,7 +262,7 @@ def read_last_backup(config: Config) -> SecretsBackupRecord:
         saved = msgspec.json.decode(content, type=SecretsBackupRecord) if content else NO_BACKUP
     except ValueError:
         return NO_BACKUP
-    # Earlier releases recorded the kit from `setup` as a backup, even though it may never have been copied anywhere.
+    # The kit from `setup` doesn't count as a backup, because it may never have been copied anywhere.
     return NO_BACKUP if _is_setup_kit(config, Path(saved.file)) else saved
 
 
@@ -331,7 +331,7 @@ def _write_record(config: Config, name: str, record: SecretsBackupRecord | Deliv
 
 def build_archive(files: dict[str, bytes]) -> bytes:
     """Return the contents of a kit archive that contains `files`."""
-    # Earlier releases reject an archive whose manifest lists a file that they don't know.
+    # Only sealed kits have the list of disks.
     files = {name: content for name, content in files.items() if name != DISKS_FILE}
     digests = {name: hashlib.sha256(content).hexdigest() for name, content in files.items()}
     return _pack_tar({README: README_TEXT, MANIFEST: msgspec.json.encode(digests), **files})

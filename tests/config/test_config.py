@@ -31,6 +31,18 @@ def read_uncommented_config() -> str:
     return re.sub(r"^# (?=\w+ = |    \{|\])", "", CONFIG_TOML.read_text(encoding="utf-8"), flags=re.MULTILINE)
 
 
+def test_removed_setting_is_ignored_with_one_line_in_the_log(tmp_path: Path, monkeypatch, caplog) -> None:
+    monkeypatch.setattr("cloudgrpc.config.loading.REMOVED_SETTINGS", {("drive", "gone")})
+    (tmp_path / "config.toml").write_text("[drive]\ngone = 1\n")
+    (tmp_path / ".env").write_text("CLOUDGRPC_DRIVE_GONE=2\n")
+    for _ in range(2):
+        assert load(environment={}, folder=tmp_path) == Config()
+    assert [message.partition(" is ignored")[0] for message in caplog.messages] == [
+        f"{tmp_path / 'config.toml'}: [drive] gone",
+        ".env: CLOUDGRPC_DRIVE_GONE",
+    ]
+
+
 def test_sample_config_lists_every_key_with_its_default() -> None:
     assert tomllib.loads(read_uncommented_config()) == msgspec.json.decode(msgspec.json.encode(Config()))
 

@@ -11,7 +11,7 @@ from cloudgrpc.errors import JoinCodeUnreadable
 
 pytestmark = pytest.mark.quick
 
-CODE = JoinCode("node4", "c" * 32, "192.0.2.5", 50051, "gateway.gateway.cloudgrpc", bytes(420), "s" * 43)
+CODE = JoinCode("node4", "c" * 32, "192.0.2.5", 50051, "gateway.gateway.cloudgrpc", bytes(420), "s" * 43, ("", 50052))
 codes = st.builds(
     JoinCode,
     node_id=st.text(),
@@ -21,6 +21,7 @@ codes = st.builds(
     name=st.text(),
     root=st.binary(max_size=600),
     secret=st.text(),
+    cluster_place=st.tuples(st.text(), st.integers(1, 65535)),
 )
 
 

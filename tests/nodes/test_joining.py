@@ -296,7 +296,7 @@ def make_foreign_code(other_cluster: TlsCluster) -> str:
     from cryptography.hazmat.primitives.serialization import Encoding
 
     root = x509.load_pem_x509_certificate(other_cluster.authority.bundle).public_bytes(Encoding.DER)
-    return encode(JoinCode("node3", "c" * 32, HOST, 1, GATEWAY_IDENTITY.host, root, "a secret"))
+    return encode(JoinCode("node3", "c" * 32, HOST, 1, GATEWAY_IDENTITY.host, root, "a secret", ("", 2)))
 
 
 def test_join_code_is_read_from_file_or_stdin(
@@ -519,7 +519,7 @@ def test_join_with_reserved_node_id_does_not_overwrite_cluster_certificates(tmp_
     authority = CertificateAuthority.create(folder)
     certify(authority, Credentials(folder, GATEWAY_IDENTITY), [])
     before = {path.name: path.read_bytes() for path in folder.iterdir()}
-    code = encode(JoinCode(node_id, "a cluster", HOST, 1, "", b"", "a secret"))
+    code = encode(JoinCode(node_id, "a cluster", HOST, 1, "", b"", "a secret", ("", 2)))
     with pytest.raises(UsageWrong, match="can't be used as a node ID"):
         asyncio.run(joining.join(config, node_id, code))
     assert joining.load_credentials(config, node_id) is None

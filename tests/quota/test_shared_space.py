@@ -111,7 +111,9 @@ def test_quotas_from_earlier_release_track_disks_if_chosen_by_setup(database, wr
     run_fill(database, "0021_lasting")
 
     set_disks(database, 2000, 2000)
-    policy = OvercommitPolicy(written_gb * GIB, 2, 1000, accepted_copies=2, has_shared_quotas=True, is_unnamed=True)
+    policy = OvercommitPolicy(
+        written_gb * GIB, 2, 1000, accepted_copies=2, has_shared_quotas=True, is_shared_space_implied=True
+    )
     assert sync_quotas_gb(database, policy) == [expected_gb, 5]
     assert database.read(overcommit.get_new_quota_bytes, policy) == expected_gb * GIB
 

@@ -48,6 +48,6 @@ def test_sms_rejects_characters_outside_its_alphabet():
 
 
 def test_terms_template_is_not_changed_by_accident():
-    """Follow the instructions in `earlier_terms` before you update this digest."""
+    """Follow the instructions in `old_formats.terms` before you update this digest."""
     site = SiteSettings(contact_email="a@b.cm", server_countries="X")
     assert terms.get_current(site, Config()).version == "a0f5ab009f6f"

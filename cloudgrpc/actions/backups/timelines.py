@@ -390,7 +390,7 @@ def _describe_divergence(
 ) -> TimelineDivergence:
     end = timeline.end
     generation = timeline.generation
-    # Release 0.6.0 didn't record generations, but each restore began a new series of backups.
+    # Files without a writer have no generation either, but each restore began a new series of backups.
     if not timeline.point.writer and end and state.first_name and end.base.name >= state.first_name:
         generation = restore_mode.get_state().generation
     known_positions = {state.position, *(file.point.position for file in shared)}

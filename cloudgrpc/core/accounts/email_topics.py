@@ -24,7 +24,7 @@ class EmailTopic:
         return self.key_prefix + hash_mailbox(email)
 
 
-# This prefix must stay empty, because the links in emails sent by release 0.4.0 don't have one.
+# This prefix must stay empty, because stored choices and the links in sent emails don't have one.
 SHARES = EmailTopic(
     key_prefix="",
     footer=TranslatableText("Unsubscribe from emails about shares: {link}"),

@@ -89,8 +89,8 @@ def _flatten_text(text: str) -> str:
     return "".join(char if char.isprintable() or char == NO_BREAK_SPACE else " " for char in text)
 
 
-class LegacyNotification(Notification):
-    """A notification that an earlier release queued as ready-made text, without its placeholder values."""
+class TextNotification(Notification):
+    """A notification that was queued as ready-made text, without its placeholder values."""
 
     words = "{text}"
     text: str
@@ -852,8 +852,7 @@ class AlertNotification(Notification):
     subject = "An alert about your server"
     closing = "Open the admin console at /admin to see the current status and what to do next."
     text: str
-    # `alerts.AlertChanges` as JSON, which the notification list uses to build the summary. Not stored by releases up to
-    # 0.5.0.
+    # `alerts.AlertChanges` as JSON, which the notification list uses to build the summary. May be empty.
     changes: str = ""
 
 
@@ -898,4 +897,4 @@ IDLE = IdleAccountClosing.code
 
 
 def from_stored(kind: str, facts: str, line: str = "") -> Notification:
-    return NOTIFICATION_TYPES[kind](**json.loads(facts)) if facts else LegacyNotification(text=line)
+    return NOTIFICATION_TYPES[kind](**json.loads(facts)) if facts else TextNotification(text=line)

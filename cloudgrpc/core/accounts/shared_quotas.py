@@ -6,19 +6,14 @@ rejects attempts to start selling and warns if the settings turn selling on anyw
 
 from __future__ import annotations
 
-import re
 from typing import TYPE_CHECKING
 
-from cloudgrpc.config import GIB
+from cloudgrpc.old_formats import shared_space
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from cloudgrpc.config import Config
-
-# Release 0.5.0 had no setting for this mode. Instead, its `setup` wrote this overcommit factor, and set
-# `new_account_mb` to the size at the time of setup.
-LEGACY_OVERCOMMIT = 1000
 
 # The fraction of the disk space not taken by other files that a node may use.
 FREE_SPACE_FRACTION = 0.9
@@ -35,37 +30,21 @@ MEASURED_VARIABLE = "MEASURED_GB"
 
 
 def has_shared_quotas(config: Config) -> bool:
-    return config.drive.shared_space or is_legacy_shared_space(config)
+    return config.drive.shared_space or is_shared_space_implied(config)
 
 
-def is_legacy_shared_space(config: Config) -> bool:
-    """Return whether the settings are the ones that release 0.5.0 wrote for a server that doesn't sell."""
-    # Only recognise `LEGACY_OVERCOMMIT` on a home server. On a server that has always sold storage, the admin may have
-    # chosen that factor deliberately.
-    is_home_setup = config.cluster.accepted_copies > 0 or not config.site.sells
-    return is_home_setup and config.drive.overcommit == LEGACY_OVERCOMMIT and not config.drive.shared_space
-
-
-def is_measured_quota(quota_bytes: int, smallest_node_bytes: int) -> bool:
-    """Return whether this quota could have been written by `setup` in release 0.5.0.
-
-    That release wrote at least the capacity of the smallest node, rounded down to a whole GB. A smaller quota must have
-    been set by the admin.
-    """
-    # The node's own capacity may have been rounded up to a tenth of a GB.
-    lowest_bytes = max(0, smallest_node_bytes - GIB // 10)
-    if lowest_bytes >= GIB:
-        lowest_bytes -= lowest_bytes % GIB
-    return quota_bytes >= lowest_bytes
+def is_shared_space_implied(config: Config) -> bool:
+    """Return whether the settings only stand for `shared_space`. See `old_formats.shared_space`."""
+    return not config.drive.shared_space and shared_space.is_implied(
+        overcommit=config.drive.overcommit, accepted_copies=config.cluster.accepted_copies, sells=config.site.sells
+    )
 
 
 def is_measured_capacity(variables: Mapping[str, str]) -> bool:
     """Return whether a node's service variables still contain the capacity that `setup` measured."""
-    capacity = variables.get("CAPACITY_GB", "")
     if MEASURED_VARIABLE in variables:
-        return capacity == variables[MEASURED_VARIABLE]
-    # Release 0.5.0 didn't record its measurement, but it always wrote one decimal place, which people rarely do.
-    return "NODE_IS_LOCAL" in variables and re.fullmatch(r"\d+\.\d", capacity) is not None
+        return variables.get("CAPACITY_GB", "") == variables[MEASURED_VARIABLE]
+    return shared_space.is_measured_capacity(variables)
 
 
 def compute_capacity(capacity_bytes: int, used_bytes: int, free_bytes: int, share: float) -> int:

@@ -163,9 +163,6 @@ class SiteSettings(Site, frozen=True):
         Prices that were set in another currency are dropped, so that 500 XAF never becomes 500 KES.
         """
         settings = self.with_values(overrides)
-        if "tiers" in overrides and "tiers_currency" not in overrides:
-            # Releases up to 0.4.0 stored prices without their currency.
-            settings = replace(settings, tiers_currency=DEFAULT_CURRENCY)
         if settings.tiers_currency != settings.currency:
             return replace(settings, tiers=())
         return settings

@@ -3,7 +3,7 @@
 An admin can supply their own text. Otherwise a template is filled in from the settings, so that it states the server's
 actual retention periods and third-party services. The version of the terms is a digest of their text (content
 addressing), so any change asks customers to accept them again, unless we only reworded the template (see
-`earlier_terms`).
+`old_formats.terms`).
 """
 
 import hashlib
@@ -14,16 +14,16 @@ from urllib.parse import urlsplit
 from cloudgrpc.catalogue import Entry
 from cloudgrpc.config import Config
 from cloudgrpc.core.accounts.custom_texts import FRENCH
-from cloudgrpc.core.accounts.earlier_terms import EARLIER_WORDINGS
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.core.backups.node_backups import retention_s
 from cloudgrpc.languages import ENGLISH, TranslatableText
+from cloudgrpc.old_formats.terms import EARLIER_WORDINGS
 
 DAY_S = 86_400
 VERSION_DIGITS = 12
 
-# These templates use the `catalogue.Entry` syntax. Read `earlier_terms` before changing the English or French text.
+# These templates use the `catalogue.Entry` syntax. Read `old_formats.terms` before changing the English or French.
 PARAGRAPHS = (
     TranslatableText("This text is a template. It must be reviewed by a lawyer before anyone relies on it."),
     TranslatableText(

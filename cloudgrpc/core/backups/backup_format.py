@@ -2,7 +2,7 @@
 
     JSON lines, compressed with gzip, followed by 32 bytes: the BLAKE3 digest of everything before them
 
-        {"cloudgrpc_backup":1,"program":"0.1.0","schema":["0001_first",...],"cluster_id":...,"made_at":...,"engine":...}
+        {"cloudgrpc_backup":1,"program":...,"schema":["0001_first",...],"cluster_id":...,"made_at":...,"engine":...}
         {"table":"account","columns":["account_id","email",...]}
         ["5c...","alice@example.org",...]          one line for each row; each table appears once
         ...

@@ -8,7 +8,7 @@ are self-describing:
 Piece 0 is the manifest, and the other pieces contain the backup file. These IDs sort after all random IDs.
 
 Change log segments use the same format with the prefix fffffffffffb. A small segment is stored as a single piece: the
-manifest, a newline, then the content. Journals from earlier releases use the prefix fffffffffffd.
+manifest, a newline, then the content. Journals (see `old_formats.backups`) use the prefix fffffffffffd.
 
 A mark records that a restored server started accepting writes. Its ID ends with a signature, so that nodes can't forge
 one:
@@ -45,7 +45,7 @@ class BackupManifest(msgspec.Struct):
 
     `node_ids`: the cluster's nodes at the time of writing. Any of them may have a later backup.
 
-    `whole`: the names of the backups that still had all their chunks at that time. None before 0.4.0.
+    `whole`: the names of the backups that still had all their chunks at that time. None if unknown.
 
     `is_last`: whether the server had been stopped for a move.
 
@@ -54,8 +54,7 @@ class BackupManifest(msgspec.Struct):
 
     `kept_positions`: the earlier positions that an admin could restore at that time.
 
-    `generation`, `writer`, `history`: where the file belongs in its timeline (see `timelines`). Empty in 0.6.0 and
-    earlier.
+    `generation`, `writer`, `history`: where the file belongs in its timeline (see `timelines`). May be empty.
 
     `has_stranded_files`: whether this database was about to be replaced by a timeline that lacks some of its files.
     """

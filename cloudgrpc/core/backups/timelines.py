@@ -9,7 +9,7 @@ file's name.
 A timeline consists of a file that no other file includes, plus all the files it includes. The newest timeline is the
 one with the highest generation, which increases whenever an admin reopens a server. Ties go to the latest name.
 
-Files from 0.6.0 and earlier have no writer, and are ordered by name alone.
+Files without a writer (see `old_formats.backups`) are ordered by name alone.
 """
 
 from __future__ import annotations

@@ -39,8 +39,8 @@ class JoinCode(Struct, frozen=True, array_like=True):
     name: str
     root: bytes
     secret: str
-    # The host and port that nodes connect to. Missing from codes created before 0.4.0.
-    cluster_place: tuple[str, int] | None = None
+    # The host and port that nodes connect to.
+    cluster_place: tuple[str, int]
 
     def __repr__(self) -> str:
         # Leave out the secret.

@@ -1,8 +1,7 @@
 """Format amounts of money, and stop clients from buying in a currency that they didn't display.
 
-An amount is a whole number of units plus an ISO 4217 currency code. Amounts are never converted. Releases up to 0.4.0
-only supported XAF, so tables and messages still use the names `price_xaf` and `amount_xaf`. These fields are in units
-of the accompanying `currency`, and a missing currency means XAF.
+An amount is a whole number of units plus an ISO 4217 currency code. Amounts are never converted. Despite their
+names, `price_xaf` and `amount_xaf` are in units of the accompanying `currency`. A missing currency means XAF.
 """
 
 from __future__ import annotations

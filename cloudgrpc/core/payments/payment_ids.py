@@ -7,8 +7,10 @@ Campay stores each payment's ID, so the ID itself records who bought what. Its 3
 Both hashes are salted and truncated, so they reveal nothing to Campay. The gateway identifies the customer and the
 offer by hashing each of its accounts and offers with the same salt.
 
-Campay asks for a UUID4, so the salt is chosen to make the digits a valid one. Campay gets it with hyphens. IDs from
-0.6.0 and earlier aren't UUID4s, and were sent without hyphens.
+Campay asks for a UUID4, so the salt is chosen to make the digits a valid one. Campay gets it with hyphens. Its
+history may also have IDs that aren't UUID4s and have no hyphens.
+
+Never change the hashes, because every payment in Campay's history must stay recognisable.
 """
 
 from __future__ import annotations
@@ -42,8 +44,7 @@ def generate(random_digits: str, cluster_id: str, email: str, offer: StorageOffe
     while True:
         salt = random_digits[:VERSION_INDEX] + VERSION_DIGIT + random_digits[VERSION_INDEX + 1 : SALT_DIGITS]
         payment_id = salt + _hash_customer(salt, cluster_id, email) + _hash_offer(salt, offer)
-        # The variant digit is part of the customer hash, which older releases must still be able to match. One salt in
-        # four gives a valid digit.
+        # The variant digit is part of the customer hash. One salt in four gives a valid digit.
         if payment_id[VARIANT_INDEX] in VARIANT_DIGITS:
             return payment_id
         random_digits = _hash(random_digits)
@@ -80,8 +81,6 @@ def _hash_customer(salt: str, cluster_id: str, email: str) -> str:
 
 def _hash_offer(salt: str, offer: StorageOffer) -> str:
     terms = f"{salt} {offer.tier_id} {offer.storage_bytes} {offer.days} {offer.amount_xaf}"
-    # Purchases other than gifts keep the same hash as in 0.4.0, because payments from that release may still need to be
-    # rebuilt.
     return _hash(f"{terms} gift" if offer.is_gift else terms)[:OFFER_DIGITS]
 
 

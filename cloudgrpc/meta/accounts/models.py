@@ -71,9 +71,9 @@ class Account(Table):
     link_day_bytes = BigIntegerField(default=0)
     # Set by an admin after a link has been reported.
     are_links_suspended = BooleanField(default=False)
-    # Whether the quota tracks the cluster's capacity. Null for accounts from release 0.5.0 or earlier.
+    # Whether the quota tracks the cluster's capacity. Null if undecided (see `old_formats.shared_space`).
     follows_disks = BooleanField(null=True)
-    # Whether an admin chose the quota. Null if that isn't known, for some accounts from release 0.9.0 or earlier.
+    # Whether an admin chose the quota. Null if that isn't known.
     is_quota_set_by_admin = BooleanField(null=True)
     # The free part of a quota that an admin has set below the paid part. See `core.payments.paid_storage`.
     cut_free_bytes = BigIntegerField(null=True)
@@ -247,7 +247,7 @@ class AccessKey(Table):
     is_for_backups = BooleanField(default=False)
     # Whether the key belongs to a sync app. If so, its first use clears `until_at`.
     is_for_device = BooleanField(default=False)
-    # Whether the key's owner was given an S3 secret for it. Keys for sync apps and from before 0.10.0 have none.
+    # Whether the key's owner was given an S3 secret for it. Keys for sync apps have none.
     has_s3_access = BooleanField(default=False)
     is_by_operator = BooleanField()
     created_at = BigIntegerField()
@@ -371,7 +371,7 @@ class Notice(Table):
     # See `core.accounts.notifications` for the kinds.
     kind = TextField()
     line = TextField()
-    # JSON, or "" for notifications from before 0.4.0.
+    # JSON, or "" if the notification only has its `line`.
     facts = TextField(default="")
     created_at = BigIntegerField()
     # See `core.accounts.email_priority` for the ranks.

@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING
 
 from peewee import SQL, Case, Expression, Select, fn
 
-from cloudgrpc.core.accounts.shared_quotas import is_measured_quota
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.replication.pool import compute_storable_bytes, compute_zone_safe_bytes
 from cloudgrpc.core.units import SizeFact
@@ -21,6 +20,7 @@ from cloudgrpc.meta.payments import payment_numbers
 from cloudgrpc.meta.payments.models import Payment, Voucher
 from cloudgrpc.meta.prepared import Sum
 from cloudgrpc.meta.replication.spread import load_members
+from cloudgrpc.old_formats.shared_space import is_measured_quota
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -43,9 +43,8 @@ class OvercommitPolicy:
     accepted_copies: int = 0
     # Whether accounts share the cluster's space, in which case the total quota is unlimited.
     has_shared_quotas: bool = False
-    # Whether the settings come from release 0.5.0. If so, `new_account_bytes` may be the capacity that `setup`
-    # measured, rather than a quota that the admin chose.
-    is_unnamed: bool = False
+    # Whether `new_account_bytes` may be a capacity that `setup` measured. See `old_formats.shared_space`.
+    is_shared_space_implied: bool = False
 
     @property
     def copies(self) -> int:
@@ -59,7 +58,7 @@ def get_new_quota_bytes(policy: OvercommitPolicy) -> int:
 
 def tracks_capacity(policy: OvercommitPolicy) -> bool:
     """Return whether the settings make a new account's quota track the cluster's capacity."""
-    if policy.is_unnamed:
+    if policy.is_shared_space_implied:
         return is_measured_quota(policy.new_account_bytes, Cluster.get().smallest_node_bytes)
     return policy.has_shared_quotas and not policy.new_account_bytes
 

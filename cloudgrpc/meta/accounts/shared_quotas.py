@@ -42,7 +42,7 @@ def _is_outdated(policy: OvercommitPolicy, size_bytes: int) -> Expression:
     is_too_small = Account.quota_bytes < size_bytes - margin_bytes
     is_too_large = Account.quota_bytes > _target_bytes(size_bytes) + margin_bytes
     condition = Account.follows_disks & (is_too_small | is_too_large)
-    if policy.is_unnamed and overcommit.tracks_capacity(policy):
-        # An account from release 0.5.0 starts tracking capacity if it still has the quota that `setup` measured.
+    if policy.is_shared_space_implied and overcommit.tracks_capacity(policy):
+        # An undecided account starts tracking capacity if it still has the quota that `setup` measured.
         condition |= Account.follows_disks.is_null() & (Account.quota_bytes == policy.new_account_bytes)
     return condition

@@ -99,7 +99,7 @@ def _is_newer(row: AbandonedTimeline) -> bool:
     A recovery also finds timelines that were abandoned earlier.
     """
     generation = Cluster.get().generation
-    # Files from 0.6.0 have no writer or generation.
+    # Files without a writer have no generation either.
     if decode_point(row).writer and row.generation != generation:
         return bool(row.generation > generation)
     return bool(row.position > max(change_log.get_history(change_log.get_state()).values()))

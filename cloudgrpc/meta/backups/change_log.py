@@ -107,10 +107,10 @@ def get_history(log: ChangeLog) -> History:
     if log.history:
         history: History = json.loads(log.history)
         return history
-    # Earlier releases kept no history, and releases before 0.6.0 only recorded names with their backups.
+    # Without a history, the last name may only be recorded with its backup.
     last_name = max(log.last_name, NodeBackup.select(fn.MAX(NodeBackup.name)).scalar() or "")
-    # If no backup or position has been named yet, the database is new or was restored by an earlier release. Treat
-    # every file on the nodes from before `created_at` as part of its history.
+    # If no backup or position has been named yet, treat every file on the nodes from before `created_at` as part of the
+    # history.
     return {ANY_WRITER: last_name or make_next_name("", log.created_at // SECOND_US, "")}
 
 

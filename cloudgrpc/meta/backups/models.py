@@ -100,8 +100,7 @@ class ChangeLog(Table):
     tried_at = BigIntegerField(null=True)
     # When a restore test last passed.
     passed_at = BigIntegerField(null=True)
-    # A `core.backups.timelines.History` as JSON, or "" if no name has been assigned since the upgrade from 0.6.0 or
-    # earlier.
+    # A `core.backups.timelines.History` as JSON, or "" until a name is assigned to a writer.
     history = TextField(default="")
 
 

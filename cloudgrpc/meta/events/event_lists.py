@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from peewee import JOIN, ModelSelect, fn
 
-from cloudgrpc.core import event_kinds, legacy_messages
+from cloudgrpc.core import event_kinds
 from cloudgrpc.core.accounts.sign_in_links import expand_user_name
 from cloudgrpc.core.accounts.smoke_test_account import is_smoke_test_address
 from cloudgrpc.errors import UserUnknown
@@ -169,10 +169,6 @@ def _to_record(
     # get the full form, so drop them.
     details.pop("seen", None)
     details.pop("seen_facts", None)
-    # Events from before 0.4.0 have no code, so their code and facts are recovered from the English message.
-    if not code:
-        code, facts = legacy_messages.parse_event(kind, message)
-        details = facts | details
     if by == OPERATOR and "operator" in details:
         by = f"{OPERATOR} {details['operator']}"
     return EventRecord(number or 0, at, kind, message, account_id, node_id, json.dumps(details), by, code)

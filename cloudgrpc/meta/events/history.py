@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import SQL, ColumnBase, ModelSelect
 
-from cloudgrpc.core import legacy_messages
 from cloudgrpc.core.paging import count_fitting
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
@@ -112,10 +111,6 @@ def _to_visible_event(principal: Principal, row: _Row) -> HistoryEvent:
         message = seen
         details = details | seen_facts
     details.pop("for_operators", None)
-    # Events from before 0.4.0 have no code, so their code and facts are recovered from the English message.
-    if not code:
-        code, facts = legacy_messages.parse_event(kind, message)
-        details = facts | details
     if (actor_id and actor_id != principal.account_id) or by_email == OPERATOR:
         details = {name: value for name, value in details.items() if name not in CALLER_DETAILS}
     return HistoryEvent(event_id, at, kind, message, details, by_email, code)

@@ -25,7 +25,7 @@ class Event(Table):
     number = BigIntegerField(null=True, unique=True)
     at = BigIntegerField(index=True)
     # `kind` is one of KINDS in `core.event_kinds`, and `code` identifies the event's entry in that catalogue. The code
-    # is "" for events from before 0.4.0.
+    # is "" if the event only has its English message.
     kind = TextField()
     code = TextField(default="")
     # The account that changed, or whose drive changed.

@@ -25,7 +25,7 @@ SCHEMA = """
     CREATE TABLE last_run (id INTEGER PRIMARY KEY, moment INTEGER);
 """
 
-# An index from an earlier release lacks this table. Runs are counted by account, because `--user` exports only one.
+# An existing index may lack this table. Runs are counted by account, because `--user` exports only one.
 RUN_COUNT_SCHEMA = "CREATE TABLE IF NOT EXISTS run_count (account_id TEXT PRIMARY KEY, runs INTEGER)"
 
 # Every file is verified once in this many runs, which is monthly for a nightly export.

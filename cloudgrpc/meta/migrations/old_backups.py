@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
     Parts = Iterator[BackupHeader | TableRows]
 
-PRAGMAS = {"journal_mode": "off", "synchronous": "off", "temp_store": "file", "cache_size": -16_384}
+PRAGMAS = {"temp_store": "file", "cache_size": -16_384}
 # This migration rebuilds a table, and relies on a foreign key to empty another. Only whole backups are older.
 CASCADING_MIGRATION = "0016_photos_and_devices"
 INDEXES_AND_TRIGGERS = "SELECT type, name, sql FROM sqlite_master WHERE type <> 'table' AND sql IS NOT NULL"

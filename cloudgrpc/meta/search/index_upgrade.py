@@ -1,6 +1,6 @@
 """Review the rows that an older reader stored, and mark the files that the sweep should queue again.
 
-The rows stay searchable throughout, and an older release can still use them after a rollback.
+The rows stay searchable throughout.
 """
 
 from __future__ import annotations

@@ -83,11 +83,8 @@ def test_sign_in_page_explains_that_codes_for_new_accounts_are_paused(visit, mak
         assert len(server.received) == FIRST_EMAILS_PER_NETWORK
 
 
-def test_french_history_describes_saves_odd_names_and_events_without_details(visit, user):
+def test_french_history_describes_saves_and_odd_names(visit, user):
     old, dav = user.mkdir("old"), DavClient(user)
-    as_before_0_4_0 = "code = '', details = '{}', message = 'folder /old was created'"
-    user.cluster.change(f"UPDATE event SET {as_before_0_4_0} WHERE details LIKE '%{old}%'")
-    user.cluster.change(f"UPDATE event SET code = '' WHERE kind = 'session.started' AND account_id = '{user.user_id}'")
     dav("PUT", "/lettre.odt", 201, b"one")
     dav("PUT", "/.~lock.lettre.odt#", 201, b"mine")
     dav("MOVE", "/lettre.odt", 201, to="/lettre.odt~")

@@ -98,8 +98,9 @@ def test_prices_stored_by_earlier_release_are_offered_only_in_xaf(load):
     own_prices = '[{"tier_id": "a", "name": "A", "storage_mb": 1, "price": 100}]'
     in_kenya = from_config(load(**KENYA, CLOUDGRPC_PAYMENTS_TIERS=own_prices))
     assert [tier.price_xaf for tier in in_kenya.with_overrides({}).tiers] == [100]
-    assert not in_kenya.with_overrides({"tiers": [MONTH]}).tiers
-    assert from_config(load()).with_overrides({"tiers": [MONTH]}).tiers
+    in_francs = {"tiers": [MONTH], "tiers_currency": "XAF"}
+    assert not in_kenya.with_overrides(in_francs).tiers
+    assert from_config(load()).with_overrides(in_francs).tiers
 
 
 def test_tier_with_both_price_and_price_xaf_is_rejected(load):

@@ -6,7 +6,6 @@ import json
 import re
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.core import legacy_messages
 from cloudgrpc.core.payments import transfers
 from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.core.payments.offers import TRANSFER, describe_gift, describe_state
@@ -17,9 +16,6 @@ from cloudgrpc.errors import PaymentUnknown
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from cloudgrpc.catalogue import Entry
     from cloudgrpc.core.payments.payment_numbers import PaymentNumber
     from cloudgrpc.meta.payments.models import Payment, Plan
     from cloudgrpc.meta.payments.plans import QuotaSource
@@ -97,9 +93,7 @@ def record(payment: Payment) -> pb.PaymentRecord:
         refund_reason=payment.refund_reason,
         request_id=payment.request_id or "",
         reason=payment.reason if is_failed else "",
-        failure=_serialize_coded_reason(payment.reason_coded, payment.reason, legacy_messages.parse_failure_reason)
-        if is_failed
-        else None,
+        failure=pb.Coded(**json.loads(payment.reason_coded)) if is_failed and payment.reason_coded else None,
         days=payment.days,
         quantity=payment.quantity,
         valid_from=format_rfc3339(payment.from_at),
@@ -160,25 +154,13 @@ def serialize_admin_record(payment: Payment) -> pb.PaymentRecord:
     message.email = payment.email
     message.user_id = payment.account_id
     message.attention = payment.attention
-    coded = (
-        _serialize_coded_reason(payment.attention_coded, payment.attention, legacy_messages.parse_attention_reason)
-        if payment.attention
-        else None
-    )
-    if coded:
-        message.attention_coded.CopyFrom(coded)
+    if payment.attention and payment.attention_coded:
+        message.attention_coded.CopyFrom(pb.Coded(**json.loads(payment.attention_coded)))
     if payment.fee_cents is not None:
         message.fee_xaf = payment.fee_cents / 100
         message.fee = message.fee_xaf
     message.looks_again_at = format_rfc3339(payment.look_at)
     return message
-
-
-def _serialize_coded_reason(stored: str, text: str, find: Callable[[str], Entry | None]) -> pb.Coded | None:
-    """Return a reason as a code and facts. If the row only has the message `text`, `find` looks up its code."""
-    if stored:
-        return pb.Coded(**json.loads(stored))
-    return pb.Coded(**entry.serialize()) if (entry := find(text)) else None
 
 
 def _ussd_code(payment: Payment) -> str:

@@ -64,7 +64,7 @@ class BalanceChange(Struct, frozen=True, omit_defaults=True):
     sent_at: int
     # Empty unless money was received.
     transaction_key: str
-    # Shared by the alternative steps of one SMS. This and the later fields are missing from steps stored by 0.6.0.
+    # Shared by the alternative steps of one SMS.
     sms_id: str = ""
     # The details of money received, so that it can be listed once the step fits. A debit only has the amount.
     transaction_id: str = ""
@@ -142,7 +142,7 @@ class RunningBalance(Struct):
     # In order of arrival.
     waiting: list[BalanceChange] = field(default_factory=list)
     verified: list[BalanceChange] = field(default_factory=list)
-    # When the forwarder last delivered a payment SMS for this account, or 0 if the row is from 0.6.0.
+    # When the forwarder last delivered a payment SMS for this account, or 0 if that isn't known.
     delivered_at: int = 0
 
     @property

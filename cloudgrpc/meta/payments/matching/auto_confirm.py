@@ -66,7 +66,7 @@ def confirm_matches(keys: Collection[str]) -> None:
     rules = settings.rules
     if not (keys and settings.key_digest and rules.confirms):
         return
-    # Apply the stored reversals again, because unmatched ones saved by 0.6.0 haven't put any transactions on hold.
+    # A stored reversal may not have put these transactions on hold yet.
     reversals.apply([], transactions.get_by_keys(keys).values())
     for payment, transaction in _list_confirmable(rules, keys):
         if cap := rules.find_exceeded_cap(

@@ -21,7 +21,7 @@ from cloudgrpc.actions.visitors import meter
 from cloudgrpc.actions.visitors.access_check import DownloadAccessCheck
 from cloudgrpc.actions.visitors.meter import PublicDownloadMeter
 from cloudgrpc.config import MIB
-from cloudgrpc.core.accounts.shared_quotas import has_shared_quotas, is_legacy_shared_space
+from cloudgrpc.core.accounts.shared_quotas import has_shared_quotas, is_shared_space_implied
 from cloudgrpc.errors import DatabaseUnavailable
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.meta.clock import liveness
@@ -95,7 +95,7 @@ class SharedComponents:
             sells=has_campay,
             accepted_copies=config.cluster.accepted_copies,
             has_shared_quotas=has_shared_quotas(config),
-            is_unnamed=is_legacy_shared_space(config),
+            is_shared_space_implied=is_shared_space_implied(config),
         )
         self.link_meter = PublicDownloadMeter(database, config.links)
         store_traffic = make_periodic_task(self.link_meter.store, meter.FLUSH_INTERVAL_S)

@@ -2,7 +2,7 @@
  * Read an offline copy, in whole or in part.
  *
  * A large file is stored as fixed-size ranges, so that its download can resume and it's never all in memory. Small
- * files, and everything that 0.9.0 kept, are stored whole.
+ * files are stored whole, and a large one may be too.
  */
 import { readOffline } from "./offline_cache.ts";
 

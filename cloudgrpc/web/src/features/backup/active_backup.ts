@@ -34,10 +34,7 @@ export interface Tally {
   missed: number;
   /** Whether any remaining or missed files are in a folder that the page can reopen. */
   isInFolder?: boolean;
-  /**
-   * The remembered folders that count as backed up once no files are left or missed. Absent in tallies stored by
-   * version 0.4.0.
-   */
+  /** The remembered folders that count as backed up once no files are left or missed. */
   folderKeys?: string[] | undefined;
   isPaused?: boolean;
 }

@@ -2,6 +2,7 @@
 import { signal } from "@preact/signals";
 import { inBackupFolders, inUnwantedPhotos } from "../../lib/database.ts";
 import { BACKUP_FOLDER, LAST_BACKUP } from "../../lib/offline.ts";
+import { convertBackupFolder, type OldFolderFields } from "../../lib/old_formats.ts";
 
 /** Adds the Chrome-only methods that are missing from TypeScript's types. */
 export interface FolderHandle extends FileSystemDirectoryHandle {
@@ -25,10 +26,7 @@ export interface RememberedFolder extends Folder {
   backedUpAt?: number | undefined;
 }
 
-/** The format used by version 0.4.0, which only remembered one folder. */
-interface LegacyRecord extends Folder {
-  entries: { path: string }[];
-}
+type StoredFolder = RememberedFolder | Folder & OldFolderFields;
 
 export const rememberedFolders = signal<RememberedFolder[]>([]);
 
@@ -45,8 +43,9 @@ export const unwantedMarks = signal<ReadonlySet<string>>(new Set());
 export async function loadRemembered(): Promise<RememberedFolder[]> {
   const marks = await inUnwantedPhotos<IDBValidKey[]>("readonly", (store) => store.getAllKeys());
   if (marks) unwantedMarks.value = new Set(marks.map(String));
-  const records = await inBackupFolders<(RememberedFolder | LegacyRecord)[]>("readonly", (store) => store.getAll());
-  if (records) rememberedFolders.value = sortByName(records.map(upgradeRecord));
+  const records = await inBackupFolders<StoredFolder[]>("readonly", (store) => store.getAll());
+  const folders = records?.map((record) => "entries" in record ? convertBackupFolder(record) : record);
+  if (folders) rememberedFolders.value = sortByName(folders);
   return rememberedFolders.value;
 }
 
@@ -99,14 +98,6 @@ function publish(folders: RememberedFolder[]): void {
   const oldestMs = Math.min(...folders.map(({ backedUpAt = 0 }) => backedUpAt));
   if (folders.length && oldestMs) localStorage.setItem(LAST_BACKUP, new Date(oldestMs).toISOString());
   else localStorage.removeItem(LAST_BACKUP);
-}
-
-function upgradeRecord(record: RememberedFolder | LegacyRecord): RememberedFolder {
-  if (!("entries" in record)) return record;
-  const { entries, ...folder } = record;
-  const lastBackupMs = Date.parse(localStorage.getItem(LAST_BACKUP) ?? "");
-  const backedUpAt = lastBackupMs >= folder.readAt ? folder.readAt : undefined;
-  return { ...folder, paths: entries.map(({ path }) => path), backedUpAt };
 }
 
 function sortByName(folders: RememberedFolder[]): RememberedFolder[] {

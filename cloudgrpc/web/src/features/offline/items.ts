@@ -86,7 +86,7 @@ export function isOriginal({ url }: FilePart): boolean {
   return url.startsWith("/files/");
 }
 
-/** Return the cache entries that make up a part. `keys` tells whether 0.9.0 has already stored a large one whole. */
+/** Return the cache entries that make up a part. `keys` tells whether a large one is already stored whole. */
 export function listPieces(part: FilePart, keys: Set<string>): Piece[] {
   const [key, { bytes }] = [getOfflineKey(part.url), part];
   if (!isOriginal(part) || bytes <= RANGE_BYTES || keys.has(key)) return [{ key, bytes }];
@@ -185,6 +185,5 @@ export function divideSnapshot(
   const chosenIds = new Set(chosen.map(({ entry }) => entry.id));
   const files = missing.filter(({ entry }) => chosenIds.has(entry.id));
   const waiting = missing.filter(({ entry }) => !chosenIds.has(entry.id));
-  // With a change token, 0.9.0 would take these files for the whole item after a rollback.
-  return { copy, pending: { ...latest, changeToken: undefined, lists: [], files, waiting } };
+  return { copy, pending: { ...latest, lists: [], files, waiting } };
 }

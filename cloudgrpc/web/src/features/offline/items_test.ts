@@ -12,7 +12,7 @@ Deno.test("a new version is downloaded again, but a renamed file isn't", () => {
   deepStrictEqual(missing, [{ key: "/files/ab12?version=2&offline=1", bytes: MB }]);
 });
 
-Deno.test("a large file that 0.9.0 stored whole isn't downloaded again as ranges", () => {
+Deno.test("a large file that is stored whole isn't downloaded again as ranges", () => {
   const film = part("film", 1, 5 * MB);
   deepStrictEqual(findMissing([film], new Set()).map(({ bytes }) => bytes), [2 * MB, 2 * MB, MB]);
   deepStrictEqual(findMissing([film], toKeys([film])), []);

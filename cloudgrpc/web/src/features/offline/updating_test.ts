@@ -171,7 +171,7 @@ keptFolderTest("ranges of two versions with the same number and size are never j
   ok(await readCopy("film") === restored);
 });
 
-keptFolderTest("large copy that 0.9.0 stored whole still opens, and isn't downloaded again", async (folder) => {
+keptFolderTest("large copy that is stored whole still opens, and isn't downloaded again", async (folder) => {
   const film = makeContent(6 * MB);
   folder.save("film.bin", film);
   const copy = await planItem(TARGET);

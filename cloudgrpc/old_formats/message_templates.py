@@ -6,6 +6,13 @@ They describe rows in existing databases, so never reword them.
 # Stored as the reason for a failed payment when Campay gave none.
 UNCONFIRMED = "Campay reports that it was not confirmed"
 
+# Patterns for the reasons that Campay gave.
+CAMPAY_FAILURES = {
+    "no_money": r"insufficient (balance|funds)|not.enough.funds|low.balance",
+    "declined": r"payer declined|approval.rejected",
+    "unconfirmed": r"^(expired)?$",
+}
+
 FAILURES = {
     "never_sent": "it was never sent to Campay",
     "refused": "The payment was refused: {reason}",
