@@ -39,6 +39,7 @@ EXTRA_TOPICS = {
     "folder_import": ["export"],
     "languages": ["translations"],
     "migrations": ["database", "upgrades"],
+    "old_formats": ["upgrades", "backups"],
     "node": ["nodes", "transfers"],
     "proto": ["api"],
     "README.md": ["repository"],

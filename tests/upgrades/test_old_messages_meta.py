@@ -23,9 +23,9 @@ pytestmark = [pytest.mark.quick, pytest.mark.usefixtures("keyring")]
 
 OLD_ROWS = [
     """INSERT INTO event (at, kind, message, account_id, actor_id, details) VALUES
-        (1, 'folder.created', 'folder /Private/Team/Plans was created', 'owner', 'member',
+        (1, 'folder.made', 'folder /Private/Team/Plans was created', 'owner', 'member',
             '{"by": "member@example.org", "seen": "folder /Team/Plans was created"}'),
-        (2, 'folder.created', 'folder /Private/Team/Notes was created', 'owner', 'member',
+        (2, 'folder.made', 'folder /Private/Team/Notes was created', 'owner', 'member',
             '{"by": "member@example.org", "seen": "an unknown sentence"}')""",
     """INSERT INTO payment (payment_id, account_id, email, tier_id, tier_name, storage_bytes, price_xaf, amount_xaf,
         mode, provider, phone, state, created_at, reason, attention) VALUES
@@ -57,8 +57,8 @@ def read_history(meta, account_id):
 
 @pytest.mark.lengthy
 def test_old_events_get_codes_without_showing_members_the_owners_folders(upgraded):
-    assert read_history(upgraded, "owner") == [("", None), ("folder.created", "/Private/Team/Plans")]
-    assert read_history(upgraded, "member") == [("", None), ("folder.created", "/Team/Plans")]
+    assert read_history(upgraded, "owner") == [("", None), ("folder.made", "/Private/Team/Plans")]
+    assert read_history(upgraded, "member") == [("", None), ("folder.made", "/Team/Plans")]
 
 
 @pytest.mark.lengthy
