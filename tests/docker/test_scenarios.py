@@ -49,7 +49,7 @@ def engine():
         yield engine
 
 
-def test_home_server_survives_restart_rollback_and_losing_its_data(engine, tmp_path):
+def test_home_server_survives_restart_upgrade_and_losing_its_data(engine, tmp_path):
     clone = copy_source(tmp_path / "clone")
     project = configure_home_server(engine, clone, tmp_path)
     # Without `--build`, Compose would use the image that the previous run left in the cache.
@@ -272,20 +272,28 @@ def check_container_conventions(project, code):
 def upgrade_and_go_back(project, clone):
     with add_next_migration(clone):
         project.sh("docker compose up -d --build --wait")
-    assert (project.folder / f"data/before-upgrade/{schema_steps.list_names()[-1]}.backup").exists()
+    backup = f"before-upgrade/{schema_steps.list_names()[-1]}.backup"
+    assert (project.folder / "data" / backup).exists()
     project.check_files()
     project.request("after-upgrade", "-X MKCOL")
 
     project.sh("docker compose up -d --build")
-    project.wait(lambda: "admin rollback-database" in project.logs())
-    project.sh("docker compose stop")
-    project.sh("docker compose run --rm -T cloudgrpc admin rollback-database --yes")
-    project.sh("docker compose up -d")
+    project.wait(lambda: "restore the pre-upgrade backup" in project.logs())
+
+    # Follow the steps in the manual, starting from the newer version.
+    with add_next_migration(clone):
+        project.sh("docker compose stop; docker compose build")
+    project.sh("docker compose run --rm -T cloudgrpc admin reset-database --force --yes")
+    project.sh("docker compose up -d --build")
+    project.wait(lambda: project.succeeds("admin --nodes"))
+    project.cloudgrpc(f"admin restore /data/{backup} --yes")
+    project.cloudgrpc("admin restored-access --suspend --yes")
     project.wait(lambda: project.admin_json("reconcile").get("nodes_waiting") == [])
-    project.cloudgrpc("admin reconcile --open --yes")
+    project.cloudgrpc("admin reconcile --open --force --yes")
+    project.key = project.cloudgrpc(f"admin access-key add {EMAIL} tablet").strip()
     project.wait(lambda: project.succeeds("serve --check"))
     assert "after-upgrade" not in project.request("", "-X PROPFIND -H 'Depth: 1'")
-    project.upload("after-rollback")
+    project.upload("after-restore")
     project.check_files()
 
 

@@ -1,4 +1,4 @@
-"""Data stored by a released executable survives upgrades, a rollback and the loss of the server."""
+"""Data stored by a released executable survives an upgrade and the loss of the server."""
 
 from __future__ import annotations
 
@@ -16,7 +16,6 @@ from support.clients.authenticator import Authenticator, parse_challenge
 from support.clients.remote_browser import RemoteBrowser
 from support.processes.installed_programs import installed
 from support.releases.executable import ARCHIVE, RELEASE_0_4_0, RELEASE_0_5_0, RELEASE_0_6_0, released_archive
-from support.runs.waiting import wait_until
 from support.servers.drive import EMAIL, Drive
 from support.servers.world import ACME, SetupEnvironment
 
@@ -152,15 +151,6 @@ class UpgradeSampleData:
         self.books = drive.billing_state()
         drive.upload(name, VIDEO_BYTES + sum(name.encode()))
 
-    def wait_for_recovered_payment(self, lost):
-        """Wait until a payment that a rollback lost is credited again, which gives it a new receipt."""
-        receipts, quota_bytes, revenue = self.books
-        totals = quota_bytes + int(lost["storageBytes"]), revenue + lost["amountXaf"]
-        wait_until(lambda: self.drive.billing_state()[1:] == totals)
-        self.books = self.drive.billing_state()
-        (recovered,) = (receipt for receipt in self.books[0] if receipt not in receipts)
-        assert (recovered["paymentId"], len(self.books[0])) == (lost["paymentId"], len(receipts) + 1)
-
     def end_link(self):
         self.drive.alice.call("SharingService/EndLink", linkId=self.link_to_end["linkId"])
         self.is_link_ended = True
@@ -277,41 +267,6 @@ def make_recovery_code(server):
     return code
 
 
-def roll_back(drive, version, earlier_names):
-    """Export all files, then roll back the upgrade.
-
-    The rollback is expected to lose the files uploaded since the upgrade. Return those as a pair: the names of the
-    small files, and a mapping from name to size for the others.
-    """
-    drive.server.sh("cloudgrpc export before-going-back --yes")
-    output = drive.server.sh("cloudgrpc upgrade --back --yes")
-    assert "LOSE all changes" in output
-    assert "completed payments: 1\n" in output
-    assert "work again" in output
-    wait_for_versions(drive, gateway=version, nodes=__version__)
-    drive.sign_in()
-
-    # An upload that ran during the upgrade may have finished before the upgrade's backup was taken.
-    kept = earlier_names | drive.names()
-    dropped_names = [name for name in drive.stored if name not in kept]
-    dropped_sizes = {name: drive.sizes.pop(name) for name in drive.sizes.keys() - kept}
-    drive.stored = [name for name in drive.stored if name in kept]
-    for name in dropped_sizes:
-        assert drive.fetch(drive.url(name), drive.key)[0] == 404
-    return dropped_names, dropped_sizes
-
-
-def restore_dropped_files(drive, dropped_names, dropped_sizes):
-    """Import the export as a folder, move the missing files out of it as the customer, and delete the rest."""
-    drive.server.sh(f"cloudgrpc admin import before-going-back/{EMAIL} --to {EMAIL} --yes")
-    for name in [*dropped_names, *dropped_sizes]:
-        drive.customer.sh(f"{drive.curl()} -X MOVE -H 'Destination: {drive.url(name)}' {drive.url(EMAIL)}/{name}")
-    folder_id = drive.alice.call("FileService/ResolvePath", path=f"/{EMAIL}")["folder"]["folderId"]
-    drive.alice.call("FileService/DeleteFile", fileId=folder_id, permanent=True)
-    drive.stored += dropped_names
-    drive.sizes |= dropped_sizes
-
-
 def lose_server_and_recover(drive, code):
     """Kill the server without a final backup, and recover it from the remote nodes and the recovery code."""
     world = drive.world
@@ -342,33 +297,18 @@ def check_export(drive, machine, flags="", code=""):
     [pytest.param(RELEASE_0_6_0, "0.6.0", id="0.6.0"), pytest.param(RELEASE_0_5_0, "0.5.0", id="0.5.0")],
     indirect=["drive"],
 )
-def test_export_has_all_files_after_upgrade_rollback_reupgrade_and_server_loss(drive, version):
+def test_export_has_all_files_after_upgrade_and_server_loss(drive, version):
     belongings = UpgradeSampleData(drive)
     wait_for_versions(drive, gateway=version, nodes=version)
     belongings.check()
-    earlier_names = {*drive.stored, *drive.sizes}
 
     upgrade_server(drive)
     wait_for_versions(drive, gateway=__version__, nodes=version)
     belongings.check()
     code = make_recovery_code(drive.server)
     upgrade_remote_nodes(drive)
-    earlier_books = belongings.books
     belongings.add("upgraded")
     belongings.check()
-
-    (lost_payment, *_), _, _ = belongings.books
-    dropped = roll_back(drive, version, earlier_names)
-    # These releases can't replay later payments, so the rollback loses the one that it warned about.
-    belongings.books = earlier_books
-    belongings.check()
-    belongings.add("taken-back")
-
-    upgrade_server(drive)
-    restore_dropped_files(drive, *dropped)
-    belongings.wait_for_recovered_payment(lost_payment)
-    belongings.check()
-    belongings.add("upgraded-again")
     belongings.end_link()
 
     lose_server_and_recover(drive, code)

@@ -1,4 +1,4 @@
-"""Upgrade, roll back, recover and export a server that 0.9.0 has filled with `serve`."""
+"""Upgrade, recover and export a server that the last release has filled with `serve`."""
 
 import shutil
 import subprocess
@@ -8,12 +8,11 @@ from pathlib import Path
 
 import pytest
 
-from cloudgrpc.errors import Exit
 from support.clusters.exports import tree
 from support.processes.program import ROOT
 from support.releases.earlier_releases import check_out
-from support.releases.executable import RELEASE_0_9_0, kill
-from support.servers.served import RUNNING, served_server
+from support.releases.executable import RELEASE_0_10_0, kill
+from support.servers.served import served_server
 from upgrades.last_release import (
     DELETE_RECORDING,
     SHOP_FLAGS,
@@ -31,8 +30,7 @@ class ServeInstallation(Installation):
         self.client_prefix = []
         self.client_folder = str(server.folder)
         self._server = server
-        self._released = check_out(RELEASE_0_9_0, server.folder / "released")
-        self._install(self._released)
+        self._install(check_out(RELEASE_0_10_0, server.folder / "released"))
         server.start(*SHOP_FLAGS)
 
     def run(self, line, typed="", *, may_fail=False):
@@ -45,20 +43,6 @@ class ServeInstallation(Installation):
         self._server.stop()
         self._install(ROOT)
         self._server.start()
-
-    def roll_back(self):
-        server = self._server
-        server.stop()
-        self._install(self._released)
-        refusal = server.run("serve", exit_code=Exit.NOT_NOW)
-        assert "rollback-database" in refusal.stdout + refusal.stderr
-        self.run("admin rollback-database --yes")
-        server.start(until="read-only")
-        self.wait(lambda: not server.run("admin", "reconcile", "--open", "--yes", exit_code=None).returncode)
-        server.wait_for(RUNNING)
-
-    def recover_files(self):
-        assert "The recovery is complete" in self._server.recover([("Bring back the files?", "y")])
 
     def lose_recording(self):
         subprocess.run(["find", *self._server.disks, "-ignore_readdir_race", *DELETE_RECORDING], check=True)
@@ -100,5 +84,5 @@ def installation(tmp_path):
         assert "Traceback" not in server.whole_log
 
 
-def test_serve_from_0_9_0_survives_upgrade_rollback_and_loss(installation):
+def test_serve_from_last_release_survives_upgrade_and_loss(installation):
     run_scenario(installation)

@@ -148,7 +148,7 @@ def lose_machine_for_practice_and_take_disks_back(home):
     output = server.recover([(MENU, "2"), ("Bring back", "n")], exit_code=Exit.NOT_NOW)
     assert COMPLETE not in output
     assert "1 more file is only on the disks, and will be deleted on" in output.rpartition("The server is open")[2]
-    # The server is now open with files left on the disks, as it is after a rollback.
+    # The server is now open with files left on the disks, as it is after restoring an older backup.
     assert COMPLETE in server.recover([("Bring back", "")])
 
 

@@ -1,4 +1,4 @@
-"""Upgrade, roll back, recover and export a server that 0.9.0 has filled with `setup`, on PostgreSQL."""
+"""Upgrade, recover and export a server that the last release has filled with `setup`, on PostgreSQL."""
 
 import shlex
 
@@ -6,7 +6,7 @@ import pytest
 
 from cloudgrpc import __version__
 from support.processes.installed_programs import installed
-from support.releases.executable import RELEASE_0_9_0
+from support.releases.executable import RELEASE_0_10_0
 from support.servers.family import type_at_terminal
 from support.servers.world import ACME, DOMAIN
 from upgrades.last_release import DELETE_RECORDING, SHOP_FLAGS, Installation, run_scenario
@@ -26,7 +26,7 @@ chmod 755 /usr/local/bin/apt-get
 
 
 class SetupInstallation(Installation):
-    """A server that can't install tesseract. It has one node of its own, and a remote node that stays on 0.9.0."""
+    """A server that can't install tesseract. It has one node of its own, and a remote node that isn't upgraded."""
 
     def __init__(self, world):
         self.url = f"https://{DOMAIN}"
@@ -36,16 +36,15 @@ class SetupInstallation(Installation):
         self._server = server = world.machine(world.rented)
         self._remote = world.machine(world.internet.host(nat=True))
         self._archive = server.pack(__version__)
-        self._has_declined_tesseract = False
 
         server.sh(OFFLINE_WITHOUT_TESSERACT)
-        program = server.release("first", RELEASE_0_9_0)
-        self._remote.release("first", RELEASE_0_9_0)
+        program = server.release("first", RELEASE_0_10_0)
+        self._remote.release("first", RELEASE_0_10_0)
         flags = shlex.join([*SHOP_FLAGS, "--postgres=local", "--set=gateway.processes=1"])
         server.sh(f"sudo {program} setup {world.setup_flags(server)} {flags}")
         for node_id, machine in (("own", server), ("home", self._remote)):
             machine.sh(f"sudo {program} setup node --yes --capacity 5 --join -", self.run(f"certs invite {node_id}"))
-        # Forget 0.9.0's own attempt to install tesseract.
+        # Forget the last release's own attempt to install tesseract.
         server.sh(": > /run/apt.log")
         self._wait_for_nodes()
 
@@ -57,30 +56,18 @@ class SetupInstallation(Installation):
 
     def upgrade(self):
         command = f"sudo cloudgrpc upgrade {self._archive}"
-        if self._has_declined_tesseract:
-            output = self._server.sh(f"{command} --yes")
-            assert "install tesseract to search inside scans" in output
-            assert "Warning: `apt-get" in output
-            assert self._count_tesseract_installs() == 1
-            assert "Warning: `apt-get" in self._server.sh("sudo cloudgrpc setup --yes")
-            assert self._count_tesseract_installs() == 2
-        else:
-            questions, _ = type_at_terminal(self._server, command, {"Continue?": "y", "tesseract": "n"})
-            assert any("Install tesseract" in question for question in questions)
-            assert self._count_tesseract_installs() == 0
-            self._has_declined_tesseract = True
-        self._wait_for_nodes()
+        questions, _ = type_at_terminal(self._server, command, {"Continue?": "y", "tesseract": "n"})
+        assert any("Install tesseract" in question for question in questions)
+        assert self._count_tesseract_installs() == 0
 
-    def roll_back(self):
-        output = self.run("upgrade --back --yes")
-        assert "LOSE all changes" in output
-        assert "keep all payments" in output
-        assert "still read-only" not in output
+        # A second upgrade accepts the offer, and isn't undone when the installation fails.
+        output = self._server.sh(f"sudo cloudgrpc upgrade {self._server.release('next')} --yes")
+        assert "install tesseract to search inside scans" in output
+        assert "Warning: `apt-get" in output
+        assert self._count_tesseract_installs() == 1
+        assert "Warning: `apt-get" in self._server.sh("sudo cloudgrpc setup --yes")
+        assert self._count_tesseract_installs() == 2
         self._wait_for_nodes()
-
-    def recover_files(self):
-        _, output = type_at_terminal(self._server, "sudo cloudgrpc setup --recover", {"Bring back the files?": "y"})
-        assert "The recovery is complete" in output
 
     def lose_recording(self):
         for machine in (self._server, self._remote):
@@ -113,6 +100,6 @@ class SetupInstallation(Installation):
         self.wait(lambda: self.read_status()["can_write"])
 
 
-def test_setup_from_0_9_0_survives_upgrade_rollback_and_loss(world):
+def test_setup_from_last_release_survives_upgrade_and_loss(world):
     installed("pg_ctlcluster")
     run_scenario(SetupInstallation(world))

@@ -1,4 +1,4 @@
-"""The steps that take a server filled by 0.9.0 through an upgrade, a rollback, another upgrade, its loss and an export.
+"""The steps that take a server filled by the last release through an upgrade, its loss and an export.
 
 The tests for `setup` and `serve` each supply an `Installation`, which types the manual's commands for it.
 """
@@ -24,6 +24,7 @@ from support.files.media_files import DOUALA, jpeg
 from support.files.printed_pages import build_pdf
 from support.runs.waiting import wait_until
 
+LAST_VERSION = "0.10.0"
 PATIENCE_S = 300
 PRICE = 1500
 PLAN_MB = 10
@@ -46,7 +47,7 @@ DELETE_RECORDING = ("-type", "f", "-size", "+2499k", "-size", "-2600k", "-delete
 
 
 class Installation(ABC):
-    """A running server that 0.9.0 has installed with `SHOP_FLAGS`."""
+    """A running server that the last release has installed with `SHOP_FLAGS`."""
 
     url: str
     # The command prefix that runs a program on the users' machine, and a folder there.
@@ -64,14 +65,6 @@ class Installation(ABC):
     @abstractmethod
     def upgrade(self):
         """Upgrade to the working tree."""
-
-    @abstractmethod
-    def roll_back(self):
-        """Go back to 0.9.0, which restores the backup from before the migration."""
-
-    @abstractmethod
-    def recover_files(self):
-        """Bring back the files that the rollback left on the nodes."""
 
     @abstractmethod
     def lose_recording(self):
@@ -214,10 +207,6 @@ class S3App:
         assert "x-amz-meta-source: ledger" in headers.lower()
         assert content.encode() == self._person.files[path]
 
-    def check_rejected(self):
-        status, response = self._send("GET", "")
-        assert (status, "InvalidAccessKeyId" in response) == (403, True), response
-
     def check_key(self, *, is_valid):
         """Check whether the key works through WebDAV."""
         status, body = self._server.request(f"{self._server.url}/dav/empty", "-u", f":{self._key}")
@@ -316,13 +305,18 @@ class Subscriber:
         self._person = person
         self.periods = []
 
+    def upgrade_year(self):
+        """Buy a larger month, which converts a running year to extra days."""
+        for tier in ("year", "month"):
+            self._redeem(tier)
+
     def extend_gift(self):
-        """Buy another month of a gift while a year is queued. Release 0.9.0 converts the year."""
+        """Buy another month of a gift while a year is queued."""
         for tier in ("year", "month --gift", "month"):
             self._redeem(tier)
 
     def refund_first_month(self):
-        """Release 0.9.0 dates the second month from its purchase, instead of from the refund."""
+        """Refund a running month, so that the queued one starts at the refund."""
         first_id, _ = self._redeem("month"), self._redeem("month")
         self._server.run(f"admin payment refund {first_id} --reason mistake --yes")
         self.periods = self._read_periods()
@@ -374,16 +368,14 @@ class Office:
         self._devices = {"phone", "tablet", "tablet browser"}
         self.shop = Shop(server, anna)
         self.shop.pay_with_claim("ULTABCQZXA")
-        self._first_subscriber = Subscriber(server, self.bob)
-        self._first_subscriber.extend_gift()
-        # Release 0.9.0 dates these plans differently, so they're only checked after another upgrade.
-        self.later_subscribers = [Subscriber(server, self.carol), Subscriber(server, self.dave)]
+        self._subscribers = [Subscriber(server, person) for person in (self.bob, self.carol, self.dave)]
 
         self._team_id = anna.call("FileService/CreateFolder", folderName="Team")["folderId"]
         invitation = anna.call("SharingService/CreateLink", fileId=self._team_id, options={"access": "join_write"})
         self._invitation_url = invitation["link"]["url"]
         self.join_team()
         self._erin = Person(server, "erin")
+        self._blocked_email = self._erin.email
 
     def join_team(self):
         for person in (self.carol, self.dave):
@@ -401,7 +393,7 @@ class Office:
         self.check_team(carol="read")
 
     def use_backup_key(self):
-        """Leave a file that a backup key has deleted, which only the newer release can keep."""
+        """Leave a file that a backup key has deleted."""
         options = {"name": "restic", "folder": "/restic", "forBackups": True}
         key = self.dave.call("AuthService/AddAccessKey", options=options)["key"]
         for method, expected in (("PUT", 201), ("DELETE", 204)):
@@ -421,7 +413,7 @@ class Office:
 
     def change_address(self):
         """Move Erin to a new address, while Anna has blocked her and Bob is waiting for her to accept a share."""
-        old_email = self._erin.email
+        old_email = self._blocked_email
         self.anna.call("SharingService/AnswerShares", ownerEmail=old_email, answer="block")
         file_id = self.bob.find_id("empty")
         self.bob.call("FileService/ShareFile", fileId=file_id, shareWithEmail=old_email)
@@ -432,17 +424,17 @@ class Office:
         assert share["sharedWithEmail"] == old_email
 
     def check_block(self):
-        """Check that the block has followed Erin. Release 0.9.0 replays it without the address that Anna typed."""
-        self._erin.sign_in()
-        assert self.anna.call("SharingService/ListBlocked")["emails"] == [self._erin.email]
+        """Check that the block lists the address that Anna typed, and doesn't reveal Erin's new one."""
+        assert self.anna.call("SharingService/ListBlocked")["emails"] == [self._blocked_email]
 
     def change_access_and_pay(self):
-        """Make the changes that go into the journals, which a restore from an older backup has to replay."""
+        """Make payments, refunds and revocations of each kind."""
         self._sign_out_tablet()
         self.shop.pay_by_number("ULTABCQZXB")
         self.shop.attach_late_sms_to_refund("X4HEY21MH8K", "ULTABCQZXC")
         self.shop.pay_without_order("ULTABCQZXD")
-        carol, dave = self.later_subscribers
+        bob, carol, dave = self._subscribers
+        bob.upgrade_year()
         carol.extend_gift()
         assert carol.periods[-1][0] == "Year"
         dave.refund_first_month()
@@ -455,7 +447,7 @@ class Office:
         assert "unsynced" in self.carol.read_notifications("shared_folder_transferred")[0]
         for member in (self.anna, self.carol):
             self.bob.unshare("Project", member)
-        self.bob.upload("Project/minutes.txt", b"written after the upgrade")
+        self.bob.upload("Project/minutes.txt", b"written after the transfer")
 
     def sign_in(self):
         for person in self.people:
@@ -500,7 +492,8 @@ class Office:
             person.call("HistoryService/ListHistory")
         assert self.anna.download(self.anna.find_id("notes.txt"), "?version=1") == b"first draft"
         self.shop.check()
-        self._first_subscriber.check()
+        for subscriber in self._subscribers:
+            subscriber.check()
 
         url = f"{self._server.url}/dav/notes.txt"
         responses = {
@@ -523,35 +516,27 @@ def run_scenario(server):
     server.run("secrets confirm", code)
     office = Office(server)
     office.wait_for_search()
-    office.check("0.9.0")
+    office.check(LAST_VERSION)
     assert office.list_readers(office.anna, PROJECT) == ["anna", "bob", "carol", "dave", "link"]
     project_id = office.anna.find_id(PROJECT)
     archive_id = office.transfer_archive()
-
-    server.upgrade()
-    office.check(__version__)
-    office.check_bookmark(archive_id, "/Archive")
     office.use_backup_key()
     old_app, revoked_app = office.use_s3()
     office.change_address()
     office.change_access_and_pay()
     server.run("admin site set --blocked-domains spam.example --yes")
-    lost_files = _roll_back(server, office)
-    old_app.check_key(is_valid=True)
-    revoked_app.check_key(is_valid=False)
 
     server.upgrade()
-    server.wait(lambda: "timeline_abandoned" in server.read_status()["warning_codes"])
-    server.recover_files()
-    office.bob.files |= {f"Recovered/{path}": content for path, content in lost_files.items()}
-    office.transfer_project()
+    _check_nothing_lost(office)
+    old_app.check("ledgers/2026.csv")
+    revoked_app.check_key(is_valid=False)
+    office.shop.pay_with_claim("ULTABCQZXE")
     _repair_recording(server, office)
     app = S3App(server, office.anna, "reports")
     app.put("reports/january.csv", b"written before the loss")
     _lose_and_recover(server, office, code)
     app.check("reports/january.csv")
-    # After the rollback, this key looks like one from 0.9.0, and those must never have an S3 secret.
-    old_app.check_rejected()
+    old_app.check("ledgers/2026.csv")
     revoked_app.check_key(is_valid=False)
     office.wait_for_search()
     office.check_bookmark(project_id, "/Project")
@@ -569,25 +554,6 @@ def _check_files(digests, files):
     assert not differences, differences
 
 
-def _roll_back(server, office):
-    """Go back to 0.9.0, and check and use it. Return Bob's files that the rollback lost."""
-    anna, bob = office.anna, office.bob
-    server.roll_back()
-    office.sign_in()
-    lost_paths = ("Project/budget.txt", "Project/minutes.txt", "ledgers/2026.csv", "ledgers/scans.bin")
-    lost_files = {path: bob.files.pop(path) for path in lost_paths}
-    anna.files[f"{PROJECT}/budget.txt"] = lost_files["Project/budget.txt"]
-    office.check("0.9.0")
-    office.check_invitation_limits()
-    office.check_block()
-    # Carol stays out, but Anna owns the folder again. Dave's share of its parent never ended, so Anna is warned.
-    assert office.list_readers(anna, PROJECT) == ["anna", "bob", "dave"]
-    assert any("/Office" in line for line in anna.read_notifications("shared_again"))
-    anna.upload("invoice.txt", b"written after the rollback")
-    office.shop.pay_with_claim("ULTABCQZXE")
-    return lost_files
-
-
 def _repair_recording(server, office):
     anna = office.anna
     server.lose_recording()
@@ -599,11 +565,9 @@ def _repair_recording(server, office):
 
 def _check_nothing_lost(office):
     office.check(__version__)
-    for subscriber in office.later_subscribers:
-        subscriber.check()
     office.check_invitation_limits()
     office.check_block()
-    assert office.list_readers(office.bob, "Project") == ["anna", "bob"]
+    assert office.list_readers(office.bob, "Project") == ["bob"]
 
 
 def _lose_and_recover(server, office, code):

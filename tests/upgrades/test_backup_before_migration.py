@@ -2,14 +2,20 @@
 
 from __future__ import annotations
 
-import os
+import subprocess
+import sys
 
 import pytest
 
-from cloudgrpc import cli
-from cloudgrpc.errors import UpgradeBackupFailed
+from cloudgrpc.errors import SchemaNewer, UpgradeBackupFailed
 from cloudgrpc.meta import schema_steps
-from support.releases.next_version import add_next_migration, copy_source
+from support.clients.admin_cli import admin, admin_json
+from support.clusters.node_backups import SETTINGS, reopen
+from support.processes.environment import clean_environment
+from support.processes.program import ROOT, free_port
+from support.releases.earlier_releases import check_out
+from support.releases.executable import RELEASE_0_9_0, RELEASE_0_10_0
+from support.releases.next_version import NEXT_STEP, add_next_migration, copy_source
 from upgrades.saved_archives import unpack
 
 pytestmark = pytest.mark.slow
@@ -22,18 +28,12 @@ def postgres(request):
     return request.getfixturevalue("postgres_database") if request.param == "postgres" else None
 
 
-@pytest.fixture
-def run_offline(monkeypatch, postgres):
-    """Return a function that runs an `admin` subcommand on a cluster's database, and returns its exit code."""
-
-    def run(cluster, *words):
-        with monkeypatch.context() as patch:
-            patch.chdir(cluster.logs)
-            for name, value in (postgres.environment if postgres else {}).items():
-                patch.setenv(name, str(value))
-            return cli.run(["admin", *words, "--data-dir", os.fspath(cluster.data), "--yes"])
-
-    return run
+def run_offline(cluster, checkout, *words, postgres=None):
+    """Run a checkout's `admin` subcommand on a cluster's database."""
+    variables = {name: str(value) for name, value in (postgres.environment if postgres else {}).items()}
+    environment = clean_environment() | variables | {"PYTHONPATH": str(checkout)}
+    command = [sys.executable, "-m", "cloudgrpc", "admin", *words, "--data-dir", cluster.data, "--yes"]
+    subprocess.run(command, cwd=cluster.logs, env=environment, check=True)
 
 
 @pytest.fixture
@@ -50,6 +50,72 @@ def switch_gateway(cluster, checkout, **options):
     cluster.stop_gateway()
     cluster.checkout = checkout
     return cluster.start_gateway(**options)
+
+
+def test_older_version_restores_pre_upgrade_backup_and_next_upgrade_replays_revocations(
+    make_cluster, postgres, next_version
+):
+    cluster = make_cluster(nodes=1, database=postgres, web_port=free_port(), **SETTINGS)
+    alice = cluster.enroll(ALICE)
+    file_id = alice.upload("before", b"kept").file_id
+    link_id = alice.link(file_id).link_id
+    backup = cluster.data / "before-upgrade" / f"{last_migration(cluster)}.backup"
+    switch_gateway(cluster, next_version)
+    alice.upload("after", b"lost")
+    alice.end_link(link_id)
+    admin(cluster, "backups", "--now")
+
+    gateway = switch_gateway(cluster, ROOT, ready=False)
+    assert gateway.wait() == SchemaNewer.exit_code
+    assert "restore the pre-upgrade backup" in gateway.err.read_text()
+    assert last_migration(cluster) == NEXT_STEP
+
+    # Follow the steps in the manual.
+    run_offline(cluster, next_version, "reset-database", "--force", postgres=postgres)
+    cluster.start_gateway()
+    admin(cluster, "restore", backup, "--yes")
+    assert "Suspended 1 link" in admin(cluster, "restored-access", "--suspend", "--yes")
+    cluster.wait(lambda: not admin_json(cluster, "reconcile")["nodes_waiting"], what="all nodes compared")
+    admin(cluster, "reconcile", "--open", "--force", "--yes")
+    alice = cluster.login(ALICE)
+    assert (alice.names(), alice.download(file_id)) == (["before"], b"kept")
+
+    switch_gateway(cluster, next_version)
+    cluster.wait(lambda: not cluster.rows("SELECT 1 FROM link"), what="the link's revocation replayed")
+
+
+@pytest.mark.release
+@pytest.mark.parametrize("is_opened", [False, True], ids=["read-only", "opened"])
+def test_server_that_earlier_releases_rolled_back_opens_with_its_revocations(make_cluster, tmp_path, is_opened):
+    older, newer = check_out(RELEASE_0_9_0, tmp_path / "older"), check_out(RELEASE_0_10_0, tmp_path / "newer")
+    cluster = make_cluster(nodes=0, start=False, web_port=free_port(), **SETTINGS)
+    cluster.checkout = older
+    cluster.start()
+    cluster.checkout = newer
+    cluster.start_node("node1", capacity_gb=500)
+    alice = cluster.enroll(ALICE)
+    file_id = alice.upload("before", b"kept").file_id
+    link_id = alice.link(file_id).link_id
+    switch_gateway(cluster, newer)
+    alice.upload("after", b"lost")
+    alice.end_link(link_id)
+    admin(cluster, "backups", "--now")
+    cluster.stop_gateway()
+    run_offline(cluster, older, "rollback-database")
+    if is_opened:
+        cluster.checkout = older
+        cluster.start_gateway()
+        reopen(cluster)
+        cluster.stop_gateway()
+
+    cluster.checkout = ROOT
+    cluster.start_gateway()
+    if not is_opened:
+        reopen(cluster)
+    alice = cluster.login(ALICE)
+    alice.upload("later", b"new")
+    assert (alice.names(), alice.download(file_id)) == (["before", "later"], b"kept")
+    assert not cluster.rows("SELECT 1 FROM link")
 
 
 def test_gateway_does_not_migrate_if_backup_fails(make_cluster):
