@@ -10,7 +10,9 @@ import pytest
 from cloudgrpc.core.payments.offers import StorageOffer
 from cloudgrpc.core.payments.payment_states import CampayHistoryEntry
 from cloudgrpc.errors import BackupUnreadable
-from cloudgrpc.meta.backups import backup, money_replay, restoring, revocation_replay
+from cloudgrpc.meta import schema_steps
+from cloudgrpc.meta.backups import backup, money_replay, restoring, revocation_replay, revocations
+from cloudgrpc.meta.backups.models import Revocation
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.models import get_fields
 from cloudgrpc.meta.payments import claims, gifts, payment_rebuild, vouchers
@@ -86,6 +88,30 @@ def test_both_sections_of_an_earlier_journal_are_read(database, alice):
 def test_backup_lists_every_migration(database):
     header = next(restoring.read_parts(io.BytesIO(back_up(database))))
     assert header.schema == [name for (name,) in database.rows("SELECT name FROM schema_step ORDER BY name")]
+
+
+def read_old_revocation(database, kind, subject):
+    """Return the records in a file from 0.10.0 that has just this revocation."""
+    database.run(revocations.store, Revocation, kind=kind, subject=subject, recorded_at=database.run(now))
+    fields = [Revocation.subject, Revocation.kind, Revocation.recorded_at]
+    sections = [backup.BackupSection("revocation", fields, Revocation.select(*fields))]
+    migrations = [name for name in schema_steps.list_names() if name < "0035"]
+    database.read(backup.write_rows, file := io.BytesIO(), "0.10.0", sections, migrations)
+    database.sql("DELETE FROM revocation")
+    return read_records(file)
+
+
+@pytest.mark.lengthy
+def test_old_passkey_revocation_signs_out_session_that_database_still_has(database, alice, bob):
+    database.run(revocation_replay.replay, read_old_revocation(database, "passkey", alice.session_id))
+    assert database.rows("SELECT session_id FROM session") == [(bob.session_id,)]
+
+
+@pytest.mark.lengthy
+def test_replay_rejects_unknown_revocation_in_old_file(database):
+    records = read_old_revocation(database, "unknown_kind", "id")
+    with pytest.raises(BackupUnreadable, match="revocation that this version doesn't recognise"):
+        database.run(revocation_replay.replay, records)
 
 
 def test_replay_rejects_unknown_revocation(database):

@@ -234,3 +234,14 @@ def test_reopening_waits_for_comparison_with_campay_history(database: Meta) -> N
     assert unknown == f"500 XAF from an unknown number with reference r3 (payment {lost})"
     assert database.events("payment.unknown") == 1
     allow_writes(database, sells=True)
+
+
+def test_comparison_with_campay_outlasts_its_events_but_not_the_next_restore(database: Meta) -> None:
+    assert not database.read(restore_mode.was_restored_within, DAY)
+    mark_restored(database)
+    database.run(restore_mode.record_comparison, [], "production")
+    database.sql("DELETE FROM event")
+    assert read_reconciliation(database, sells=True).is_compared
+    assert database.read(restore_mode.was_restored_within, DAY)
+    mark_restored(database)
+    assert not read_reconciliation(database, sells=True).is_compared
