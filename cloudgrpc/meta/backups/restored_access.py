@@ -40,12 +40,12 @@ if TYPE_CHECKING:
 SUSPENDED_REASON = "it is being checked after a restore from a backup"
 
 TOO_LATE_MESSAGE = "You can only apply a newer backup after a restore, while the server is still read-only."
-# Each table's key column, followed by the columns that are corrected from a later backup.
+# Each table's key column, followed by the columns that are read from a later backup.
 TERMS = {
     "share": ("share_id", "permission", "until_at", "is_suspended"),
     "link": (
         *("link_id", "access", "password_hash", "max_downloads", "max_upload_bytes", "until_at", "is_suspended"),
-        *("downloads", "uploads", "uploaded_bytes", "hide_position", "is_taken_down", "account_id"),
+        *("downloads", "uploads", "uploaded_bytes", "hide_position", "is_taken_down", "account_id", "label", "notify"),
     ),
     "album_member": ("member_id",),
     "account": ("account_id", "email", "closes_at", "disabled_at", "disabled_reason", "are_links_suspended"),
