@@ -525,6 +525,7 @@ def run_scenario(server):
     office.change_address()
     office.change_access_and_pay()
     server.run("admin site set --blocked-domains spam.example --yes")
+    assert office.list_readers(office.bob, "Project") == ["bob", "link"]
 
     server.upgrade()
     _check_nothing_lost(office)
@@ -567,7 +568,7 @@ def _check_nothing_lost(office):
     office.check(__version__)
     office.check_invitation_limits()
     office.check_block()
-    assert office.list_readers(office.bob, "Project") == ["bob"]
+    assert office.list_readers(office.bob, "Project") == ["bob", "link"]
 
 
 def _lose_and_recover(server, office, code):
