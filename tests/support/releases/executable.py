@@ -30,8 +30,6 @@ ARCHIVE = FOLDER.with_name(f"{FOLDER.name}.tar.gz")
 RELEASE_0_4_0 = "1df63262"
 RELEASE_0_5_0 = "ab349c22"
 RELEASE_0_6_0 = "0e1ede37"
-RELEASE_0_7_0 = "030f443"
-RELEASE_0_8_0 = "e2d4a7d9"
 RELEASE_0_9_0 = "048d977e"
 RELEASE_0_10_0 = "1f656d580"
 # The cache of earlier release archives, with one folder per commit.
