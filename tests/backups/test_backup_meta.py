@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from cloudgrpc.core.backups.backup_format import BackupPacker, read
+from cloudgrpc.core.backups.backup_format import BackupHeader, BackupPacker, read
 from cloudgrpc.core.files.attributes import FileAttributes
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.errors import BackupUnreadable, GatewayNotEmpty
-from cloudgrpc.meta import schema
+from cloudgrpc.meta import schema, schema_steps
 from cloudgrpc.meta.accounts.accounts import Caller
 from cloudgrpc.meta.accounts.models import AdminKey
 from cloudgrpc.meta.backups import backup, restore_mode, restoring
@@ -31,6 +31,7 @@ from cloudgrpc.meta.transfers.uploads import PlannedChunk
 from support.metadata.backups import add_payment, another_database, back_up, find_faults, restore
 from support.metadata.every_table import fill_empty_tables, read_tables
 from support.metadata.meta_database import KEEP, LIMITS, Meta, plan
+from support.metadata.migrations import backdate_backup
 from support.metadata.plain_events import PlainEvent
 
 if TYPE_CHECKING:
@@ -147,14 +148,9 @@ def test_restoring_0_2_backup_applies_data_migration(
         old.run(sharing.share, alice, shared, bob.email, Terms("write", None))
         old.put(bob, "film", 10, parent_id=old.mkdir(bob, "inner", old.mkdir(bob, "outer", shared)))
         old.put(alice, "own", 10, parent_id=old.mkdir(alice, "private"))
-        old.sql("UPDATE entry SET mode = 511, is_foreign = FALSE")
-        old.sql("UPDATE version SET mode = 511, is_foreign = FALSE, size_bytes = 9000000, wrapped_key = 'key'")
-        old.sql("UPDATE share SET name = ''")
-        old.sql("DELETE FROM share_name")
-        old.sql("DELETE FROM contact")
-        old.sql("UPDATE share SET consent = 'accepted'")
-        old.sql("DELETE FROM schema_step WHERE name >= '0015'")
-        data = back_up(old)
+        old.sql("UPDATE entry SET mode = 511")
+        old.sql("UPDATE version SET mode = 511, size_bytes = 9000000, wrapped_key = 'key'")
+        data = backdate_backup(back_up(old), "0014_webdav")
     with another_database(request, engine, tmp_path / "new") as meta:
         restore(meta, data)
         assert [share.share_name for share in meta.read(sharing.list_received, bob, None, 10)[0]] == ["Reports"]
@@ -319,7 +315,7 @@ def test_restore_rejects_well_formed_backup_with_invalid_contents(database: Meta
     fresh = database.digest()
     packer, counts = BackupPacker(), {line["table"]: 0 for line in lines if isinstance(line, dict)}
     counts |= {name: sum(isinstance(line, list) for line in lines) for name in counts}
-    header = {"cloudgrpc_backup": 1, "program": "9", "schema": [], "cluster_id": "c", "made_at": 1, "engine": "sqlite"}
+    header = BackupHeader(1, "9", schema_steps.list_names(), "c", 1, "sqlite")
     with pytest.raises(BackupUnreadable, match=word):
         restore(database, packer.pack([header, *lines, {"rows": counts}]) + packer.finish())
     assert database.digest() == fresh

@@ -13,6 +13,7 @@ from cloudgrpc.core.backups.backup_format import FORMAT, BackupHeader, BackupTab
 from cloudgrpc.core.backups.key_check import ACCOUNT, VERSION, KeyCheck, StoredKey
 from cloudgrpc.core.encryption.sealing import AccountKey, Keyring
 from cloudgrpc.errors import DatabaseDamaged
+from cloudgrpc.meta import schema_steps
 from cloudgrpc.meta.backups import integrity
 from cloudgrpc.meta.db import is_postgres
 from cloudgrpc.meta.export.snapshot import open_backup
@@ -73,7 +74,7 @@ def test_export_places_orphans_and_folder_cycles_but_not_the_trash():
     parents |= {"deep": "orphan", "orphan": "lost", "sibling": "lost", "in cycle": "a", "a": "b", "b": "a"}
     entries = [[name, name, parent, "alice"] for name, parent in parents.items()]
     parts = [
-        BackupHeader(FORMAT, "test", [], "cluster", 0, "sqlite"),
+        BackupHeader(FORMAT, "test", schema_steps.list_names(), "cluster", 0, "sqlite"),
         TableRows(BackupTableHeading("account", ["account_id", "root_id"]), [["alice", "root"]]),
         TableRows(BackupTableHeading("entry", ["entry_id", "name", "parent_id", "account_id"]), entries),
     ]

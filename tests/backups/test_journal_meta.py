@@ -80,7 +80,7 @@ def test_both_sections_of_an_earlier_journal_are_read(database, alice):
         backup.BackupSection("voucher_0020", get_fields(Voucher), Voucher.select().where(Voucher.payment_id != "")),
     ]
     database.read(backup.write_rows, file := io.BytesIO(), "0.9.0", sections, ["0001_first"])
-    records = read_records(file)
+    records = read_records(file, is_journal=True)
     assert len(records.rows[Payment]) == 2
     assert sorted(records.rows[Voucher]) == ["1" * 64, "2" * 64]
 

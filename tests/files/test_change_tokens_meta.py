@@ -7,23 +7,12 @@ from __future__ import annotations
 import asyncio
 import random
 import threading
-from collections import Counter
 from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import pytest
-from msgspec.structs import replace
 
-from cloudgrpc.core.backups.backup_format import (
-    DIGEST_BYTES,
-    BackupHeader,
-    BackupPacker,
-    BackupRowCounts,
-    BackupTableHeading,
-    TableRows,
-    read,
-)
 from cloudgrpc.core.files.attributes import FileAttributes
 from cloudgrpc.core.sharing.consent import ACCEPTED
 from cloudgrpc.errors import CloudError
@@ -38,6 +27,7 @@ from cloudgrpc.meta.webdav import read_operations, write_operations
 from cloudgrpc.meta.webdav.path_lookup import DavRequest
 from support.metadata.backups import another_database, back_up, find_faults, restore
 from support.metadata.meta_database import HOUR, KEEP, LIMITS, Meta, upload_request, visitor
+from support.metadata.migrations import backdate_backup
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -244,7 +234,7 @@ def test_each_restore_changes_fingerprint_and_never_reuses_entry_numbers(
     database: Meta, alice: Caller, request: pytest.FixtureRequest, tmp_path: Path, *, engine: str, is_old: bool
 ) -> None:
     database.put(alice, "a", 7, parent_id=database.mkdir(alice, "f"))
-    data = strip_change_tokens(back_up(database)) if is_old else back_up(database)
+    data = backdate_backup(back_up(database), "0015_fair_use") if is_old else back_up(database)
     database.put(alice, "lost", 1)
     before = database.read(list_resources, alice)
     with another_database(request, engine, tmp_path) as meta:
@@ -262,24 +252,3 @@ def test_each_restore_changes_fingerprint_and_never_reuses_entry_numbers(
     assert all(owners.setdefault(item.number, get_entry_id(item)) == get_entry_id(item) for item in after.values())
     assert max(owners) < 1 << 31
     assert is_old or after["f", "a"].number == before["f", "a"].number
-
-
-def strip_change_tokens(data: bytes) -> bytes:
-    """Rewrite a backup as if it came from a version without the columns for change tokens, folder sizes and entry
-    numbers.
-    """
-    new_columns = {"entry_number", "stamp", "total_bytes", "rename_count", "fingerprint", "last_entry_number"}
-    header, *parts = read([data[:-DIGEST_BYTES]])
-    assert isinstance(header, BackupHeader)
-    packer, counts = BackupPacker(), Counter[str]()
-    pieces = [packer.pack([replace(header, schema=[step for step in header.schema if step < "0016"])])]
-    for part in parts:
-        assert isinstance(part, TableRows)
-        table, columns = part.heading.table, part.heading.columns
-        kept = [
-            index for index, name in enumerate(columns) if table not in {"entry", "cluster"} or name not in new_columns
-        ]
-        pieces.append(packer.pack([BackupTableHeading(table=table, columns=[columns[index] for index in kept])]))
-        pieces.append(packer.pack([[row[index] for index in kept] for row in part.rows]))
-        counts[table] += len(part.rows)
-    return b"".join([*pieces, packer.pack([BackupRowCounts(rows=dict(counts))]), packer.finish()])

@@ -14,7 +14,7 @@ import pytest
 
 import cloudgrpc
 from cloudgrpc.core.files.paths import MAX_NAME_BYTES
-from cloudgrpc.meta.files import brief_lists, changes, copying, folder_lists, names, trash
+from cloudgrpc.meta.files import brief_lists, changes, copying, folder_lists, trash
 from cloudgrpc.meta.files.changes import MoveTarget
 from cloudgrpc.meta.files.copying import CopyTarget
 from cloudgrpc.meta.files.trash import RestoreTarget
@@ -121,7 +121,7 @@ def test_renamed_copied_and_restored_entries_are_sorted_correctly(database: Meta
 def test_upgrade_fills_in_sort_keys_for_existing_entries(
     database: Meta, alice: Caller, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(names, "PAGE", 2)
+    monkeypatch.setattr(backfills, "PAGE", 2)
     for name in ORDERED[:7]:
         database.put(alice, name)
     database.sql("UPDATE entry SET sort_key = ''")

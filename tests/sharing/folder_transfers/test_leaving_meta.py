@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import io
 from functools import partial
 
 import pytest
@@ -12,18 +11,15 @@ from cloudgrpc.core.accounts.notifications import from_stored
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES
 from cloudgrpc.errors import DavRefused, Missing, ShareEnded
-from cloudgrpc.meta import schema_steps
 from cloudgrpc.meta.accounts import access_keys, account_admin, closed_accounts, notification_lists
 from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.backups import backup
 from cloudgrpc.meta.files import changes, favourites, file_search, tree
-from cloudgrpc.meta.models import get_fields
 from cloudgrpc.meta.sharing import dependent_folders, folder_transfers, past_transfers, sharing
-from cloudgrpc.meta.sharing.models import FolderTransfer
 from cloudgrpc.meta.webdav import write_operations
 from cloudgrpc.meta.webdav.path_lookup import DavRequest
-from support.metadata.backups import another_database, restore
+from support.metadata.backups import another_database, back_up, restore
 from support.metadata.meta_database import LIMITS, visitor
+from support.metadata.migrations import backdate_backup
 
 pytestmark = pytest.mark.quick
 
@@ -162,18 +158,6 @@ def test_erasing_former_owner_forgets_folder_name_but_keeps_members_bookmarks(of
     assert database.read(past_transfers.find_new_entry, office.viewer, office.clients, []).entry_id == folder_id
 
 
-def back_up_without_transfers():
-    """Return a backup that, like one from 0.9.0, has neither the table of transfers nor its migration."""
-    sections = [
-        backup.BackupSection(backup.get_table_name(table), get_fields(table), backup.select_all(table))
-        for table in backup.INCLUDED_TABLES
-        if table is not FolderTransfer
-    ]
-    migrations = [name for name in schema_steps.list_names() if name < "0028"]
-    backup.write_rows(file := io.BytesIO(), "0.9.0", sections, migrations)
-    return file.getvalue()
-
-
 @pytest.mark.lengthy
 @pytest.mark.parametrize("history", ["complete", "trimmed", "erased"])
 def test_restoring_0_9_0_backup_copies_transfers_from_events(office, database, request, tmp_path, history):
@@ -184,7 +168,7 @@ def test_restoring_0_9_0_backup_copies_transfers_from_events(office, database, r
         database.run(lambda: closed_accounts.erase(Account.get_by_id(office.owner.account_id)))
     query = "SELECT folder_id, new_owner_id, original_id, original_parent_id, original_name FROM folder_transfer"
     transfers = database.rows(query)
-    data = database.read(back_up_without_transfers)
+    data = backdate_backup(back_up(database), "0027_places")
     with another_database(request, "postgres" if database.is_postgres else "sqlite", tmp_path / "new") as restored:
         restore(restored, data)
         assert restored.rows(query) == transfers
