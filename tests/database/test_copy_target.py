@@ -280,7 +280,7 @@ def test_gateway_waiting_for_copy_does_not_start_if_copy_is_interrupted(
 def test_copy_never_overwrites_existing_cluster(latest_db: Path, postgres_database: Database, tmp_path: Path) -> None:
     copy_database(latest_db, postgres_database)
     with pytest.raises(
-        DatabaseNotEmpty, match=r"earlier copy of this server's database \(accounts: 4, nodes: 2"
+        DatabaseNotEmpty, match=r"earlier copy of this server's database \(accounts: 8, nodes: 2"
     ) as own:
         copy_database(latest_db, postgres_database)
     assert own.value.advice.startswith("Start the gateway")

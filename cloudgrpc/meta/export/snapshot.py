@@ -326,7 +326,7 @@ class ExportSnapshot:
 
     def _insert(self, batch: TableRows) -> None:
         heading = batch.heading
-        columns = self.columns[heading.table].split(", ")
+        columns = [column for column in self.columns[heading.table].split(", ") if column in heading.columns]
         indexes = [heading.columns.index(column) for column in columns]
         placeholders = ", ".join("?" * len(columns))
         statement = f"INSERT INTO {heading.table} ({', '.join(columns)}) VALUES ({placeholders})"
