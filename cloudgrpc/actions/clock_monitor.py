@@ -11,7 +11,7 @@ from cloudgrpc.actions.leases import lease_us
 from cloudgrpc.actions.nodes.joining import CODE_LIFETIME_S
 from cloudgrpc.actions.payments.providers.campay import TIMEOUTS_PER_COLLECTION
 from cloudgrpc.core.accounts.sessions import PERSISTENT_SESSION_US, SESSION_US
-from cloudgrpc.core.clock import DAY_US, TOLERANCE_US, ClockReading, format_offset
+from cloudgrpc.core.clock import DAY_US, TOLERANCE_US, ClockReading
 from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, ClockUnconfirmed, GatewayClockOff
 from cloudgrpc.core.payments.payment_states import SECOND_US, SLOW_POLL_US
 from cloudgrpc.meta.clock import checks, confirmed_time
@@ -93,8 +93,7 @@ class ClockMonitor:
         state = await self._db.read(confirmed_time.get_state)
         warnings: list[AdminWarning] = [] if state.is_confirmed else [ClockUnconfirmed(finding=state.finding)]
         if off_s := round(self._off_us / SECOND_US):
-            offset = format_offset(self._off_us)
-            warnings.append(GatewayClockOff(ahead_s=max(0, off_s), behind_s=max(0, -off_s), offset=offset))
+            warnings.append(GatewayClockOff(ahead_s=max(0, off_s), behind_s=max(0, -off_s)))
         return warnings
 
     def _get_repair(self) -> TimestampRepair:

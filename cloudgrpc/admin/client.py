@@ -73,11 +73,6 @@ class EventSelection:
     user: str = ""
 
 
-def is_selling(settings: pb.SiteSettings) -> bool:
-    """Return whether the server sells storage. Gateways before 0.5.0 omit this field and always sell."""
-    return settings.sells or not settings.HasField("sells")
-
-
 class AdminClient:
     def __init__(self, gateway: Gateway, key: str) -> None:
         self._gateway = gateway

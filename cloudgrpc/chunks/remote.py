@@ -156,7 +156,7 @@ class RemoteStore:
         except CloudError as error:
             cause = error.__cause__
             if isinstance(cause, grpc.aio.AioRpcError) and cause.code() is grpc.StatusCode.UNIMPLEMENTED:
-                # Older nodes don't have this RPC. That isn't a node failure, so fetch the chunks individually.
+                # An outdated node must stay readable (see `core.version_check`), and RetrieveChunk is in the contract.
                 return await asyncio.gather(*map(self._fetch_or_error, chunk_ids))
             if not self._closed:
                 self._report_health(error)
@@ -249,7 +249,7 @@ class RemoteStore:
         Raises: NodeUnavailable, NotOffered.
         """
         request = pb.GetDirectAccessRequest()
-        # Don't report failures: an older node that doesn't have this RPC isn't unhealthy.
+        # Don't report failures: a node whose chunks can still be read through the gateway isn't unhealthy.
         response = await self._call(lambda rpcs: rpcs.stub.GetDirectAccess, request, report_health=lambda _: None)
         # The port is 0 if the node doesn't serve clients. The keys sign clients' access tickets, and come newest first.
         is_offered = 0 < response.port <= 65535 and response.keys

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client import losses, paging
 from cloudgrpc.client.session import TREE_TIMEOUT_S
-from cloudgrpc.errors import NotOffered, UsageWrong
+from cloudgrpc.errors import UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
@@ -62,12 +62,10 @@ def delete_previous_versions(
 def iter_trash_pages(session: Session, size: int = 0, *, kept: bool = False) -> Iterator[Sequence[pb.TrashEntry]]:
     """Yield pages of items in the trash, newest first. If `size` is 0, the gateway chooses the page size.
 
-    With `kept`, yield what backup keys have deleted or replaced instead. Raises: NotOffered.
+    With `kept`, yield what backup keys have deleted or replaced instead.
     """
     request = pb.ListTrashRequest(session_token=session.token, page_size=size, kept_only=kept)
     for page in paging.iter_pages(session, session.gateway.history.ListTrash, request):
-        if page.kept_only != kept:
-            raise NotOffered.with_message("This server doesn't keep what backup keys delete. It needs an upgrade.")
         yield page.entries
 
 
@@ -93,9 +91,6 @@ def restore(
 
 def restore_since(session: Session, since: str, *, kept: bool = False) -> pb.RestoreSinceResponse:
     """Restore everything deleted since the given RFC 3339 timestamp. For `kept`, see `iter_trash_pages`."""
-    if kept:
-        # An older gateway would ignore the field and restore the trash, so let the list fail first.
-        next(iter_trash_pages(session, size=1, kept=True), None)
     request = pb.RestoreSinceRequest(session_token=session.token, since=since, kept_only=kept)
     return session.call(session.gateway.history.RestoreSince, request, TREE_TIMEOUT_S)
 

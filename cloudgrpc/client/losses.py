@@ -1,6 +1,6 @@
 """Ask the gateway what a permanent deletion would destroy.
 
-Each `Loss` includes the change token for that deletion. All functions raise NotOffered if the gateway is too old.
+Each `Loss` includes the change token for that deletion.
 """
 
 from __future__ import annotations

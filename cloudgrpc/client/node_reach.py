@@ -103,7 +103,7 @@ class NodeConnectivity:
         try:
             self._probe_all(self._list_nodes(token))
         except (CloudError, OSError, ValueError):
-            # Either the gateway is too old, or the transfer itself will report the error.
+            # The transfer itself will report the error.
             self._known_until = time.monotonic() + SKIP_S
         finally:
             self._probed.set()

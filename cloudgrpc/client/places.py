@@ -227,9 +227,7 @@ class Places:
             renames = []
             for page in self._replies(request, ahead=ahead):
                 renames.append(page.rename_count)
-                # Filter here too, because older gateways ignore the prefix and send all entries.
-                entries = build_children(folder, page)
-                yield [place for place in entries if _has_prefix(place.name, prefix) and passes.is_new(place.entry_id)]
+                yield [place for place in build_children(folder, page) if passes.is_new(place.entry_id)]
             if passes.is_complete(renames[0], renames[-1]):
                 return
 

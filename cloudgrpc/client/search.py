@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING
 from cloudgrpc.client import paging
 from cloudgrpc.client.address import Address, address_of
 from cloudgrpc.client.places import RemotePlace
-from cloudgrpc.errors import NotOffered
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.text.collation import path_key
 
@@ -33,7 +32,7 @@ class WordMatch:
 class WordResults:
     matches: list[WordMatch]
     unread_count: int
-    # False if content search is turned off, or the gateway is too old.
+    # False if content search is turned off.
     supports_contents: bool
     partly_read_count: int = 0
     # The path and reason of each file that the gateway listed.
@@ -46,7 +45,7 @@ def search(session: Session, folder: RemotePlace, request: pb.SearchFilesRequest
     `request` contains the search criteria, without a session token, folder or page size. Results are in no
     particular order.
 
-    Raises: Missing, NotOffered.
+    Raises: Missing.
     """
     for page in _iter_pages(session, folder, request):
         yield [_locate(entry, folder) for entry in page.found]
@@ -60,7 +59,7 @@ def find_damaged_ids(session: Session, folder: RemotePlace) -> set[str]:
 def search_with_contents(session: Session, folder: RemotePlace, request: pb.SearchFilesRequest) -> WordResults:
     """Return the name matches for `request.words` sorted by path, followed by the content matches, best first.
 
-    Raises: Missing, NotOffered.
+    Raises: Missing.
     """
     pages = list(_iter_pages(session, folder, request))
     places = {place.entry_id: place for page in pages for place in (_locate(entry, folder) for entry in page.found)}
@@ -92,13 +91,7 @@ def _iter_pages(
         session_token=session.token, folder_id=folder.entry_id, page_size=PAGE, in_contents=in_contents
     )
     request.MergeFrom(criteria)
-    for page in paging.iter_pages(session, session.gateway.files.SearchFiles, request):
-        # An older gateway would ignore these criteria, and list files that the user didn't ask for.
-        if (request.words or request.category or request.older_than) and not page.supports_words:
-            raise NotOffered(method="searching by words, category or end date")
-        if request.only_damaged and not all(found.file.is_damaged for found in page.found):
-            raise NotOffered(method="searching for damaged files")
-        yield page
+    return paging.iter_pages(session, session.gateway.files.SearchFiles, request)
 
 
 def _locate(found: pb.FoundEntry, folder: RemotePlace) -> RemotePlace:

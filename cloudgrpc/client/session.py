@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import socket
 from contextlib import contextmanager, suppress
-from datetime import UTC, datetime
+from datetime import datetime
 from functools import cached_property
 from typing import TYPE_CHECKING, Self, TypeVar, cast
 
@@ -20,9 +20,19 @@ import msgspec
 
 from cloudgrpc import __version__
 from cloudgrpc.client.node_reach import NodeConnectivity
+from cloudgrpc.core import version_check
 from cloudgrpc.core.accounts.clients import format_shell_name
-from cloudgrpc.errors import CallTooSlow, GatewayUnreachable, LocalFile, Missing, NotOffered, SessionEnded, Unavailable
-from cloudgrpc.network import rpc
+from cloudgrpc.errors import (
+    CallTooSlow,
+    GatewayUnreachable,
+    InvalidField,
+    LocalFile,
+    Missing,
+    NotOffered,
+    SessionEnded,
+    Unavailable,
+)
+from cloudgrpc.network import rpc, rpc_rules
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
 from cloudgrpc.system import locks
@@ -92,6 +102,7 @@ class Gateway:
         self.address = address
         # A counter that increases as the gateway responds to requests.
         self.answers = 0
+        self._is_version_checked = False
         self._tls = tls
         self._on_first_response: Callable[[], object] | None = on_first_response
         self._way_out = way_out
@@ -157,14 +168,43 @@ class Gateway:
 
         `timeout_s`: how many seconds to wait for the response.
 
-        Raises: the error reported by the gateway; GatewayUnreachable, or the reason TLS failed; CallTooSlow.
+        Raises: the error reported by the gateway; GatewayUnreachable, or the reason TLS failed; CallTooSlow; NotOffered
+        if the gateway is too old.
         """
+        # A change must not reach an outdated gateway, but a read can bring the version back with its response.
+        if self._needs_version_check(request) and not rpc_rules.is_read_only(request):
+            self._check_version("", timeout_s)
         try:
-            reply = method(request, timeout=timeout_s, metadata=self._introduction)
+            reply, call = method.with_call(request, timeout=timeout_s, metadata=self._introduction)
         except grpc.RpcError as failure:
             raise self.error_of(failure) from failure
         self._record_response()
+        if self._needs_version_check(request):
+            trailers = {key: str(value) for key, value in call.trailing_metadata() or ()}
+            self._check_version(trailers.get(rpc.VERSION_KEY, ""), timeout_s)
         return reply
+
+    def _needs_version_check(self, request: object) -> bool:
+        method = None if self._is_version_checked else rpc_rules.find_method(request)
+        return method is not None and method.name not in version_check.UPGRADE_RPCS
+
+    def _check_version(self, version: str, timeout_s: float) -> None:
+        """Reject an outdated gateway. `version` is "" if the gateway hasn't named it. Raises: same as `call`."""
+        is_outdated = version_check.is_outdated(version) if version else self._lacks_minimum_rpc(timeout_s)
+        if is_outdated:
+            raise version_check.build_gateway_error(self.address)
+        self._is_version_checked = True
+
+    def _lacks_minimum_rpc(self, timeout_s: float) -> bool:
+        # The message is invalid, so that the gateway rejects it without counting a wrong admin key.
+        try:
+            self._channel.unary_unary(version_check.MINIMUM_GATEWAY_RPC)(b"\xff", timeout=timeout_s)
+        except grpc.RpcError as failure:
+            error = self.error_of(failure)
+            if not isinstance(error, InvalidField | NotOffered):
+                raise error from failure
+            return isinstance(error, NotOffered)
+        return False
 
     def begin(self, method: grpc.UnaryUnaryMultiCallable[Request, Reply], request: Request) -> Callable[[], Reply]:
         """Start a read-only request and return a function that waits for the response.
@@ -301,9 +341,9 @@ class Session:
         return self.gateway.call(method, request, timeout_s)
 
     def now(self) -> datetime:
-        """Return the cluster's time, or this computer's if the gateway is too old to report it."""
+        """Return the cluster's time."""
         asked_at = self.call(self.gateway.auth.WhoAmI, pb.WhoAmIRequest(session_token=self.token)).asked_at
-        return datetime.fromisoformat(asked_at) if asked_at else datetime.now(UTC)
+        return datetime.fromisoformat(asked_at)
 
 
 class SessionStore:

@@ -6,11 +6,11 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client import paging
-from cloudgrpc.core.files.paths import find_free_name, name_key
+from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterable, Iterator
+    from collections.abc import Iterable, Iterator
 
     from cloudgrpc.client.session import Session
 
@@ -36,21 +36,12 @@ def shared_with_me(session: Session, consent: str = "") -> Shares:
 
 
 def by_owner(entries: Iterable[pb.SharedFileEntry]) -> Shares:
-    """Group shares by owner.
-
-    Older gateways don't assign share names. In that case, two items with the same name become `a.jpg` and `a (2).jpg`,
-    in the order they were shared.
-    """
+    """Group shares by owner, in the order they were shared."""
     grouped: Shares = {}
     for entry in sorted(entries, key=lambda entry: (entry.shared_at, entry.share_token)):
         shares = grouped.setdefault(entry.shared_by_email, {})
-        name = entry.share_name or _make_unique_name(entry.filename, shares)
-        shares[name_key(name)] = Share(name, entry)
+        shares[name_key(entry.share_name)] = Share(entry.share_name, entry)
     return grouped
-
-
-def _make_unique_name(name: str, taken: Container[str]) -> str:
-    return find_free_name(name, lambda candidate: name_key(candidate) in taken) if name_key(name) in taken else name
 
 
 def _fetch_entries(session: Session, consent: str) -> Iterator[pb.SharedFileEntry]:

@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator
 
-from cloudgrpc.admin import client as admin_client
 from cloudgrpc.doctor.findings import DoctorFinding, make_note, make_ok, make_problem
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.terminal.language import tr
@@ -18,7 +17,7 @@ def run_checks(site: pb.SiteSettings, *, is_selling: bool) -> Iterator[DoctorFin
         return
 
     # A server that doesn't sell storage, such as a family's, doesn't need terms.
-    if not admin_client.is_selling(site):
+    if not site.sells:
         if site.server_countries:
             yield make_ok("terms", tr("using the terms template"))
         else:

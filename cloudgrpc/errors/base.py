@@ -140,7 +140,7 @@ class Limit(CloudError):
     def suggest_asking_admin(self, contact: str) -> None:
         """Suggest asking the admin instead of buying storage. `contact` is the admin's contact details, or "".
 
-        The advice is added to the message, because older shells and most WebDAV clients never show the gateway's hint.
+        The advice is added to the message, because most WebDAV clients never show the gateway's hint.
         """
         self.has_no_shop = True
         self.contact = contact or None

@@ -6,7 +6,18 @@ from contextlib import suppress
 
 from cloudgrpc import deployment
 from cloudgrpc.catalogue import Entry, Shown
-from cloudgrpc.errors.base import BadInput, CloudError, Exit, Limit, NotAllowed, Status, TooMany, TooSlow, Unavailable
+from cloudgrpc.errors.base import (
+    BadInput,
+    CloudError,
+    Exit,
+    Limit,
+    NotAllowed,
+    NotNow,
+    Status,
+    TooMany,
+    TooSlow,
+    Unavailable,
+)
 from cloudgrpc.languages import Phrase
 
 # A gateway may fail to start on a disk with less free space than this.
@@ -137,6 +148,16 @@ class NotOffered(CloudError):
     hint = "Ask the admin to upgrade the gateway."
     customer_words = "The server doesn't support this feature yet. Ask the admin to upgrade it."
     method: str
+
+
+class ClientOutdated(NotNow):
+    code = "client_outdated"
+    # The advice is in the message, because the programs that get this error don't know its hint.
+    words = "CloudGrpc {version} is too old for this server. Upgrade CloudGrpc on this computer to {minimum} or later."
+    hint = "You can use the web app in the meantime."
+    shown_in = Shown.IN_ENGLISH
+    version: str
+    minimum: str
 
 
 class Internal(CloudError):

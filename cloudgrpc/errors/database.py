@@ -234,7 +234,7 @@ class DriveMoving(Unavailable):
         "You can't make changes right now because the server is read-only. You can still view and download files. Try "
         "again later."
     )
-    # A replaced server uses this code too, because released clients recognise it and keep their changes for later.
+    # A replaced server uses this code too, so that clients keep their changes for later.
     is_replaced: bool | None = None
 
 

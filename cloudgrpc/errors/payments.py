@@ -420,11 +420,7 @@ class CurrencyChanged(Conflict):
 
 class CurrencyUnsupported(NotNow):
     code = "currency_unsupported"
-    words = (
-        "This server uses {currency}, and your client is too old to display that currency. Use the web app, or "
-        "cloudgrpc 0.5.0 or later. You haven't been charged."
-    )
-    # Older clients don't know this hint, so the message above also says what to do.
+    words = "This server uses {currency}, which your app doesn't support. Use the web app. You haven't been charged."
     hint = "If you wrote your own client, include the currency in the request."
     shown_in = Shown.IN_ENGLISH
     currency: str
@@ -470,8 +466,6 @@ class QuotasShared(NotNow):
     )
     hint = "To sell storage, you also need a mail server and a public hostname."
     shown_in = Shown.CONSOLE
-    # Whether the server is run by `serve` or in a container. Only released clients read it.
-    no_systemd: bool | None = None
 
 
 class PaymentsOff(Unavailable):

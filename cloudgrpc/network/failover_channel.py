@@ -118,11 +118,14 @@ class _UnaryMethod(_Method):
     """An RPC that is retried on another gateway if it's read-only or was never sent."""
 
     def __call__(self, request: object, **options: Any) -> Any:
+        return self.with_call(request, **options)[0]
+
+    def with_call(self, request: object, **options: Any) -> Any:
         untried = dict(self._at)
         address = self._owner.choose_address()
         while True:
             try:
-                return untried.pop(address)(request, **options)
+                return untried.pop(address).with_call(request, **options)
             except grpc.RpcError as error:
                 failure = cast("grpc.Call", error)
                 self._owner.record_failure(failure)

@@ -28,7 +28,6 @@ from cloudgrpc.errors import (
     GrpcNotForwarded,
     HttpInPlaintext,
     Internal,
-    InvalidField,
     Overloaded,
     PlaintextCall,
     PlaintextRefused,
@@ -41,6 +40,8 @@ if TYPE_CHECKING:
 
 ERROR_KEY = "cloudgrpc-error"
 CLIENT_KEY = "cloudgrpc-client"
+# Key in the trailing metadata of a successful response to the shell or the library.
+VERSION_KEY = "cloudgrpc-version"
 
 # Metadata key for the error's `facts`, as JSON.
 FACTS_KEY = "cloudgrpc-facts"
@@ -391,29 +392,13 @@ def reported_error(code: str, status: str, message: str, peer: str, facts: str =
     """Build the error that has this code.
 
     If this version doesn't know the code, return an error with the same gRPC status. `facts` is a JSON object, or ""
-    from an older server.
+    if there are none.
     """
     if code in CATALOGUE:
         with contextlib.suppress(ValueError, AttributeError):
-            return CATALOGUE[code].with_message(
-                message, json.loads(facts) if facts else _parse_legacy_facts(code, message)
-            )
+            return CATALOGUE[code].with_message(message, json.loads(facts))
         return CATALOGUE[code].with_message(message)
     for error_class in CATALOGUE.values():
         if error_class.status == status:
             return error_class.with_message(message)
     return Internal.with_message(f"{peer} returned {status}: {message}")
-
-
-def _parse_legacy_facts(code: str, message: str) -> dict[str, object]:
-    """Extract the facts that determine an error's advice from its message.
-
-    Gateways before 0.4.0 send these facts only in the message. The patterns match the wording of those releases, so
-    don't update them when a message is reworded.
-    """
-    match = re.fullmatch(r"(\w+): (.+)\.", message)
-    if code == InvalidField.code and match:
-        return {"field": match[1], "reason": match[2]}
-    if match := re.search(r"uses the storage of its owner, (\S+), not yours\.$", message):
-        return {"owner": match[1]}
-    return {"is_disabled": True} if message == "An operator disabled this account, so your session has ended." else {}

@@ -44,17 +44,23 @@ def needs_next_role(rule: pb.Rule, request: object) -> bool:
 
 def is_read_only(request: object) -> bool:
     """Return whether the request is read-only, and therefore safe to retry."""
-    rule = _load_rules_by_request().get(type(request).__name__)
+    method = find_method(request)
+    rule = load_rules()[method_name(method)] if method else None
     if rule is None or rule.effect != pb.Rule.READS:
         return False
     # Setting a field that requires a higher role may make an otherwise read-only RPC change something.
     return not needs_next_role(rule, request)
 
 
+def find_method(request: object) -> MethodDescriptor | None:
+    """Return the RPC that takes this request, or None if it isn't one of ours."""
+    return _index_methods_by_request().get(type(request).__name__)
+
+
 @functools.cache
-def _load_rules_by_request() -> dict[str, pb.Rule]:
+def _index_methods_by_request() -> dict[str, MethodDescriptor]:
     # buf lint ensures that no two RPCs share a request type.
-    return {method.input_type.name: load_rules()[method_name(method)] for method in _list_methods(pb.DESCRIPTOR)}
+    return {method.input_type.name: method for method in _list_methods(pb.DESCRIPTOR)}
 
 
 def _list_methods(proto: FileDescriptor) -> list[MethodDescriptor]:

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 760e1556f40e5c02cab759cb9e623fcbc202b5cdd5ca839be0089cd67827bff6
+# sha256 of the proto: 7cf5bed18bf956aab327f4cfdfd1bec16fb100ccdd6f7d3814a72756ff930fe5

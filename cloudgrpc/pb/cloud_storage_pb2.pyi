@@ -3497,7 +3497,7 @@ class ResolvePathResponse(_message.Message):
     """true if it's shared with anyone, directly or through a parent folder"""
     data_fingerprint: _builtins.str
     """Changes when the server is restored from a backup or reverted to a snapshot, after which it may lack files that it
-    once had. Only set if requested; older gateways omit it.
+    once had. Only set if requested.
     """
     @_builtins.property
     def file(self) -> Global___FileEntry: ...
@@ -3505,7 +3505,7 @@ class ResolvePathResponse(_message.Message):
     def folder(self) -> Global___FolderEntry: ...
     @_builtins.property
     def listing(self) -> Global___ListFilesResponse:
-        """only set if requested; older gateways omit it"""
+        """only set if requested"""
 
     @_builtins.property
     def audience(self) -> Global___Audience:
@@ -4001,9 +4001,9 @@ class SearchFilesResponse(_message.Message):
     success: _builtins.bool
     next_page_token: _builtins.str
     supports_words: _builtins.bool
-    """false from older gateways, which ignore words, with_shares, category and older_than"""
+    """always true"""
     supports_contents: _builtins.bool
-    """false if content search is turned off, and from older gateways, which ignore in_contents"""
+    """false if content search is turned off"""
     unread_count: _builtins.int
     """With in_contents: how many files couldn't be searched because they haven't been read yet. Add up the pages' counts."""
     hidden_count: _builtins.int
@@ -5275,7 +5275,7 @@ class ListTrashResponse(_message.Message):
     success: _builtins.bool
     next_page_token: _builtins.str
     kept_only: _builtins.bool
-    """as in the request; an older gateway ignores that field, and lists the trash"""
+    """as in the request"""
     @_builtins.property
     def entries(self) -> _containers.RepeatedCompositeFieldContainer[Global___TrashEntry]: ...
     def __init__(
@@ -6666,7 +6666,7 @@ class HistoryEntry(_message.Message):
     """that person's current name; in the account's history, only set for other people"""
     @_builtins.property
     def coded(self) -> Global___Coded:
-        """may be missing for events recorded before version 0.4.0"""
+        """may be absent for very old events"""
 
     def __init__(
         self,
@@ -10256,7 +10256,7 @@ class GetStorageTiersRequest(_message.Message):
     waiting_bytes: _builtins.int
     """size of the files that the caller wants to add; counted in needed_bytes"""
     shows_currency: _builtins.bool
-    """shell only: if unset, the shell gets no amounts that it would mislabel as XAF"""
+    """set by the shell, because some supported gateways require it; other clients can omit it"""
     def __init__(
         self,
         *,
@@ -10651,7 +10651,7 @@ class RedeemVoucherRequest(_message.Message):
     session_token: _builtins.str
     code: _builtins.str
     shows_currency: _builtins.bool
-    """shell only: if unset, the shell gets no amounts that it would mislabel as XAF"""
+    """set by the shell, because some supported gateways require it; other clients can omit it"""
     def __init__(
         self,
         *,
@@ -11290,7 +11290,7 @@ class CheckPaymentStatusRequest(_message.Message):
     session_token: _builtins.str
     payment_id: _builtins.str
     shows_currency: _builtins.bool
-    """shell only: if unset, the shell gets no amounts that it would mislabel as XAF"""
+    """set by the shell, because some supported gateways require it; other clients can omit it"""
     def __init__(
         self,
         *,
@@ -11359,7 +11359,7 @@ class GetPaymentHistoryRequest(_message.Message):
     """payments per page; 0 means as many as fit in a response"""
     page_token: _builtins.str
     shows_currency: _builtins.bool
-    """shell only: if unset, the shell gets no amounts that it would mislabel as XAF"""
+    """set by the shell, because some supported gateways require it; other clients can omit it"""
     def __init__(
         self,
         *,
@@ -11539,7 +11539,7 @@ class PaymentRecord(_message.Message):
 
     @_builtins.property
     def failure(self) -> Global___Coded:
-        """`reason` in coded form; may be absent for payments that failed before 0.4.0"""
+        """`reason` in coded form; may be absent for very old payments"""
 
     @_builtins.property
     def attention_coded(self) -> Global___Coded: ...
@@ -11891,18 +11891,18 @@ class HeartbeatRequest(_message.Message):
     clock_id: _builtins.str
     """the same for all processes that share a clock, and therefore for all nodes on one machine"""
     gateway_host: _builtins.str
-    """the host that the node uses to reach the gateway; empty before 0.4.0"""
+    """the host that the node uses to reach the gateway"""
     storage_capacity: _builtins.int
     """tracks the space on the node's disk; 0 means the capacity it registered with"""
     is_stopping: _builtins.bool
     """the node is about to stop, so the gateway sends its pending changes before it responds"""
     stores_on_disk: _builtins.bool
-    """false for an object store; always false up to 0.7.0"""
+    """false for an object store"""
     process_id: _builtins.int
-    """a random number that changes whenever the node starts; 0 up to 0.9.0"""
+    """a random number that changes whenever the node starts"""
     @_builtins.property
     def problem(self) -> Global___Coded:
-        """read_only_reason in coded form; not sent by nodes before 0.4.0"""
+        """read_only_reason in coded form"""
 
     @_builtins.property
     def refused(self) -> _containers.RepeatedCompositeFieldContainer[Global___RefusedCall]:
@@ -11912,7 +11912,7 @@ class HeartbeatRequest(_message.Message):
     def program(self) -> Global___NodeProgram: ...
     @_builtins.property
     def kit(self) -> Global___HeldKit:
-        """absent if the node isn't accepting a sealed recovery kit; always absent up to 0.5.0"""
+        """absent if the node isn't accepting a sealed recovery kit"""
 
     def __init__(
         self,
@@ -12037,8 +12037,6 @@ Global___HeartbeatResponse: _TypeAlias = HeartbeatResponse  # noqa: Y015
 
 @_typing.final
 class NodeProgram(_message.Message):
-    """Not sent by nodes before 0.4.0."""
-
     DESCRIPTOR: _descriptor.Descriptor
 
     VERSION_FIELD_NUMBER: _builtins.int
@@ -17709,8 +17707,6 @@ Global___IncomingTransaction: _TypeAlias = IncomingTransaction  # noqa: Y015
 
 @_typing.final
 class ImportTransactionsRequest(_message.Message):
-    """Accepts the same input as MatchStatement."""
-
     DESCRIPTOR: _descriptor.Descriptor
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
@@ -17718,7 +17714,9 @@ class ImportTransactionsRequest(_message.Message):
     PASSWORD_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     statement: _builtins.bytes
+    """a spreadsheet workbook, a PDF, or text in UTF-8, UTF-16 or Windows-1252; at most 700 kB"""
     password: _builtins.str
+    """for a password-protected PDF"""
     def __init__(
         self,
         *,
@@ -18394,33 +18392,6 @@ class ListClaimsResponse(_message.Message):
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___ListClaimsResponse: _TypeAlias = ListClaimsResponse  # noqa: Y015
-
-@_typing.final
-class MatchStatementRequest(_message.Message):
-    DESCRIPTOR: _descriptor.Descriptor
-
-    ADMIN_KEY_FIELD_NUMBER: _builtins.int
-    STATEMENT_FIELD_NUMBER: _builtins.int
-    PASSWORD_FIELD_NUMBER: _builtins.int
-    admin_key: _builtins.str
-    statement: _builtins.bytes
-    """a spreadsheet workbook, a PDF, or text in UTF-8, UTF-16 or Windows-1252; at most 700 kB"""
-    password: _builtins.str
-    """for a password-protected PDF"""
-    def __init__(
-        self,
-        *,
-        admin_key: _builtins.str = ...,
-        statement: _builtins.bytes = ...,
-        password: _builtins.str = ...,
-    ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
-    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "password", b"password", "statement", b"statement"]  # noqa: Y015
-    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    def WhichOneof(self, oneof_group: _Never) -> None: ...
-
-Global___MatchStatementRequest: _TypeAlias = MatchStatementRequest  # noqa: Y015
 
 @_typing.final
 class MatchStatementResponse(_message.Message):
@@ -19456,7 +19427,7 @@ class SystemEvent(_message.Message):
     """the person who caused the event; empty if it was the cluster itself"""
     @_builtins.property
     def coded(self) -> Global___Coded:
-        """may be absent for events recorded before 0.4.0"""
+        """may be absent for very old events"""
 
     def __init__(
         self,
@@ -19779,7 +19750,7 @@ class NodeInfo(_message.Message):
     distrusted_since: _builtins.str
     """set if the node has failed proofs, so its copies don't count"""
     version: _builtins.str
-    """empty for versions before 0.4.0"""
+    """empty if the node hasn't reported it"""
     upgrade: _builtins.str
     """The upgrade status: "allowed", "refused", "fetching", "waiting", "switching" or "failed". Empty if only the person
     hosting the node can upgrade it.

@@ -7089,11 +7089,6 @@ class AdminServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListClaimsRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListClaimsResponse.FromString,
                 _registered_method=True)
-        self.MatchStatement = channel.unary_unary(
-                '/cloudstorage.AdminService/MatchStatement',
-                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.MatchStatementRequest.SerializeToString,
-                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.MatchStatementResponse.FromString,
-                _registered_method=True)
         self.ConfirmPayment = channel.unary_unary(
                 '/cloudstorage.AdminService/ConfirmPayment',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ConfirmPaymentRequest.SerializeToString,
@@ -7547,14 +7542,6 @@ class AdminServiceServicer:
 
     def ListClaims(self, request, context):
         """List the transfers that customers have claimed and that are waiting for a decision.
-        """
-        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
-        context.set_details('Method not implemented!')
-        raise NotImplementedError('Method not implemented!')
-
-    def MatchStatement(self, request, context):
-        """Match open claims against the admin's statement. This doesn't confirm any payments or store any part of the
-        statement.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -8155,11 +8142,6 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     servicer.ListClaims,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListClaimsRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListClaimsResponse.SerializeToString,
-            ),
-            'MatchStatement': grpc.unary_unary_rpc_method_handler(
-                    servicer.MatchStatement,
-                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.MatchStatementRequest.FromString,
-                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.MatchStatementResponse.SerializeToString,
             ),
             'ConfirmPayment': grpc.unary_unary_rpc_method_handler(
                     servicer.ConfirmPayment,
@@ -8892,33 +8874,6 @@ class AdminService:
             '/cloudstorage.AdminService/ListClaims',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListClaimsRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListClaimsResponse.FromString,
-            options,
-            channel_credentials,
-            insecure,
-            call_credentials,
-            compression,
-            wait_for_ready,
-            timeout,
-            metadata,
-            _registered_method=True)
-
-    @staticmethod
-    def MatchStatement(request,
-            target,
-            options=(),
-            channel_credentials=None,
-            call_credentials=None,
-            insecure=False,
-            compression=None,
-            wait_for_ready=None,
-            timeout=None,
-            metadata=None):
-        return grpc.experimental.unary_unary(
-            request,
-            target,
-            '/cloudstorage.AdminService/MatchStatement',
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.MatchStatementRequest.SerializeToString,
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.MatchStatementResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -2459,10 +2459,6 @@ class AdminServiceStub:
     """Close a payment that isn't expected to complete. If the money arrives later, it will still be credited."""
     ListClaims: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListClaimsRequest, _cloud_storage_pb2.ListClaimsResponse]
     """List the transfers that customers have claimed and that are waiting for a decision."""
-    MatchStatement: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.MatchStatementRequest, _cloud_storage_pb2.MatchStatementResponse]
-    """Match open claims against the admin's statement. This doesn't confirm any payments or store any part of the
-    statement.
-    """
     ConfirmPayment: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ConfirmPaymentRequest, _cloud_storage_pb2.ConfirmPaymentResponse]
     """Confirm a transfer that appears in the admin's own statement, and add its storage. Calling this again doesn't add
     more storage.
@@ -2698,10 +2694,6 @@ class AdminServiceAsyncStub(AdminServiceStub):
     """Close a payment that isn't expected to complete. If the money arrives later, it will still be credited."""
     ListClaims: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListClaimsRequest, _cloud_storage_pb2.ListClaimsResponse]  # type: ignore[assignment]
     """List the transfers that customers have claimed and that are waiting for a decision."""
-    MatchStatement: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.MatchStatementRequest, _cloud_storage_pb2.MatchStatementResponse]  # type: ignore[assignment]
-    """Match open claims against the admin's statement. This doesn't confirm any payments or store any part of the
-    statement.
-    """
     ConfirmPayment: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ConfirmPaymentRequest, _cloud_storage_pb2.ConfirmPaymentResponse]  # type: ignore[assignment]
     """Confirm a transfer that appears in the admin's own statement, and add its storage. Calling this again doesn't add
     more storage.
@@ -3018,16 +3010,6 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListClaimsResponse, _abc.Awaitable[_cloud_storage_pb2.ListClaimsResponse]]:
         """List the transfers that customers have claimed and that are waiting for a decision."""
-
-    @_abc_1.abstractmethod
-    def MatchStatement(
-        self,
-        request: _cloud_storage_pb2.MatchStatementRequest,
-        context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.MatchStatementResponse, _abc.Awaitable[_cloud_storage_pb2.MatchStatementResponse]]:
-        """Match open claims against the admin's statement. This doesn't confirm any payments or store any part of the
-        statement.
-        """
 
     @_abc_1.abstractmethod
     def ConfirmPayment(

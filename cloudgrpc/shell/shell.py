@@ -223,13 +223,13 @@ class Shell:
         try:
             self._run(words)
         except NotOffered:
-            # The server is either an older gateway or not a gateway at all (a node, for example).
+            # The server may not be a gateway at all (a node, for example).
             if self._find_sign_in() is None:
                 self._check_gateway()
             raise
         except SessionEnded as error:
             if self._key:
-                raise SessionEnded.with_message("This gateway is too old to support access keys.") from error
+                raise
             saved = self._store.known(self.gateway.address)
             if saved is None:
                 self._check_gateway()

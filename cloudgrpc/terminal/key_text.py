@@ -51,7 +51,6 @@ def print_added(added: pb.AddAccessKeyResponse | pb.AddUserKeyResponse, *, is_js
     if is_json:
         secrets = {
             "key": added.key,
-            # An older gateway has no S3.
             "s3_access_key_id": added.s3_access_key_id or None,
             "s3_secret_access_key": added.s3_secret_access_key or None,
         }

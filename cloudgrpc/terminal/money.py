@@ -42,11 +42,6 @@ def describe_mode(mode: str, max_xaf: int) -> str:
     return f"{TEST_MODE_LABELS[mode]}." if mode in TEST_MODE_LABELS else ""
 
 
-def tier_title(tier: pb.StorageTier) -> str:
-    """Return a tier's display name. Older gateways send it as `name`."""
-    return tier.title or tier.name
-
-
 def format_payment_number(payment_number: pb.PaymentPlace) -> str:
     return render.printable(f"{payment_number.name} {payment_number.number} ({payment_number.holder})")
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.payments import short
-from cloudgrpc.core.payments.money import DEFAULT_CURRENCY, format_money
+from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.core.payments.offers import TRANSFER, VOUCHER
 from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
 from cloudgrpc.core.payments.phone import USSD
@@ -75,7 +75,7 @@ def to_json(payment: pb.PaymentRecord) -> dict[str, object]:
     """Return the payment as JSON data.
 
     "amount" is the amount charged, and "price" is the tier's price at the time of purchase, both in whole units of
-    "currency". "amount_xaf" and "price_xaf" are the same values under their previously released names. Times are in
+    "currency". "amount_xaf" and "price_xaf" are the same values. Times are in
     UTC, or null if the event hasn't happened. "phone_number" is masked. "is_unclear" means that the gateway doesn't
     know yet whether the customer was charged. "days" is 0 for storage that never expires.
     """
@@ -92,7 +92,7 @@ def to_json(payment: pb.PaymentRecord) -> dict[str, object]:
         "amount_xaf": payment.amount_xaf,
         "price": payment.price_xaf,
         "amount": payment.amount_xaf,
-        "currency": payment.currency or DEFAULT_CURRENCY,
+        "currency": payment.currency,
         "provider": payment.provider,
         "phone_number": payment.phone_number,
         "transaction_ref": payment.transaction_ref or None,
@@ -107,7 +107,7 @@ def to_json(payment: pb.PaymentRecord) -> dict[str, object]:
         "refunded_at": payment.refunded_at or None,
         "refund_reason": payment.refund_reason or None,
         "days": payment.days,
-        "quantity": payment.quantity or 1,
+        "quantity": payment.quantity,
         "is_gift": payment.is_gift,
         "is_gift_used": payment.is_gift_used,
         "valid_from": payment.valid_from or None,

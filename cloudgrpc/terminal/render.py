@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.units import format_size
 from cloudgrpc.terminal.language import translate, translate_advice
-from cloudgrpc.text.invisible_characters import JOINERS as JOINERS  # noqa: PLC0414 - a released name of this module
 from cloudgrpc.text.invisible_characters import is_displayable, normalise_invisible
 
 if TYPE_CHECKING:

@@ -15,7 +15,6 @@ from cloudgrpc.errors import (
     CodeWrong,
     InvalidField,
     NoCodeByMail,
-    NotOffered,
     OperatorLinkEnded,
     PairingCodeEnded,
     SignInLeft,
@@ -75,17 +74,13 @@ class SignInFlow:
     def _ask_for_terms(self) -> str:
         """Show the terms of use, and return the version that the user accepts. Raises: TermsDeclined.
 
-        Return "" without prompting in a script, or if the gateway has no terms or is too old to support them.
+        Return "" without prompting in a script, or if the gateway has no terms.
         """
         language = detect_system_language(os.environ)
-        terms = pb.TermsResponse()
-        with suppress(NotOffered):
-            terms = self._gateway.call(self._gateway.auth.GetTerms, pb.GetTermsRequest(language=language))
+        terms = self._gateway.call(self._gateway.auth.GetTerms, pb.GetTermsRequest(language=language))
         if not terms.version or not self._prompts.is_interactive:
             return ""
-        # Gateways up to 0.5.0 send only English and French.
-        text = terms.text or (terms.french if language == "fr" else terms.english)
-        for line in text.splitlines():
+        for line in terms.text.splitlines():
             for piece in textwrap.wrap(line, 78) or [""]:
                 self._prompts.tell(piece)
         with suppress(EOFError):

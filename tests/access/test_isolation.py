@@ -432,7 +432,7 @@ def test_verification_token_is_valid_only_for_its_own_email(
 def test_verified_connection_allows_one_login_for_that_email_only(
     cluster: LocalCluster, watch: StateChangeDetector, stranger: grpc.Channel, alice: SeededUser, bob: SeededUser
 ) -> None:
-    """Older clients don't send a verification token.
+    """Clients of the public contract don't send a verification token.
 
     For them, the gateway trusts the connection on which the code was verified.
     """

@@ -122,23 +122,6 @@ def test_long_fact_is_truncated_so_web_app_can_still_show_file_name(letter: str)
     assert rpc.reported_error("name_taken", "", "", "", facts).facts == {"name": letter * 20 + "…"}
 
 
-def test_errors_without_facts_from_older_gateway_get_same_advice() -> None:
-    def without_facts(error: CloudError, message: str = "") -> CloudError:
-        return arrived(FakeRpcError(rpc.status_of(error), message or str(error), ((rpc.ERROR_KEY, error.code),)))
-
-    # The wording used in 0.3.0.
-    shared_message = "What is shared with you uses the storage of its owner, a@example.org, not yours."
-    disabled_message = "An operator disabled this account, so your session has ended."
-
-    shared = errors.TooManyEntries(most=5, owner="a@example.org")
-    assert without_facts(shared, shared_message).advice == shared.advice != errors.TooManyEntries(most=5).advice
-    assert without_facts(errors.TooManyEntries(most=5)).advice == errors.TooManyEntries(most=5).advice
-    assert without_facts(errors.SessionEnded(), disabled_message).advice == errors.AccountDisabled.hint
-    assert without_facts(errors.SessionEnded()).advice == errors.SessionEnded.hint
-    own = errors.InvalidField(field="share_with_email", reason="is your own email address")
-    assert without_facts(own).facts == own.facts
-
-
 def test_released_facts_keep_names_and_text_alongside_codes() -> None:
     assert errors.PaymentEnded(status_="failed").facts == {"status": "failed"}
     facts = errors.InvalidField(field="email", reason=field_errors.NotEmail()).facts

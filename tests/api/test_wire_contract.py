@@ -1,5 +1,5 @@
-"""Test that our proto stays compatible with the original contract and every release, so existing clients keep
-working.
+"""Test that our proto stays compatible with the original contract and every supported release, so existing
+clients keep working.
 """
 
 from __future__ import annotations
@@ -13,6 +13,8 @@ from pathlib import Path
 import pytest
 from google.protobuf import descriptor_pb2 as descriptors
 
+from cloudgrpc.core import version_check
+
 pytestmark = pytest.mark.quick
 
 HERE = Path(__file__).resolve().parent
@@ -23,6 +25,8 @@ OUR_PROTO = (ROOT / "proto" / "cloudgrpc" / "pb" / "cloud_storage.proto").read_t
 BUF = str(Path(sys.executable).with_name("buf"))
 BUF_CONFIG = '{"version": "v2", "breaking": {"use": ["FILE"]}}'
 FIRST_FREE_NUMBER = 16
+# The declarations that were removed with an upgrade step in the changelog.
+WITHDRAWN = r"rpc MatchStatement .*|message MatchStatementRequest \{[^}]*\}"
 READ_BY_CLIENTS = {("InitiatePaymentResponse", "charged_xaf", 6)}  # existing clients already use this reserved number
 
 
@@ -34,7 +38,8 @@ def write_module(text: str, folder: Path) -> str:
 
 def find_violations(ours: str, earlier: Path, folder: Path) -> set[str]:
     """Return the names of the buf rules that our proto violates when compared with an earlier proto."""
-    against = write_module(earlier.read_text(encoding="utf-8"), folder / "earlier")
+    kept = re.sub(WITHDRAWN, "", earlier.read_text(encoding="utf-8"))
+    against = write_module(kept, folder / "earlier")
     command = [BUF, "breaking", write_module(ours, folder / "ours"), "--against", against, "--config", BUF_CONFIG]
     result = subprocess.run([*command, "--error-format", "json"], capture_output=True, text=True, check=False)
     assert not result.stderr
@@ -68,9 +73,10 @@ def find_reserved_fields(ours: str, folder: Path) -> list[str]:
     ]
 
 
-def test_every_release_in_changelog_has_saved_proto() -> None:
+def test_every_supported_release_in_changelog_has_saved_proto() -> None:
     changelog = (ROOT / "CHANGELOG.md").read_text(encoding="utf-8")
-    assert set(re.findall(r"(?m)^## ([\d.]+)(?![\d.]| \(unreleased\))", changelog)) == RELEASED.keys()
+    releases = re.findall(r"(?m)^## ([\d.]+)(?![\d.]| \(unreleased\))", changelog)
+    assert {release for release in releases if not version_check.is_outdated(release)} == RELEASED.keys()
 
 
 @pytest.mark.lengthy
@@ -97,7 +103,7 @@ def test_proto_is_backward_compatible_with_earlier_versions(earlier: Path, tmp_p
 def test_breaking_change_to_released_proto_is_detected(
     pattern: str, replacement: str, rule: str, tmp_path: Path
 ) -> None:
-    assert rule in find_violations(edit_proto(pattern, replacement), RELEASED["0.3.0"], tmp_path)
+    assert rule in find_violations(edit_proto(pattern, replacement), RELEASED[version_check.MINIMUM], tmp_path)
 
 
 @pytest.mark.lengthy

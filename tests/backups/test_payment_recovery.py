@@ -108,7 +108,7 @@ def test_server_loss_during_payments_loses_no_files_or_money(make_cluster):
         cluster.wait(lambda: sorted(cluster.rows(credited)) == paid, what="every franc credited")
         assert all(one.description.startswith("Ndi Drive ") for one in transactions)
         totals = admin_json(cluster, "--payments")["totals"]
-        assert 0 < totals["fees_xaf"] < totals["balance_xaf"] == int(totals["collected_xaf"])
+        assert 0 < totals["fees"] < totals["balance"] == int(totals["collected"])
         (payment,) = admin_json(cluster, "--payments", "--search", f"{paid[0][1]}.")["payments"]
         assert (payment["transaction_ref"], payment["fee_xaf"]) == (paid[0][0], 0.2)
 

@@ -11,7 +11,8 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from cloudgrpc.client.transfers.local_files import check_local_name, destination, mime_type
+from cloudgrpc.client.transfers.local_files import check_local_name, destination
+from cloudgrpc.core.files.mime_types import guess_type
 from cloudgrpc.errors import InvalidField, LocalFile
 
 if TYPE_CHECKING:
@@ -99,4 +100,4 @@ def test_unsupported_local_name_is_reported_with_its_path(name: str) -> None:
     [("a.jpg", "image/jpeg"), ("a", "application/octet-stream"), ("a.svgz", "application/octet-stream")],
 )
 def test_mime_type_describes_stored_bytes(name: str, kind: str) -> None:
-    assert mime_type(name) == kind
+    assert guess_type(name) == kind

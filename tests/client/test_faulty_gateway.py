@@ -17,7 +17,6 @@ from cloudgrpc.actions.transfers.budget import MAX_CHUNKS_PER_ACCOUNT
 from cloudgrpc.client.progress import Unwatched
 from cloudgrpc.client.transfers import file_source as source_module
 from cloudgrpc.client.transfers import retries
-from cloudgrpc.client.transfers.attributes import supports_attributes
 from cloudgrpc.client.transfers.file_source import SLOW_S, Pieces, source_of
 from cloudgrpc.client.transfers.folder_upload import TreeUpload
 from cloudgrpc.client.transfers.local_tree import LocalTree, plan
@@ -161,10 +160,6 @@ def test_growing_file_is_stored_only_if_existing_bytes_are_unchanged(
     else:
         transfers.upload_file(movie, meter=Growing())
         assert (fake.kept["movie.bin"], grown) == (DATA, {movie: len(DATA)})
-
-
-def test_older_gateway_without_attribute_support_is_detected(session: Session) -> None:
-    assert not supports_attributes(session)
 
 
 def test_upload_checksum_mismatch_is_reported(fake: FakeGateway, transfers: Transfers, movie: Path) -> None:
@@ -384,16 +379,6 @@ def test_single_small_file_is_not_batched(fake: FakeGateway, session: Session, o
     tree = plan(list(output.iterdir()), "", "", is_recursive=False)
     assert TreeUpload(session, Transfers(session), Unwatched()).run(tree).files == 2
     assert (fake.batches, len(fake.request_ids)) == ([], 2)
-
-
-def test_files_are_sent_individually_if_gateway_does_not_support_batches(
-    fake: FakeGateway, session: Session, small_files: LocalTree
-) -> None:
-    fake.takes_batches = False
-    meter = RecordingProgressMeter()
-    outcome = TreeUpload(session, Transfers(session), meter).run(small_files)
-    assert (outcome.files, len(fake.kept), len(fake.request_ids), outcome.failures) == (100, 100, 100, [])
-    assert meter.total == small_files.size
 
 
 def test_errors_in_batch_are_reported_per_file(

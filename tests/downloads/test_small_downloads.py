@@ -30,14 +30,14 @@ if TYPE_CHECKING:
 
 pytestmark = [pytest.mark.slow, pytest.mark.on_disk]
 
-OLD_SERVER_SCRIPT = """
-from cloudgrpc.api.grpc.services import file, node_disk
+OLD_NODE_SCRIPT = """
+from cloudgrpc.api.grpc.services import node_disk
 from cloudgrpc.cli import main
 
 async def unknown(*_):
     raise NotImplementedError
 
-file.FileService.DownloadFiles = node_disk.NodeDiskService.RetrieveChunks = unknown
+node_disk.NodeDiskService.RetrieveChunks = unknown
 main()
 """
 SAMPLE_FILES = {"empty": b"", "one": b"1", "page": content(4096)}
@@ -153,11 +153,11 @@ def test_batch_continues_despite_blocked_path_and_stale_partial_file(idle_cluste
     assert read_files(out) == {"empty": b"", "one": b"1"}
 
 
-def test_batch_download_handles_corruption_dead_node_and_older_servers(
+def test_batch_download_handles_corruption_dead_node_and_node_without_batches(
     make_cluster: Callable[..., LocalCluster], tmp_path: Path, out: Path
 ) -> None:
     older = tmp_path / "older.py"
-    older.write_text(OLD_SERVER_SCRIPT)
+    older.write_text(OLD_NODE_SCRIPT)
     cluster = make_cluster(nodes=1, encryption_at_rest=False, **IDLE)
     cluster.start_node("node2", launcher=older)
     user = new_user(cluster)
@@ -176,12 +176,6 @@ def test_batch_download_handles_corruption_dead_node_and_older_servers(
     few = store(user, SAMPLE_FILES, user.mkdir("few"))
     cluster.kill("node1")
     assert all(download_batch(user, *few) == SAMPLE_FILES for _ in range(8))
-    cluster.kill_gateway()
-    cluster.start_gateway(launcher=older)
-    grpc.channel_ready_future(cluster.channel).result(CALL_S)
-    with open_drive(user) as drive:
-        drive.download_folder("/few", out)
-    assert read_files(out) == SAMPLE_FILES
 
 
 def test_listing_without_checksums_includes_all_other_fields(any_db_cluster: LocalCluster) -> None:

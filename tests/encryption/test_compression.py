@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import hashlib
 import io
-import time
 import zipfile
 from contextlib import suppress
 from typing import TYPE_CHECKING
@@ -13,11 +12,9 @@ import pytest
 
 from apps.test_chunking import ChunkedUploadFolder
 from backups.test_lost_gateway import lose_gateway
-from cloudgrpc.actions.leases import lease_us
 from cloudgrpc.chunks.disk import HEADER
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.units import format_size
-from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from encryption.test_encryption_at_rest import restart_gateway
 from support.clients.admin_cli import admin, admin_json
@@ -35,19 +32,8 @@ if TYPE_CHECKING:
 
     from support.clients.grpc_user import GrpcUser
     from support.clusters.cluster import LocalCluster
-    from support.metadata.meta_database import Meta
-    from support.servers.postgres import Database
 
 NOTE, BOOK = compressible_content(20_000), compressible_content(CHUNK + 100_000)
-
-
-@pytest.fixture
-def ada(anna: GrpcUser) -> GrpcUser:
-    """Return a user, once the gateway has detected that no older gateway is running."""
-    anna.cluster.wait(
-        lambda: not anna.cluster.database or anna.cluster.rows("SELECT 1 FROM lease WHERE name LIKE 'z%'")
-    )
-    return anna
 
 
 def stored_size(user: GrpcUser, name: str) -> int:
@@ -69,74 +55,74 @@ def send_in_parts(app: SyncAppClient, name: str, data: bytes, cut: int, announce
     parts.finish(f"/{name}", OC_Total_Length=str(len(data)))
 
 
-def test_every_upload_method_compresses_text_and_quota_counts_original_size(ada: GrpcUser) -> None:
-    app = SyncAppClient(ada)
-    ada.upload("stream", BOOK)
-    ada.upload_small(small_file("batch", NOTE))
-    resumed = PartialUpload(ada, "resumed", BOOK)
+def test_every_upload_method_compresses_text_and_quota_counts_original_size(anna: GrpcUser) -> None:
+    app = SyncAppClient(anna)
+    anna.upload("stream", BOOK)
+    anna.upload_small(small_file("batch", NOTE))
+    resumed = PartialUpload(anna, "resumed", BOOK)
     resumed.put(1, 1)
     assert resumed.status().stored_bytes == len(BOOK) - CHUNK
     resumed.put(0, 1)
     resumed.finish()
-    tus = TusClientUpload(CookieClient(ada), BOOK, "tus")
+    tus = TusClientUpload(CookieClient(anna), BOOK, "tus")
     tus.send(0, MIB)
     tus.send(MIB)
     app("PUT", "/webdav", 201, BOOK)
     send_in_parts(app, "parts", BOOK, 3 * MIB, len(BOOK))
     files = {**dict.fromkeys(["stream", "resumed", "tus", "webdav", "parts"], BOOK), "batch": NOTE}
     for name, data in files.items():
-        assert stored_size(ada, name) < len(data) * 0.6, name
-        assert ada.download(ada.resolve(f"/{name}").file.file_id) == data
-    assert ada.storage().used_bytes == sum(map(len, files.values()))
+        assert stored_size(anna, name) < len(data) * 0.6, name
+        assert anna.download(anna.resolve(f"/{name}").file.file_id) == data
+    assert anna.storage().used_bytes == sum(map(len, files.values()))
 
 
-def test_compressed_file_downloads_by_every_method_and_in_ranges(ada: GrpcUser) -> None:
-    folder, dav = ada.mkdir("f"), DavClient(ada)
-    book = ada.upload("book", BOOK, folder=folder).file_id
-    notes = [file.file_id for file in ada.upload_small(*(small_file(f"n{n}", NOTE, folder=folder) for n in range(8)))]
-    request = pb.DownloadFilesRequest(session_token=ada.token, file_ids=notes)
-    assert [file.content for file in ada.cluster.files.DownloadFiles(request, timeout=CALL_S).files] == [NOTE] * 8
+def test_compressed_file_downloads_by_every_method_and_in_ranges(anna: GrpcUser) -> None:
+    folder, dav = anna.mkdir("f"), DavClient(anna)
+    book = anna.upload("book", BOOK, folder=folder).file_id
+    notes = [file.file_id for file in anna.upload_small(*(small_file(f"n{n}", NOTE, folder=folder) for n in range(8)))]
+    request = pb.DownloadFilesRequest(session_token=anna.token, file_ids=notes)
+    assert [file.content for file in anna.cluster.files.DownloadFiles(request, timeout=CALL_S).files] == [NOTE] * 8
     assert [dav.read(f"/f/n{number}") for number in range(8)] == [NOTE] * 8  # enough files to trigger read-ahead
     for start, stop in ((0, 1), (MIB - 1, MIB + 1), (CHUNK - 3, CHUNK + 3), (len(BOOK) - 9, len(BOOK))):
         assert dav("GET", "/f/book", 206, Range=f"bytes={start}-{stop - 1}").content == BOOK[start:stop]
-    assert CookieClient(ada).get(f"/files/{book}/book").content == BOOK
-    with zipfile.ZipFile(io.BytesIO(CookieClient(ada).get("/zip", params={"id": folder}).content)) as archive:
+    assert CookieClient(anna).get(f"/files/{book}/book").content == BOOK
+    with zipfile.ZipFile(io.BytesIO(CookieClient(anna).get("/zip", params={"id": folder}).content)) as archive:
         assert (archive.read("f/book"), archive.read("f/n7")) == (BOOK, NOTE)
     assert hashlib.sha1(BOOK, usedforsecurity=False).hexdigest() in dav.checksums("/f")["book"]
 
 
-def test_copies_versions_and_duplicates_share_compressed_chunks(ada: GrpcUser) -> None:
-    cluster, friend = ada.cluster, new_user(ada.cluster)
-    book = ada.upload("book", BOOK).file_id
+def test_copies_versions_and_duplicates_share_compressed_chunks(anna: GrpcUser) -> None:
+    cluster, friend = anna.cluster, new_user(anna.cluster)
+    book = anna.upload("book", BOOK).file_id
     chunks = cluster.chunks_of(book)
-    ada.upload("book", b"shorter")
-    request = pb.RestoreVersionRequest(session_token=ada.token, file_id=book, version=1)
+    anna.upload("book", b"shorter")
+    request = pb.RestoreVersionRequest(session_token=anna.token, file_id=book, version=1)
     cluster.history.RestoreVersion(request, timeout=CALL_S)
-    ada.share(book, friend.email)
+    anna.share(book, friend.email)
     copy = pb.CopyFileRequest(session_token=friend.token, file_id=book, new_name="book")
     cluster.files.CopyFile(copy, timeout=CALL_S)
     metadata = pb.FileMetadata(filename="twin", file_size=len(BOOK))
-    twin = pb.CopyContentRequest(session_token=ada.token, metadata=metadata, checksum=digest(BOOK))
+    twin = pb.CopyContentRequest(session_token=anna.token, metadata=metadata, checksum=digest(BOOK))
     cluster.uploads.CopyContent(twin, timeout=CALL_S)
-    for user, path in ((ada, "/book"), (ada, "/twin"), (friend, "/book")):
+    for user, path in ((anna, "/book"), (anna, "/twin"), (friend, "/book")):
         file_id = user.resolve(path).file.file_id
         assert (cluster.chunks_of(file_id), user.download(file_id)) == (chunks, BOOK)
 
 
-def test_file_fetched_with_tickets_is_not_compressed_even_if_announced_as_small(ada: GrpcUser) -> None:
+def test_file_fetched_with_tickets_is_not_compressed_even_if_announced_as_small(anna: GrpcUser) -> None:
     long = compressible_content(2 * CHUNK + 5000)
-    ada.upload("long", long)
-    send_in_parts(SyncAppClient(ada), "grown", long, CHUNK, CHUNK)
-    assert stored_size(ada, "long") == stored_size(ada, "grown") == len(long)
-    assert ada.download(ada.resolve("/grown").file.file_id) == long
+    anna.upload("long", long)
+    send_in_parts(SyncAppClient(anna), "grown", long, CHUNK, CHUNK)
+    assert stored_size(anna, "long") == stored_size(anna, "grown") == len(long)
+    assert anna.download(anna.resolve("/grown").file.file_id) == long
 
 
-def test_aborted_upload_records_compressed_chunk_length(ada: GrpcUser) -> None:
-    upload = PartialUpload(ada, "book", BOOK)
+def test_aborted_upload_records_compressed_chunk_length(anna: GrpcUser) -> None:
+    upload = PartialUpload(anna, "book", BOOK)
     upload.put(0, 1)
     upload.cancel()
-    ((chunk_id, length),) = ada.cluster.rows(f"SELECT chunk_id, length FROM chunk WHERE account_id = '{ada.user_id}'")
-    assert ada.cluster.chunk_files("node1")[chunk_id].stat().st_size == HEADER.size + length < CHUNK
+    ((chunk_id, length),) = anna.cluster.rows(f"SELECT chunk_id, length FROM chunk WHERE account_id = '{anna.user_id}'")
+    assert anna.cluster.chunk_files("node1")[chunk_id].stat().st_size == HEADER.size + length < CHUNK
 
 
 @pytest.mark.slow
@@ -144,9 +130,9 @@ def test_compressed_chunks_are_scrubbed_repaired_checked_and_restored(
     make_cluster: Callable[..., LocalCluster],
 ) -> None:
     cluster = make_cluster(nodes=2, cluster_secret="known to all processes of this cluster")
-    ada = cluster.enroll("ada@example.org")
-    book = ada.upload("book", BOOK).file_id
-    ada.upload("photo", content(MIB))
+    anna = cluster.enroll("ada@example.org")
+    book = anna.upload("book", BOOK).file_id
+    anna.upload("photo", content(MIB))
     path = cluster.chunk_files("node1")[cluster.chunks_of(book)[0]]
     whole = path.read_bytes()
     path.write_bytes(whole[:-1] + bytes([whole[-1] ^ 1]))
@@ -160,7 +146,7 @@ def test_compressed_chunks_are_scrubbed_repaired_checked_and_restored(
     cluster.start_nodes("node1", "node2")
     cluster.wait(lambda: not admin_json(cluster, "reconcile")["nodes_waiting"], what="every node looked at")
     admin(cluster, "check")
-    assert cluster.login(ada.email).download(book) == BOOK
+    assert cluster.login(anna.email).download(book) == BOOK
 
 
 def read_bytes_or_empty(path: Path) -> bytes:
@@ -174,46 +160,13 @@ def test_disabling_compression_keeps_old_files_readable_and_reports_savings(
     make_cluster: Callable[..., LocalCluster],
 ) -> None:
     cluster = make_cluster(nodes=2, **IDLE)
-    ada = cluster.enroll("ada@example.org")
-    before = ada.upload("before", NOTE).file_id
+    anna = cluster.enroll("ada@example.org")
+    before = anna.upload("before", NOTE).file_id
     restart_gateway(cluster, encryption_compress=False)
-    ada.upload("stream", NOTE)
-    ada.upload_small(small_file("batch", NOTE))
-    assert stored_size(ada, "before") < stored_size(ada, "stream") == stored_size(ada, "batch") == len(NOTE)
-    assert ada.download(before) == NOTE
-    saved = 2 * (len(NOTE) - stored_size(ada, "before"))
+    anna.upload("stream", NOTE)
+    anna.upload_small(small_file("batch", NOTE))
+    assert stored_size(anna, "before") < stored_size(anna, "stream") == stored_size(anna, "batch") == len(NOTE)
+    assert anna.download(before) == NOTE
+    saved = 2 * (len(NOTE) - stored_size(anna, "before"))
     cluster.wait(lambda: admin_json(cluster, "--status")["disk"]["saved_bytes"] == saved, what="the saving")
     assert f"{format_size(saved)} saved" in admin(cluster, "--status")
-
-
-@pytest.mark.slow
-def test_nothing_is_compressed_while_an_older_gateway_runs(
-    make_cluster: Callable[..., LocalCluster], postgres_database: Database
-) -> None:
-    cluster = make_cluster(nodes=2, database=postgres_database)
-    ada = cluster.enroll("ada@example.org")
-
-    def is_compressed() -> bool:
-        ada.upload("note", NOTE)
-        return stored_size(ada, "note") < len(NOTE)
-
-    def is_plain_after_a_renewal() -> bool:
-        # Keep renewing the old gateway's lease for the normal duration. A longer lease would be treated as a clock
-        # error and expired.
-        until_at = time.time_ns() // 1000 + lease_us(0)
-        cluster.change(f"UPDATE lease SET until_at = {until_at} WHERE holder = 'old:1'")
-        return not is_compressed()
-
-    cluster.wait(is_compressed)
-    cluster.change("INSERT INTO lease (name, holder, until_at) VALUES ('gateway at old:1', 'old:1', 0)")
-    cluster.wait(is_plain_after_a_renewal)
-    cluster.change("DELETE FROM lease WHERE holder = 'old:1'")
-    cluster.wait(is_compressed)
-
-
-def test_older_gateway_is_detected_even_at_same_address(database: Meta) -> None:
-    hour_us = 3600 * 10**6
-    assert database.run(nodes.announce_gateway, "a", hour_us) == ([], False)
-    assert database.run(nodes.announce_gateway, "b", hour_us) == (["a"], False)
-    database.run(nodes.acquire_leases, [f"{nodes.GATEWAY_LEASE}b"], "b", 2 * hour_us)
-    assert database.run(nodes.announce_gateway, "b", hour_us) == (["a"], True)

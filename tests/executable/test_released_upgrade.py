@@ -109,7 +109,7 @@ class ReleasedDeployment(Drive):
         payments = self.alice.call("PaymentService/GetPaymentHistory")["payments"]
         receipts = [{key: payment[key] for key in RECEIPT_FIELDS} for payment in payments]
         totals = json.loads(self.server.sh("cloudgrpc admin --payments --json"))["totals"]
-        return receipts, self.quota_bytes(), totals["revenue_xaf"]
+        return receipts, self.quota_bytes(), totals.get("revenue", totals.get("revenue_xaf"))
 
 
 class UpgradeSampleData:

@@ -49,7 +49,7 @@ def test_streamed_and_resumable_uploads_store_attributes(user: GrpcUser) -> None
     call(user, "uploads", "FinishUpload", upload_id=upload.upload_id, attributes={"mode": 0})
     (file,) = user.ls().files
     assert file.attributes == pb.FileAttributes(modified_ns=OLD.modified_ns, mode=0)
-    assert file.modified_at >= file.created_at  # released clients use it to detect changes
+    assert file.modified_at >= file.created_at  # clients use it to detect changes
 
 
 def test_copy_trash_and_export_preserve_attributes(user: GrpcUser) -> None:

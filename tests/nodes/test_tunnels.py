@@ -200,11 +200,11 @@ def test_node_opens_tunnels_to_gateway_missing_from_its_settings(postgres: Postg
     postgres.drop(database)
 
 
-def test_dialer_can_be_cancelled_while_older_gateway_rejects_tunnels() -> None:
+def test_dialer_can_be_cancelled_while_server_rejects_tunnels() -> None:
     async def run() -> None:
-        older = grpc.aio.server()
-        address = f"{HOST}:{older.add_insecure_port(f'{HOST}:0')}"
-        await older.start()
+        server = grpc.aio.server()
+        address = f"{HOST}:{server.add_insecure_port(f'{HOST}:0')}"
+        await server.start()
         for steps in range(300):
             dialing = asyncio.create_task(
                 TunnelDialer(("node1", "0" * 32), (HOST, 1), address, CLUSTER_SECRET, None).run()
@@ -214,7 +214,7 @@ def test_dialer_can_be_cancelled_while_older_gateway_rejects_tunnels() -> None:
                 time.sleep(0.0002)  # lets gRPC's threads deliver the rejection between any two steps
             dialing.cancel()
             assert (await asyncio.wait([dialing], timeout=PATIENCE_S))[0], f"after {steps} steps"
-        await older.stop(None)
+        await server.stop(None)
 
     asyncio.run(run())
 

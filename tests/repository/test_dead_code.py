@@ -23,7 +23,6 @@ CALLED_BY_NAME = {
     "urllib3": "_new_conn",
     "admin/certs/role.py": "list_authorities",
     "doctor/role.py": "run_checks check_*",
-    "clients.py": "matching_upload",
     "the tests": "from_values set_source run_round wait_for_busy_tasks suspended",
     "those who try the payment sandbox": "revoke_tokens",
 }

@@ -13,8 +13,6 @@ from hypothesis import strategies as st
 
 from cloudgrpc.client.places import RemotePlace
 from cloudgrpc.client.search import path_from
-from cloudgrpc.client.shared_with_me import by_owner
-from cloudgrpc.core.files.paths import MAX_NAME_BYTES, check_name
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -67,36 +65,6 @@ def test_search_result_in_share_uses_shell_path() -> None:
     assert path_from("shared:alice@example.org/trip (2)/day1", "/trip/day1/a.jpg") == (
         "shared:alice@example.org/trip (2)/day1/a.jpg"
     )
-
-
-def test_shares_with_same_name_are_numbered_in_creation_order() -> None:
-    def entry(name: str, at: str, owner: str = "alice@example.org", *, is_folder: bool = False) -> pb.SharedFileEntry:
-        return pb.SharedFileEntry(filename=name, shared_at=at, shared_by_email=owner, is_folder=is_folder)
-
-    shares = by_owner(
-        [
-            entry("a.b", "3", is_folder=True),
-            entry("a.jpg", "2"),
-            entry("a.jpg", "1"),
-            entry("a.b", "4", is_folder=True),
-            entry("a.jpg", "5", "bob@example.org"),
-        ]
-    )
-    assert [(share.name, share.entry.shared_at) for share in shares["alice@example.org"].values()] == [
-        ("a.jpg", "1"),
-        ("a (2).jpg", "2"),
-        ("a.b", "3"),
-        ("a (2).b", "4"),
-    ]
-    assert [share.name for share in shares["bob@example.org"].values()] == ["a.jpg"]
-
-
-def test_numbered_long_share_name_stays_valid() -> None:
-    long = f"{'x' * (MAX_NAME_BYTES - 4)}.jpg"
-    shares = by_owner([pb.SharedFileEntry(filename=long, shared_at=at) for at in "12"])
-    first, second = (share.name for share in shares[""].values())
-    assert (first, second) == (long, check_name(second, "name"))
-    assert second.endswith("xxx (2).jpg")
 
 
 @given(st.lists(st.integers()))

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from cloudgrpc.errors import CATALOGUE, AccountUnknown, CloudError, QuotaExceeded
 from cloudgrpc.terminal import render
-from cloudgrpc.text.invisible_characters import DIRECTION_MARKS
+from cloudgrpc.text.invisible_characters import DIRECTION_MARKS, JOINERS
 
 pytestmark = pytest.mark.quick
 
@@ -20,7 +20,7 @@ def test_printable_removes_terminal_control_characters(text: str) -> None:
     shown = render.printable(text)
     assert len(shown) == (sum(letter not in DIRECTION_MARKS for letter in text) or len(text))
     rest = re.sub("[\U0001f000-\U0001faff\U000e0020-\U000e007f]", "", shown)  # emoji and flag tags
-    assert all(letter.isprintable() or letter in render.JOINERS for letter in rest)
+    assert all(letter.isprintable() or letter in JOINERS for letter in rest)
 
 
 @given(st.text(alphabet=st.characters(categories=["L", "N", "P", "S"])))

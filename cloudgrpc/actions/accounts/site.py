@@ -6,7 +6,6 @@ import contextlib
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc import deployment
 from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.actions.read_cache import ReadCache
 from cloudgrpc.actions.single_flight import SingleFlight
@@ -195,7 +194,7 @@ class SiteAdmin:
         if "tiers" in values and seen_currency not in {"", after.currency}:
             raise CurrencyChanged(currency=after.currency)
         if after.sells and not before.sells and has_shared_quotas(self._config):
-            raise QuotasShared(no_systemd=deployment.has_no_systemd() or None)
+            raise QuotasShared
         site_time_zone.store_offset(self._config)
 
     async def _load_settings(self) -> tuple[SiteSettings, list[str]]:

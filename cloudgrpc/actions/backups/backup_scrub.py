@@ -1,7 +1,7 @@
 """Verify and repair a node's copies of the backups and change log, as the last step of its scrub pass.
 
 No table stores checksums for these pieces, so the node can't verify them by itself. Instead the gateway reads them back
-and decrypts them, which also works with nodes running earlier releases.
+and decrypts them.
 """
 
 from __future__ import annotations

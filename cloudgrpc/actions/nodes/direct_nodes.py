@@ -38,7 +38,6 @@ class _DirectNodeState:
         try:
             self.access = await self.store.direct_access()
         except CloudError:
-            # This also happens if the node is too old to support the request.
             self.access = None
         self.answered_at = clock.monotonic()
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import math
 import secrets
 import socket
 from contextlib import suppress
@@ -11,7 +10,6 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import CloudError
 from cloudgrpc.meta.nodes import live_gateways, nodes
-from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
@@ -34,29 +32,12 @@ class GatewayList:
         self._has_withdrawn = False
         # Stops a renewal in progress from bringing back a withdrawn lease.
         self._lease_lock = asyncio.Lock()
-        # The monotonic time until which a gateway from an older release may be running. Until the first renewal, assume
-        # that there is one.
-        self._older_until = math.inf if address else 0.0
-
-    @property
-    def all_read_zstd(self) -> bool:
-        """Whether all running gateways can read compressed chunks.
-
-        This is false while an older gateway is running, as happens during a rolling upgrade.
-        """
-        return clock.monotonic() >= self._older_until
 
     async def renew(self, lease_us: int) -> None:
         """Renew this gateway's entry in the list, and fetch the other gateways."""
         if not self._address:
             return
-        self.others, has_older = await self._db.run(nodes.announce_gateway, self._address, lease_us)
-        if has_older:
-            # Assume for a full lease period that the older gateway is still running, because a single check may miss
-            # one that shares its address with a newer gateway.
-            self._older_until = clock.monotonic() + lease_us / 1_000_000
-        elif self._older_until == math.inf:
-            self._older_until = 0.0
+        self.others = await self._db.run(nodes.announce_gateway, self._address, lease_us)
         async with self._lease_lock:
             if not self._has_withdrawn:
                 self.serving_hosts = await self._db.run(live_gateways.renew, self.process_id, self.hostname, lease_us)

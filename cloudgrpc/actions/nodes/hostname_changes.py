@@ -33,11 +33,8 @@ class HostnameChanges:
         if not self._former_hosts:
             return []
         node_ids = await self._nodes.view()
-        return [NodeUsesOldHostname(node_id=node_id) for node_id in node_ids if self._may_use_former_host(node_id)]
-
-    def _may_use_former_host(self, node_id: str) -> bool:
-        if node_id not in self._called_host_by_node:
-            return False
-        called_host = self._called_host_by_node[node_id]
-        # Nodes older than 0.4.0 don't report a hostname or follow redirects.
-        return not called_host or called_host in self._former_hosts
+        return [
+            NodeUsesOldHostname(node_id=node_id)
+            for node_id in node_ids
+            if self._called_host_by_node.get(node_id) in self._former_hosts
+        ]

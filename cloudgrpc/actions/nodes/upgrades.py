@@ -9,7 +9,9 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING
 
+from cloudgrpc.core import version_check
 from cloudgrpc.core.clock import SECOND_US
+from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, NodeOutdated
 from cloudgrpc.core.nodes import upgrades as rules
 from cloudgrpc.meta.nodes import upgrades
 
@@ -39,6 +41,15 @@ class NodeUpgrades:
         self._nodes = nodes
         self._stats = stats
         self._offer = offer
+        # The database can't tell these apart from nodes whose first report hasn't been recorded yet.
+        self._nodes_without_version: set[str] = set()
+
+    async def get_warnings(self) -> list[AdminWarning]:
+        return [
+            NodeOutdated(node_id=node_id, minimum=version_check.MINIMUM)
+            for node_id, node in (await self._nodes.view()).items()
+            if (version_check.is_outdated(node.version) if node.version else node_id in self._nodes_without_version)
+        ]
 
     async def offer(self) -> OfferedRelease:
         return await asyncio.to_thread(self._offer)
@@ -48,6 +59,8 @@ class NodeUpgrades:
         node = await self._get_node(node_id)
         if node is None:
             return None
+        if not report.version:
+            self._nodes_without_version.add(node_id)
         # The common case: nothing has changed. This never skips a running upgrade, because its stored state never
         # equals a stage that nodes report.
         if node.version == report.version and node.upgrade == report.stage:

@@ -184,13 +184,13 @@ class CustomerPayments:
         """Start a payment. Return it, and whether an earlier request with this `request_id` started it.
 
         `agreed_xaf` is the price that the customer agreed to, or 0 to accept any. `quantity` is the number of units of
-        the tier. `currency` is the currency in which the customer saw the price ("" from older clients). With
+        the tier. `currency` is the currency in which the customer saw the price ("" if the client didn't say). With
         `is_gift`, the customer buys a voucher.
 
-        `agreed_bytes` and `agreed_days` are the size and duration that the customer saw. Older clients send neither.
+        `agreed_bytes` and `agreed_days` are the size and duration that the customer saw. Both are optional.
 
         `provider` is the payment method, and `phone` is the payer's number. For a direct transfer, `place_id` picks the
-        seller's payment number, and `check_phone` rejects an invalid `phone` (older clients may send anything).
+        seller's payment number, and `check_phone` rejects an invalid `phone`, which is otherwise ignored.
 
         Raises: NotSelling, PaymentsOff, TierUnknown, InvalidField, PriceChanged, PlanChanged, RequestIdReused,
         TooManyPayments, SoldOut, CurrencyUnsupported, CurrencyChanged, and anything that the provider raises.

@@ -80,7 +80,6 @@ class NodeLimits:
         return task.done() and clock.monotonic() - asked_at >= ttl_s
 
     async def _fetch(self, node_id: str, store: NodeClient) -> None:
-        # This also fails if the node's version is too old to support the request.
         with contextlib.suppress(CloudError):
             self._known[node_id] = await store.upkeep_limits()
 

@@ -87,8 +87,6 @@ class MemoryBudget:
             "from_slow_nodes": self.from_slow_nodes,
             "spooled": self.spooled,
             "visitor_spooled": self.visitor_spooled,
-            # The label up to 0.8.0.
-            "spooled_of_guests": self.visitor_spooled,
         }
 
     @property

@@ -212,7 +212,7 @@ class SmallUploads:
                 upload.outcome = UploadEnded()
 
     async def _send_all(self, uploads: Sequence[_Upload]) -> None:
-        await _encrypt_all(uploads, compress=self._context.may_compress())
+        await _encrypt_all(uploads, compress=self._context.compresses)
         length = sum(len(chunk.data) for upload in uploads for chunk in upload.chunks)
         placement = await self._context.writer.place_together(length)
         async with asyncio.TaskGroup() as sending:

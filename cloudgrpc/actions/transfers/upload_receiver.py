@@ -73,7 +73,7 @@ class TransferContext:
     spool_folder: Path
     # The maximum time a chunk waits for a slot in the spool folder.
     spool_wait_s: float = SPOOL_WAIT_S
-    may_compress: Callable[[], bool] = lambda: True
+    compresses: bool = True
     access_check: DownloadAccessCheck = field(kw_only=True)
 
 
@@ -228,7 +228,7 @@ class UploadReceiver:
             context.metrics.transferred_bytes.labels("in").inc,
         )
         self._cipher = cipher
-        self._should_compress = chunk_range.is_compressible and context.may_compress()
+        self._should_compress = chunk_range.is_compressible and context.compresses
         self._content = content
         self._on_digest = note
         self._initial_plan = planned

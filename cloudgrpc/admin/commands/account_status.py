@@ -9,7 +9,6 @@ from cloudgrpc.admin.views.user_text import describe_closing, format_user, forma
 from cloudgrpc.core.accounts.sign_in_links import has_no_mailbox
 from cloudgrpc.core.units import format_size
 from cloudgrpc.deployment import format_command
-from cloudgrpc.errors import Exit
 from cloudgrpc.terminal import dependents, render, terminal
 from cloudgrpc.terminal.client_names import format_client_name
 
@@ -76,10 +75,9 @@ def enable(client: AdminClient, args: argparse.Namespace) -> None:
         command = format_command("admin sign-in-link", user.email)
         common.print_status(f"They can't receive a sign-in code. To give them a link, run: {command}")
     print(f"View the account with: {format_view_command(user)}")
-    # Read the list again, because an older gateway ignores the request to revoke.
-    if remaining := list_credentials(client, client.user(user.user_id)):
+    if credentials and not should_revoke:
         command = format_command("admin user enable", user.email, "--revoke")
-        common.print_status(f"Kept {render.count(len(remaining), 'credential')}. To revoke them all, run: {command}")
+        common.print_status(f"Kept {render.count(len(credentials), 'credential')}. To revoke them all, run: {command}")
     elif credentials:
         common.print_status(f"Revoked {render.count(len(credentials), 'credential')}.")
     if user.closes_at:
@@ -131,10 +129,6 @@ def reopen(client: AdminClient, args: argparse.Namespace) -> int | None:
     warnings = [f"The owner closed this account, and will be notified that you reopened it. {effect}"]
     if not common.confirm_unless_yes(args, lines, "Reopen this account?", warnings=warnings):
         return None
-    # An older gateway ignores `reopen`, so repeat the current state or it would enable the account.
-    user = client.set_disabled(before.user_id, bool(before.disabled_at), before.disabled_reason, reopen=True).user
-    if user.closes_at:
-        common.print_warnings(["The account is still closed. Upgrade the server, then try again."])
-        return Exit.FAILED
+    user = client.set_disabled(before.user_id, disabled=False, reason="", reopen=True).user
     common.print_status(f"Reopened {format_user(user)}. Their files won't be deleted.")
     return None

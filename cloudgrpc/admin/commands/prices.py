@@ -64,7 +64,7 @@ def build_parser(_subcommand: str) -> CommandParser:
 def _list(client: AdminClient, args: argparse.Namespace) -> None:
     site = client.site()
     if args.json:
-        currency = _currency(site)
+        currency = site.settings.currency
         tiers = [_to_dict(tier) | {"price": tier.price_xaf, "currency": currency} for tier in site.settings.tiers]
         render.print_json_list(tiers)
     else:
@@ -75,7 +75,7 @@ def _set(client: AdminClient, args: argparse.Namespace) -> None:
     size_mb = None if args.size is None else round(args.size / MIB)
     options = {"price_xaf": args.price, "storage_mb": size_mb, "name": args.name, "description": args.description}
     changes = {name: value for name, value in (options | {"days": args.days}).items() if value is not None}
-    currency = _currency(client.site())
+    currency = client.site().settings.currency
     before = _fetch_tiers(client).get(args.tier)
     if before is None and None in (args.price, args.size):
         raise UsageWrong(reason=f"{args.tier!r} is a new plan, so it needs --size and --price")
@@ -92,7 +92,7 @@ def _set(client: AdminClient, args: argparse.Namespace) -> None:
 
 
 def _add_example(client: AdminClient, args: argparse.Namespace) -> None:
-    currency = _currency(client.site())
+    currency = client.site().settings.currency
     if currency != DEFAULT_CURRENCY:
         command = format_command("admin price set monthly --size 10GB --price N --days 30")
         raise UsageWrong(
@@ -111,7 +111,7 @@ def _remove(client: AdminClient, args: argparse.Namespace) -> None:
     tiers = _fetch_tiers(client)
     if args.tier not in tiers:
         raise TierUnknown(tier_id=repr(args.tier), tiers=", ".join(tiers) or "none")
-    currency = _currency(client.site())
+    currency = client.site().settings.currency
     if common.confirm_unless_yes(args, [_format_tier(tiers[args.tier], currency)], "Stop selling this plan?"):
         kept = [tier for tier in _fetch_tiers(client).values() if tier.tier_id != args.tier]
         _print_tiers(client.set_tiers(kept, currency))
@@ -130,11 +130,6 @@ def _to_dict(tier: pb.TierSetting | Tier) -> dict[str, Any]:
     return {name: getattr(tier, name) for name in Tier.__struct_fields__}
 
 
-def _currency(site: pb.SiteResponse) -> str:
-    """Return the server's currency, or the default for gateways before 0.5.0, which don't report one."""
-    return site.settings.currency or DEFAULT_CURRENCY
-
-
 def _format_tier(tier: pb.TierSetting, currency: str) -> str:
     description = f" ({tier.description})" if tier.description else ""
     price = format_money(tier.price_xaf, currency)
@@ -144,7 +139,7 @@ def _format_tier(tier: pb.TierSetting, currency: str) -> str:
 
 def _print_tiers(site: pb.SiteResponse) -> None:
     width = max([10, *(len(tier.tier_id) for tier in site.settings.tiers)])
-    lines = [f"{tier.tier_id:<{width}} {_format_tier(tier, _currency(site))}" for tier in site.settings.tiers]
+    lines = [f"{tier.tier_id:<{width}} {_format_tier(tier, site.settings.currency)}" for tier in site.settings.tiers]
     for line in lines or ["No plans are for sale."]:
         common.print_status(line)
     if "tiers" in site.overridden:

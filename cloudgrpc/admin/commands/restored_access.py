@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.admin.commands import backup_file, common
 from cloudgrpc.core.backups.revocations import SIGN_UP_RULE, RevocationKind
 from cloudgrpc.deployment import format_command
-from cloudgrpc.errors import NotOffered, UsageWrong
+from cloudgrpc.errors import UsageWrong
 from cloudgrpc.languages import placeholders
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.flags import add_yes
@@ -63,11 +63,7 @@ def build_warning_lines(client: AdminClient) -> list[str]:
     A backup doesn't include revocations made after it. Those are in the change log, and the gateway reapplies them
     (`revocations`). `working` counts the restored links, shares and accounts that aren't suspended.
     """
-    try:
-        state = client.review_restored_access(with_accounts=True, page_size=1)
-    except NotOffered:
-        # Older gateways don't have this RPC.
-        return [REVOCATION_WARNING]
+    state = client.review_restored_access(with_accounts=True, page_size=1)
     working = state.working
     lines = [
         REVOCATION_WARNING,

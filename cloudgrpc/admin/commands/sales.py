@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.admin.client import PaymentFilter
 from cloudgrpc.admin.commands import common
 from cloudgrpc.admin.views import payment_view
-from cloudgrpc.core.payments.money import DEFAULT_CURRENCY, format_money
+from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.core.units import format_size
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.parser import CommandParser
@@ -107,10 +107,10 @@ def _report_to_json(report: pb.ShopReportResponse) -> dict[str, object]:
 
 
 def _month_to_json(month: pb.ShopMonth) -> dict[str, object]:
-    """Return one month's sales in one currency. Keys ending in _xaf are kept for backward compatibility."""
+    """Return one month's sales in one currency. The keys ending in _xaf are in that currency too."""
     return {
         **_pick(month, "month", "revenue_xaf", "payments", "refunded_xaf", "fees_xaf"),
-        "currency": month.currency or DEFAULT_CURRENCY,
+        "currency": month.currency,
         "revenue": month.revenue_xaf,
         "refunded": month.refunded_xaf,
         "fees": month.fees_xaf,

@@ -5,7 +5,6 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.admin.client import is_selling
 from cloudgrpc.admin.commands import common
 from cloudgrpc.core.accounts import custom_texts
 from cloudgrpc.core.accounts.site import (
@@ -238,7 +237,7 @@ def _read_logo(path: Path) -> bytes:
 def _to_dict(site: pb.SiteResponse) -> dict[str, str | bool | list[str]]:
     values = {name: getattr(site.settings, name) for name in SETTINGS}
     values |= {name: getattr(site.settings, field).get(code, "") for name, (field, code) in TRANSLATIONS.items()}
-    values["sells"] = is_selling(site.settings)
+    values["sells"] = site.settings.sells
     return values | {name: list(values[name]) for name in LIST_SETTINGS} | {"logo": site.logo_path}
 
 
@@ -255,7 +254,7 @@ def _print_settings(site: pb.SiteResponse) -> None:
         common.print_status(
             f"{name:<16} {_format_value(value)}{'  (set by an admin)' if name in site.overridden else ''}"
         )
-    if is_selling(site.settings) and site.settings.currency and not site.settings.tiers:
+    if site.settings.sells and site.settings.currency and not site.settings.tiers:
         common.print_status(
             f"No plans are for sale. Set prices in {site.settings.currency} with: "
             f"{format_command('admin price set TIER --price N')}"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common
-from cloudgrpc.core.payments.money import DEFAULT_CURRENCY, format_money
+from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.core.payments.payment_ids import SHORT_ID_DIGITS
 from cloudgrpc.core.units import format_size
 from cloudgrpc.deployment import format_command
@@ -104,5 +104,5 @@ def _to_json(voucher: pb.VoucherInfo) -> dict[str, object]:
     return {name: getattr(voucher, name) for name in names} | {
         "payment_id": voucher.payment_id or None,
         "amount": voucher.amount_xaf,
-        "currency": voucher.currency or DEFAULT_CURRENCY,
+        "currency": voucher.currency,
     }

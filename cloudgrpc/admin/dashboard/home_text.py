@@ -87,7 +87,7 @@ def _format_stats_lines(status: pb.SystemStatusResponse, width: int) -> list[Tex
     else:
         chunks_colour = GOOD
     return [
-        _format_usage_line("Pool used", status_text.pool_used_bytes(status), status.global_capacity_bytes, cells),
+        _format_usage_line("Pool used", status.disk.used_bytes, status.global_capacity_bytes, cells),
         _format_usage_line(*status_text.get_allocation(status), status.promisable_bytes, cells),
         _format_labelled_line("Chunks", Text(status_text.describe_chunks(chunks), chunks_colour)),
         _format_labelled_line(

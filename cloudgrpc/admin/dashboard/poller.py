@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.client import EventSelection, EventStreamStart
 from cloudgrpc.admin.feed import RETRY_S, TRANSIENT_ERRORS, follow
-from cloudgrpc.errors import CloudError, InvalidField, NotOffered, Unexpected
+from cloudgrpc.errors import CloudError, InvalidField, Unexpected
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -181,9 +181,6 @@ class Poller:
             except InvalidField:
                 # The gateway now has a different database, which doesn't contain the last event ID.
                 self._stopped.wait(RETRY_S)
-            except NotOffered:
-                # Older gateways don't have an event stream, but everything else still works.
-                return
 
     def _stream_events(self) -> None:
         last_id = 0

@@ -204,7 +204,6 @@ def _check_unused(client: AdminClient, key_id: str) -> None:
     for key in listing.keys:
         if key.key_id != key_id:
             continue
-        # A gateway from an older release doesn't fill in `used_by`.
         if key.used_by or key.is_current:
             names = ", ".join(key.used_by) or client.address
             raise SecretInUse(fingerprint=key_id, reason=f"it's still in use on {names}; switch to the new key there")

@@ -56,7 +56,7 @@ def to_json(node: pb.NodeInfo) -> dict[str, object]:
 
     way: "inbound" if the gateway connects to the node's address, "tunnel" if it uses connections the node opened.
 
-    version: null before 0.4.0.
+    version: null if the node hasn't reported it.
 
     upgrade: as in NodeInfo; null if only the node's owner can upgrade it.
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.client import PaymentFilter
 from cloudgrpc.client.payments import short
-from cloudgrpc.core.payments.money import DEFAULT_CURRENCY, format_money
+from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
 from cloudgrpc.core.units import format_size
 from cloudgrpc.deployment import format_command
@@ -204,26 +204,20 @@ def totals_to_json(totals: pb.PaymentTotalsResponse) -> dict[str, object]:
     days: revenue per UTC day, only for days with a completed payment.
     balance: the Campay balance, or null if Campay didn't respond.
     currency: the currency of all amounts. Payments in other_currencies are counted, but their amounts aren't.
-
-    Each amount also appears under its previously released name, which ends in _xaf.
     """
-    amounts = {
-        "revenue": totals.revenue_xaf,
-        "refunded": totals.refunded_xaf,
-        "fees": totals.fees_xaf,
-        "collected": totals.collected_xaf,
-        "balance": totals.balance_xaf if totals.HasField("balance_xaf") else None,
-    }
     return {
         "mode": totals.mode or None,
         "payments": {state: totals.payments[state] for state in PaymentState if state in totals.payments},
         "unclear": totals.unclear,
         "attention": totals.attention,
         "success_rate": totals.success_rate,
-        "currency": totals.currency or DEFAULT_CURRENCY,
+        "currency": totals.currency,
         "other_currencies": list(totals.other_currencies),
-        **amounts,
-        **{f"{name}_xaf": amount for name, amount in amounts.items()},
+        "revenue": totals.revenue_xaf,
+        "refunded": totals.refunded_xaf,
+        "fees": totals.fees_xaf,
+        "collected": totals.collected_xaf,
+        "balance": totals.balance_xaf if totals.HasField("balance_xaf") else None,
         "bytes_sold": totals.bytes_sold,
         "days": [_day_to_json(day) for day in totals.days],
         "test_sales": totals.test_sales,
@@ -232,7 +226,7 @@ def totals_to_json(totals: pb.PaymentTotalsResponse) -> dict[str, object]:
 
 
 def _day_to_json(day: pb.RevenueDay) -> dict[str, object]:
-    return {"day": day.day, "amount": day.amount_xaf, "amount_xaf": day.amount_xaf, "payments": day.payments}
+    return {"day": day.day, "amount": day.amount_xaf, "payments": day.payments}
 
 
 def fill_missing_days(days: Sequence[pb.RevenueDay], last: date, count: int = CHART_DAYS) -> list[pb.RevenueDay]:

@@ -71,11 +71,6 @@ def _lacks_copies(counts: pb.ChunkCounts) -> bool:
     return bool(counts.missing or (counts.whole and counts.copies_wanted < counts.copies_promised))
 
 
-def pool_used_bytes(status: pb.SystemStatusResponse) -> int:
-    """Return the used disk space. Older gateways report only what counts toward quotas."""
-    return status.disk.used_bytes if status.HasField("disk") else status.global_used_bytes
-
-
 def get_allocation(status: pb.SystemStatusResponse) -> tuple[str, int]:
     """Return the label and byte count to show against `promisable_bytes`, the limit on the sum of quotas.
 

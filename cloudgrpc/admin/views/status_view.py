@@ -12,7 +12,6 @@ from cloudgrpc.admin.views import charts, status_text
 from cloudgrpc.admin.views.status_text import ClusterState
 from cloudgrpc.core.monitoring.admin_warnings import DatabaseBehind, ServerReplaced
 from cloudgrpc.core.monitoring.cluster_health import RISK_MESSAGES
-from cloudgrpc.core.payments.money import DEFAULT_CURRENCY
 from cloudgrpc.core.units import format_percent, format_size
 from cloudgrpc.terminal import render
 
@@ -73,7 +72,7 @@ def _format_lines(status: pb.SystemStatusResponse, address: str, now: datetime) 
     state = status_text.get_state(status)
     health = charts.format_health(status.system_health)
     if state is ClusterState.HEALTHY and status_text.count_failed_disks(status):
-        # Not a `ClusterState`, because scripts rely on the released values of "state" in the JSON.
+        # Not a `ClusterState`, because scripts rely on the values of "state" in the JSON.
         yield "Cluster", f"a disk is missing or has failed (health {health})", YELLOW
     else:
         is_replaced = any(warning.coded.code == ServerReplaced.code for warning in status.concerns)
@@ -85,8 +84,8 @@ def _format_lines(status: pb.SystemStatusResponse, address: str, now: datetime) 
     yield "Gateway", f"{address}, version {render.printable(status.version)}, up for {uptime}", ""
     if status.database:
         yield "Database", render.printable(status.database), ""
-    yield "Pool used", _format_usage_bar(status_text.pool_used_bytes(status), status.global_capacity_bytes), ""
-    for part, text in DISK_PARTS.items() if status.HasField("disk") else ():
+    yield "Pool used", _format_usage_bar(status.disk.used_bytes, status.global_capacity_bytes), ""
+    for part, text in DISK_PARTS.items():
         yield "", f"{format_size(getattr(status.disk, part)):>9}  {text}", ""
     if status.disk.saved_bytes:
         yield "Compression", f"{format_size(status.disk.saved_bytes)} saved", ""
@@ -238,9 +237,8 @@ def to_json(status: pb.SystemStatusResponse) -> dict[str, object]:
         "files": status.total_files,
         "uploads": status.uploads,
         "payments_today": dict(sorted(status.payments_today.items())),
-        "revenue_today_xaf": status.revenue_today_xaf,
         "revenue_today": status.revenue_today_xaf,
         "test_sales_today": status.test_sales_today,
-        "currency": status.currency or DEFAULT_CURRENCY,
+        "currency": status.currency,
         "payments_attention": status.payments_attention,
     }

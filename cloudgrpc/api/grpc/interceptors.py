@@ -14,8 +14,11 @@ import grpc
 from google.protobuf import descriptor_pool
 from google.protobuf.message import DecodeError
 
+from cloudgrpc import __version__
 from cloudgrpc.api import calls, message_limits
 from cloudgrpc.api.calls import NODE_SERVICE
+from cloudgrpc.core import version_check
+from cloudgrpc.core.accounts.clients import parse_shell_version
 from cloudgrpc.core.nodes.peers import CURRENT_PEER, TrustedProxies, identify_visitor
 from cloudgrpc.errors import CloudError, ClusterSecretWrong, InvalidField
 from cloudgrpc.network import rpc
@@ -188,7 +191,7 @@ class ErrorInterceptor(grpc.aio.ServerInterceptor):
 
 
 class AdmissionInterceptor(grpc.aio.ServerInterceptor):
-    """Identifies the caller and runs the admission checks in `calls.RequestRunner`.
+    """Identifies the caller, runs the admission checks in `calls.RequestRunner`, and checks a shell's version.
 
     Must come after `ErrorInterceptor`, which converts this interceptor's errors to gRPC statuses.
     """
@@ -212,6 +215,9 @@ class AdmissionInterceptor(grpc.aio.ServerInterceptor):
             client = metadata.get(rpc.CLIENT_KEY) or metadata.get("user-agent") or ""
             peer = identify_visitor(context.peer(), forwarded, client, self._proxies)
             await self._runner.admit(method, peer)
+            if version := parse_shell_version(client):
+                version_check.check_client(version, method.rpartition("/")[2])
+                context.set_trailing_metadata(((rpc.VERSION_KEY, __version__),))
 
         return wrap_with_check(admit, handler)
 

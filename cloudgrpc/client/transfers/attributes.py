@@ -12,7 +12,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers.local_files import has_content
-from cloudgrpc.client.transfers.retries import AWAY_OR_SLOW
 from cloudgrpc.core.files.attributes import (
     MODE_BITS,
     TIME_RANGE_NS,
@@ -20,7 +19,6 @@ from cloudgrpc.core.files.attributes import (
     find_link_target_error,
     stays_inside,
 )
-from cloudgrpc.errors import CloudError, NotOffered
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.system import disk_features, files
 
@@ -111,7 +109,7 @@ def is_transferable_link(target: str, depth: int) -> bool:
 
 def is_unreadable(file: pb.FileEntry) -> bool:
     """Return whether a stored file can't be read now, so a matching checksum is no reason to skip its upload."""
-    # Older gateways, and brief listings, only report damage.
+    # Brief listings only report damage.
     return file.is_unreadable or file.is_damaged
 
 
@@ -144,7 +142,7 @@ def restore(what: Path | int, attributes: FileAttributes) -> None:
 
 
 def update_in_drive(session: Session, entry: pb.FileEntry | pb.FolderEntry, desired: FileAttributes) -> None:
-    """Set the time and mode of a stored file or folder, unless they match or the gateway is too old.
+    """Set the time and mode of a stored file or folder, unless they match.
 
     A file must still be at the version in `entry`, so that newer content doesn't get the old content's time.
 
@@ -158,20 +156,4 @@ def update_in_drive(session: Session, entry: pb.FileEntry | pb.FolderEntry, desi
         attributes=pb.FileAttributes(modified_ns=desired.modified_ns, mode=desired.mode),
         expected_version=entry.version if isinstance(entry, pb.FileEntry) else None,
     )
-    with suppress(NotOffered):
-        session.call(session.gateway.files.SetAttributes, request, is_repeatable=True)
-
-
-def supports_attributes(session: Session) -> bool:
-    """Return whether the gateway supports attributes. Older gateways would store a symlink as a text file."""
-    # This request doesn't specify a file, so it changes nothing.
-    request = pb.SetAttributesRequest(session_token=session.token)
-    try:
-        session.call(session.gateway.files.SetAttributes, request, is_repeatable=True)
-    except CloudError as error:
-        # `AWAY_OR_SLOW` errors mean there was no response, so they prove nothing. Any other rejection except NotOffered
-        # proves that the gateway supports the RPC.
-        if isinstance(error, AWAY_OR_SLOW):
-            raise
-        return not isinstance(error, NotOffered)
-    return True
+    session.call(session.gateway.files.SetAttributes, request, is_repeatable=True)

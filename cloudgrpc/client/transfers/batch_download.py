@@ -18,7 +18,7 @@ from cloudgrpc.client.transfers.file_download import Downloaded
 from cloudgrpc.client.transfers.local_files import destination
 from cloudgrpc.client.transfers.partial_file import part_of
 from cloudgrpc.client.transfers.retries import AWAY, HOPELESS
-from cloudgrpc.errors import CallTooSlow, CloudError, LocalFile, NotOffered
+from cloudgrpc.errors import CallTooSlow, CloudError, LocalFile
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.system.flushing import flush_folder
 from cloudgrpc.system.shared_flush import flush_all
@@ -41,7 +41,7 @@ class BatchDownloads:
     def __init__(self, session: Session, calls: Calls) -> None:
         self._session = session
         self._calls = calls
-        # Set to False if the gateway is too old for batches or the connection is too slow.
+        # Set to False if the connection is too slow for batches.
         self._is_possible = True
         self._writers = threading.Semaphore(MAX_WRITERS)
         # Create files in one thread at a time. Threads that switch at every system call only slow each other down.
@@ -54,7 +54,7 @@ class BatchDownloads:
         try:
             fetched = self._calls.call_with_retries(lambda: self._fetch([file for file, _ in files]), AWAY)
         except CloudError as error:
-            if isinstance(error, NotOffered | CallTooSlow):
+            if isinstance(error, CallTooSlow):
                 self._is_possible = False
             # A fatal error, such as an expired session, would also make each individual download fail.
             return [error if isinstance(error, HOPELESS) else None] * len(files)

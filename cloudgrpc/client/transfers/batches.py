@@ -10,7 +10,7 @@ import grpc
 from cloudgrpc.client.transfers.local_files import local_fault
 from cloudgrpc.client.transfers.retries import AWAY
 from cloudgrpc.client.transfers.sending import Uploaded
-from cloudgrpc.errors import CloudError, Internal, NotOffered
+from cloudgrpc.errors import CloudError, Internal
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -66,12 +66,10 @@ class Batch:
         self._parcels = parcels
 
     def run(self) -> None:
-        """Send the files until each has a result. Raises: NotOffered if the gateway is too old for batches."""
+        """Send the files until each has a result."""
         try:
             # The last argument measures progress: retries are reset whenever the number of pending files drops.
             self._calls.call_with_retries(self._send, AWAY, lambda: -len(self._get_pending()))
-        except NotOffered:
-            raise
         except CloudError as error:
             for batch_item in self._get_pending():
                 batch_item.outcome = batch_item.outcome or error

@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers.retries import AWAY
 from cloudgrpc.client.transfers.sending import Uploaded
-from cloudgrpc.errors import NotOffered
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
@@ -59,11 +58,4 @@ class ClientDeduplication:
     def _find(self, contents: Sequence[pb.LocalContent]) -> Sequence[bool]:
         request = pb.FindContentsRequest(session_token=self._session.token, contents=contents)
         gateway = self._session.gateway
-        try:
-            return self._calls.call_with_retries(
-                lambda: gateway.call(gateway.uploads.FindContents, request), AWAY
-            ).found
-        except NotOffered:
-            # Older gateways don't have this RPC.
-            self._is_on = False
-            return []
+        return self._calls.call_with_retries(lambda: gateway.call(gateway.uploads.FindContents, request), AWAY).found

@@ -21,7 +21,7 @@ from cloudgrpc.client.transfers.attributes import (
     attributes_from_stat,
     attributes_to_proto,
 )
-from cloudgrpc.client.transfers.local_files import check_local_name, fingerprint, local_fault, mime_type, opened
+from cloudgrpc.client.transfers.local_files import check_local_name, fingerprint, local_fault, opened
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import CloudError, FileChanged, LocalFile
@@ -89,7 +89,6 @@ class Source:
         return pb.FileMetadata(
             filename=check_local_name(self.path, self.name),
             file_size=self.size,
-            mime_type=mime_type(self.name),
             parent_folder_id=folder_id,
             expected_version=self.expected_version,
             request_id=uuid.uuid4().hex,

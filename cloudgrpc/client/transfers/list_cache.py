@@ -55,7 +55,7 @@ class ListCache:
             return entries
         self._has_listed = True
         entries = [entry for page in self._places.pages(folder, with_stamps=True) for entry in page]
-        # Older gateways don't report change tokens.
+        # A folder that was listed without a change token can't be recognised next time.
         if change_token:
             files = [entry.file for entry in entries if entry.file]
             folders = [entry.folder for entry in entries if entry.folder]

@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING
 from blake3 import blake3
 
 from cloudgrpc.client.transfers.disk_names import DiskFolder
-from cloudgrpc.core.files.mime_types import guess_type
 from cloudgrpc.core.files.paths import check_name
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import FileInUse, InvalidField, LocalFile, NameUnfit
@@ -107,11 +106,6 @@ def destination(target: Path, name: str | None) -> Path:
             raise NameUnfit(path=path, reason=name_problem)
     _check_replaceable(path)
     return path
-
-
-def mime_type(name: str) -> str:
-    """Guess the MIME type from the file name, because older gateways don't detect it themselves."""
-    return guess_type(name)
 
 
 def check_local_name(path: Path, name: str) -> str:

@@ -11,7 +11,6 @@ from collections import Counter
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.transfers.attributes import supports_attributes
 from cloudgrpc.client.transfers.backup_folders import SyncExcludes
 from cloudgrpc.client.transfers.folder_download import is_ignore_file
 from cloudgrpc.client.transfers.local_files import opened
@@ -72,13 +71,10 @@ def open_sync(places: Places, transfers: Transfers, request: SyncRequest) -> Upl
         backups.observe_server(session.gateway.address, drive.data_fingerprint, is_dry_run=request.is_dry_run)
     elif not request.is_dry_run:
         backups.remember_server(session.gateway.address, drive.data_fingerprint)
-    # A symlink's target is stored as an attribute, so symlinks are skipped if the gateway doesn't support those. Any
-    # gateway that reports a fingerprint does.
-    has_attributes = bool(drive.data_fingerprint) or supports_attributes(session)
-    local = LocalSide(request.local_path, excludes, with_links=has_attributes, backups=backups)
+    local = LocalSide(request.local_path, excludes, backups=backups)
     if request.is_upload:
-        return UploadSync(session, transfers, local, drive, has_attributes=has_attributes)
-    return DownloadSync(transfers, drive, local, has_attributes=has_attributes)
+        return UploadSync(session, transfers, local, drive)
+    return DownloadSync(transfers, drive, local)
 
 
 def would_empty_target(sync: UploadSync | DownloadSync) -> bool:

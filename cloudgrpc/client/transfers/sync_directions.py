@@ -41,13 +41,9 @@ MAX_IGNORE_FILE_BYTES = 1 << 20
 class SyncDirection:
     """Both sides of a sync, with their names matched."""
 
-    def __init__(
-        self, transfers: Transfers, local: LocalSide, drive: DriveSide, *, is_upload: bool, has_attributes: bool
-    ) -> None:
-        """`has_attributes` is False if the gateway is too old to store times, modes and symlinks."""
+    def __init__(self, transfers: Transfers, local: LocalSide, drive: DriveSide, *, is_upload: bool) -> None:
         self.local = local
         self.drive = drive
-        self.has_attributes = has_attributes
         self.case_matches = sync_names.match_case(drive, local, is_upload=is_upload)
         self._transfers = transfers
 
@@ -66,10 +62,8 @@ class UploadSync(SyncDirection):
     progress_title = "Uploading"
     past_verb = "Uploaded"
 
-    def __init__(
-        self, session: Session, transfers: Transfers, local: LocalSide, drive: DriveSide, *, has_attributes: bool = True
-    ) -> None:
-        super().__init__(transfers, local, drive, is_upload=True, has_attributes=has_attributes)
+    def __init__(self, session: Session, transfers: Transfers, local: LocalSide, drive: DriveSide) -> None:
+        super().__init__(transfers, local, drive, is_upload=True)
         self.source = local
         self.target = drive
         self._session = session
@@ -158,10 +152,8 @@ class DownloadSync(SyncDirection):
     progress_title = "Downloading"
     past_verb = "Downloaded"
 
-    def __init__(
-        self, transfers: Transfers, drive: DriveSide, local: LocalSide, *, has_attributes: bool = True
-    ) -> None:
-        super().__init__(transfers, local, drive, is_upload=False, has_attributes=has_attributes)
+    def __init__(self, transfers: Transfers, drive: DriveSide, local: LocalSide) -> None:
+        super().__init__(transfers, local, drive, is_upload=False)
         self.source = drive
         self.target = local
 

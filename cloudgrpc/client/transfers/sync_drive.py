@@ -97,7 +97,7 @@ class DriveSide(SyncSide):
 
     @property
     def data_fingerprint(self) -> str:
-        """A string that changes when the server is restored, or "" if the gateway is too old to report it."""
+        """A string that changes when the server is restored."""
         return self._top.data_fingerprint
 
     def display_path(self, item: SyncItem) -> str:
@@ -171,7 +171,7 @@ class DriveSide(SyncSide):
             contents = self._list_if_unchanged(item, current.folder.stamp)
             if contents is None:
                 break
-            # The gateway repeats both checks atomically. An older one ignores them, which leaves a brief gap.
+            # The gateway repeats both checks atomically.
             request = pb.DeleteFileRequest(
                 session_token=self._session.token,
                 file_id=place.entry_id,

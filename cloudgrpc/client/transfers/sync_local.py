@@ -40,10 +40,9 @@ class LocalSide(SyncSide):
         path: Path,
         excludes: ExcludePatterns = NO_EXCLUDES,
         *,
-        with_links: bool = False,
         backups: LocalBackups | None = None,
     ) -> None:
-        """List the folder recursively. With `with_links`, symlinks that point inside it count as files.
+        """List the folder recursively. Symlinks that point inside it count as files.
 
         Raises: UsageWrong if `path` exists but isn't a folder.
         """
@@ -56,11 +55,10 @@ class LocalSide(SyncSide):
         # Items omitted from `items` because another item has the same key.
         self.duplicate_names: list[SyncItem] = []
         self._excludes = excludes
-        self._with_links = with_links
         self._tree = LocalTree()
         if path.is_dir():
             # This fills `_tree`. The remote name and path are left empty, because an upload sets them later.
-            walk(LocalFolder(path, name="", parent=None, drive_path=""), self._tree, excludes, with_links=with_links)
+            walk(LocalFolder(path, name="", parent=None, drive_path=""), self._tree, excludes, with_links=True)
         elif path.exists() or path.is_symlink():
             raise UsageWrong(reason=f"{path} isn't a folder; sync requires two folders")
         self.items = list(self._scan_items())
@@ -87,7 +85,7 @@ class LocalSide(SyncSide):
         path = self.path.joinpath(*item.names)
         if reason := self._tree.misnamed.get(path):
             return f"{path} was skipped: its name {reason}"
-        return left_out_words(path, with_links=self._with_links)
+        return left_out_words(path, with_links=True)
 
     def is_misnamed_content(self, item: SyncItem) -> bool:
         """Return whether an item is a regular file or a folder that is only skipped because of its name."""

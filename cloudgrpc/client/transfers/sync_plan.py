@@ -205,11 +205,9 @@ def _spare_ignore_file(sync: DownloadSync, step: SyncStep) -> SyncStep:
 
 
 def _is_needless_update(sync: UploadSync | DownloadSync, step: SyncStep) -> bool:
-    """Return whether an UPDATE step only stems from the umask, or from what the local disk or the gateway can store."""
+    """Return whether an UPDATE step only stems from the umask, or from what the local disk can store."""
     if step.action is not SyncAction.UPDATE:
         return False
-    if not sync.has_attributes:
-        return True
     local = sync.local.files[step.item.key].attributes
     if isinstance(sync, UploadSync):
         return has_attributes(sync.drive.places[step.item.key].file, local)

@@ -21,7 +21,7 @@ from cloudgrpc.client.transfers.resumable_upload import ResumableUpload
 from cloudgrpc.client.transfers.retries import AWAY, Calls
 from cloudgrpc.client.transfers.sending import Sender, Uploaded
 from cloudgrpc.client.uploads import unfinished_uploads
-from cloudgrpc.errors import CloudError, NotOffered
+from cloudgrpc.errors import CloudError
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.system.files import replace as replace_file
@@ -98,8 +98,6 @@ class Transfers:
         self._downloads: set[FileDownload] = set()
         # Pack one batch at a time, so that the first can be sent while the next is being read.
         self._packing = threading.Lock()
-        # Set to False if the gateway turns out to be too old to accept batches.
-        self._takes_batches = True
 
     def upload_file(
         self,
@@ -174,7 +172,7 @@ class Transfers:
         `files` contains each file's path and target folder ID. `meter` receives progress updates.
 
         Each outcome is whatever `upload_file` would return or raise. None means that the file wasn't sent and needs
-        `upload_file`, because it has grown too large or the gateway is too old for batches.
+        `upload_file`, because it has grown too large.
         """
         with self._packing:
             packed = [self._pack(*file) for file in files]
@@ -185,11 +183,8 @@ class Transfers:
                 free_bytes -= batch_item.size
                 parcels.append(batch_item)
         self._deduplicate_batch(parcels)
-        try:
-            if unsent := [batch_item for batch_item in parcels if batch_item.outcome is None]:
-                Batch(self._session, self._calls, unsent).run()
-        except NotOffered:
-            self._takes_batches = False
+        if unsent := [batch_item for batch_item in parcels if batch_item.outcome is None]:
+            Batch(self._session, self._calls, unsent).run()
         for batch_item in parcels:
             if isinstance(batch_item.outcome, Uploaded):
                 (meter.kept if batch_item.outcome.kept_bytes else meter.moved)(batch_item.size)
@@ -283,8 +278,6 @@ class Transfers:
         return sum(download.kept_bytes for download in list(self._downloads))
 
     def _pack(self, path: Path, folder_id: str) -> Parcel | CloudError | None:
-        if not self._takes_batches:
-            return None
         try:
             with source_of(path, self._on_grown) as source:
                 self._prepare(source)

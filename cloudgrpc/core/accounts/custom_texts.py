@@ -1,7 +1,7 @@
 """Handle the custom texts that an admin writes in several languages: terms, announcements and the sign-in text.
 
 Terms and announcements have separate fields for English and French, plus a map for all other languages. The sign-in
-text has only one separate field, so its map includes French. The separate fields are kept for backward compatibility.
+text has only one separate field, so its map includes French.
 """
 
 from collections.abc import Iterable, Mapping

@@ -9,7 +9,6 @@ from collections.abc import Callable, Mapping
 from enum import Enum, auto
 from typing import Any, ClassVar
 
-from cloudgrpc import deployment
 from cloudgrpc.catalogue import Entry, Gravity, Shown
 from cloudgrpc.core import clock, units
 from cloudgrpc.core.accounts.locales import Locale
@@ -89,18 +88,6 @@ class RootCauseWarning(AdminWarning):
     @property
     def symptom(self) -> AdminWarning:
         return getattr(self, "_symptom", self)
-
-
-class MachineWarning(AdminWarning):
-    """A warning whose advice depends on how the server is run.
-
-    `no_systemd` is true if the server is run by `serve` or in a container. Only released clients read it.
-    """
-
-    no_systemd: bool = False
-
-    def __init__(self, **facts: object) -> None:
-        vars(self).update({"no_systemd": deployment.has_no_systemd(), **facts})
 
 
 class DataLostWarning(AdminWarning):
@@ -232,6 +219,13 @@ class NodeUsesOldHostname(AdminWarning):
     hint = "Before that hostname expires, upgrade the node or update its [node] gateways setting."
 
 
+class NodeOutdated(AdminWarning):
+    code = "node_outdated"
+    words = "{node_id} runs a version of CloudGrpc older than {minimum}, so it needs an upgrade."
+    hint = "Upgrade CloudGrpc on its machine, or run: {cloudgrpc:admin node upgrade $node_id}"
+    minimum: str
+
+
 class NodeDuplicated(AdminWarning):
     code = "duplicate_node"
     words = "{node_id} is running twice, from two copies of its data folder, so each may be missing chunks."
@@ -254,7 +248,7 @@ class NodeOfflineWarning(AdminWarning):
     lost_id: str = ""
 
 
-class NodeDiskFailed(RootCauseWarning, MachineWarning):
+class NodeDiskFailed(RootCauseWarning):
     code = "offline.disk"
     is_node_failure = True
     doctor_check = "copies"
@@ -264,7 +258,7 @@ class NodeDiskFailed(RootCauseWarning, MachineWarning):
     folder: str
 
 
-class NodeStopped(RootCauseWarning, MachineWarning):
+class NodeStopped(RootCauseWarning):
     code = "offline.stopped"
     is_node_failure = True
     doctor_check = "copies"
@@ -439,11 +433,9 @@ class GatewayClockOff(AdminWarning):
     formats = units.FORMATS | {"duration": lambda seconds: clock.format_duration(seconds * clock.SECOND_US)}
     ahead_s: int
     behind_s: int
-    # The same in English. Only released clients read it.
-    offset: str
 
 
-class ServerDiskLow(MachineWarning):
+class ServerDiskLow(AdminWarning):
     code = "disk_low"
     words = "The server's own disk has only {free_bytes:size} free. If it fills up, nothing more can be stored."
     gravity = "critical"
@@ -611,7 +603,7 @@ class CampayFailing(AdminWarning):
     error: str
 
 
-class ServerAddressChanged(MachineWarning):
+class ServerAddressChanged(AdminWarning):
     code = "address_changed"
     words = (
         "This machine's address changed from {former} to {present}, so apps and links that use the old address no "
@@ -622,7 +614,7 @@ class ServerAddressChanged(MachineWarning):
     present: str
 
 
-class LocalHostnameChanged(MachineWarning):
+class LocalHostnameChanged(AdminWarning):
     code = "local_name_changed"
     words = (
         "This machine's hostname changed from {former} to {present}, so apps and links that use the old hostname no "
@@ -633,7 +625,7 @@ class LocalHostnameChanged(MachineWarning):
     present: str
 
 
-class ProxyDown(MachineWarning):
+class ProxyDown(AdminWarning):
     code = "proxy_down"
     harm = Harm.UPLOADS
     words = "No one can access the server because its proxy isn't running."
@@ -761,7 +753,7 @@ class MasterKeysDiffer(AdminWarning):
     gateways: str
 
 
-class ExportOverdue(MachineWarning):
+class ExportOverdue(AdminWarning):
     code = "export_overdue"
     harm = Harm.BACKUPS
     words = "The nightly export to {folder} hasn't succeeded since {since_at:day}."
@@ -845,7 +837,7 @@ class PoolFullWarning(AdminWarning):
     deleted_bytes: int
 
 
-class SellsSharedQuotas(MachineWarning):
+class SellsSharedQuotas(AdminWarning):
     code = "shared_quotas"
     words = "This server sells storage, but any new account can use all of the server's space for free."
     hint = "{remedy:end_shared_space}"
@@ -895,8 +887,6 @@ class ClaimsWaiting(RecurringWarning):
     count: int
     # The total for each currency.
     totals: dict[str, int]
-    # The same in English. Only released clients read it.
-    amounts: str = ""
     url: str = ""
 
 

@@ -49,7 +49,7 @@ class NodeRegistration:
     machine: str = ""
     # Detected by the gateway, not reported by the node.
     way: str = INBOUND
-    # See `identify_process`.
+    # A random number in hexadecimal, which changes whenever the node starts.
     process_id: str = ""
 
 
@@ -108,13 +108,12 @@ def validate_registration(
         zone=zone,
         metrics_address=metrics_address,
         machine=sanitise_line(machine),
-        process_id=identify_process(process_id, machine),
+        process_id=format_process_id(process_id),
     )
 
 
-def identify_process(process_id: int, machine: str) -> str:
-    """Return an ID for a node's process. Nodes up to 0.9.0 don't send one, so their machine's boot ID is used."""
-    return f"{process_id:x}" if process_id else sanitise_line(machine)
+def format_process_id(process_id: int) -> str:
+    return f"{process_id:x}"
 
 
 def check_capacity_limit(limit_bytes: int) -> None:

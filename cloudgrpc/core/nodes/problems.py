@@ -147,7 +147,7 @@ class ReadOnlyProblem(NodeProblem):
 
 
 class ReportedProblem(NodeProblem):
-    """The node sent only a message (as nodes before 0.4.0 do), or a code that this version doesn't recognise."""
+    """The node sent only a message, or a code that this version doesn't recognise."""
 
     code = "reported"
     words = "{sentence}"

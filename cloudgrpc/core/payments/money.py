@@ -48,7 +48,7 @@ def decimal_places(currency: str) -> int:
 def check_client_currency(client_currency: str, currency: str) -> None:
     """Check that the customer saw the price in the right currency.
 
-    `client_currency` comes from the request. Older clients don't send it, and label every price as XAF.
+    `client_currency` comes from the request. It's empty from clients of the public contract, whose prices are in XAF.
 
     Raises: CurrencyUnsupported, CurrencyChanged.
     """

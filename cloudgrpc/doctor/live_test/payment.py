@@ -12,7 +12,7 @@ from datetime import datetime, timedelta
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.client import CAMPAY_TIMEOUT_S, EventSelection, EventStreamStart, PaymentFilter, is_selling
+from cloudgrpc.admin.client import CAMPAY_TIMEOUT_S, EventSelection, EventStreamStart, PaymentFilter
 from cloudgrpc.client import account, payments
 from cloudgrpc.client.session import Session
 from cloudgrpc.core.event_kinds import WebhookCalled
@@ -36,7 +36,7 @@ MAX_REUSE_AGE = timedelta(days=1)
 
 def try_payment(dialogue: LiveTestDialogue) -> None:
     no_campay = StepSkipped("no_campay", tr("this server doesn't use Campay"))
-    if not is_selling(dialogue.admin.site().settings):
+    if not dialogue.admin.site().settings.sells:
         raise StepSkipped("sells_nothing", tr("this server doesn't sell storage"))
     if not dialogue.config.campay.mode:
         raise no_campay

@@ -22,8 +22,8 @@ DUPLICATE_WARNING_US = 4 * DUPLICATE_RECORD_INTERVAL_US
 def build_registration_columns(node: Node | None, registration: NodeRegistration) -> Columns:
     """Return the columns that record a registering process, and request an inventory if its folder may have changed.
 
-    A node that has only reconnected isn't compared, because home connections drop often. The chunk count covers the
-    restarts that an older node doesn't report.
+    A node that has only reconnected isn't compared, because home connections drop often. The exception is one that
+    reports fewer chunks than before.
     """
     columns: Columns = {Node.process_id: registration.process_id}
     if node is None:

@@ -29,7 +29,6 @@ if TYPE_CHECKING:
     from cloudgrpc.core.nodes.node_registration import NodeRegistration
 
 GATEWAY_LEASE = "gateway at "
-ZSTD_LEASE = "zstd at "
 
 # A lost node's copies are processed in batches, because a single transaction could block the database for minutes.
 COPIES_AT_ONCE = 5000
@@ -410,18 +409,15 @@ def acquire_leases(names: Sequence[str], holder: str, lease_us: int, *, must_wri
     return held
 
 
-def announce_gateway(address: str, lease_us: int) -> tuple[list[str], bool]:
+def announce_gateway(address: str, lease_us: int) -> list[str]:
     """Publish the address that nodes use to reach a gateway, as a time-limited lease.
 
-    Return the other gateways' addresses, and whether any gateway is too old to read compressed chunks. Current gateways
-    renew both a `GATEWAY_LEASE` and a `ZSTD_LEASE`. An older gateway can be recognised because it only renews the
-    first.
+    Return the other gateways' addresses.
     """
-    until_at = dict(_list_unexpired_leases(now()))
-    addresses = {name.removeprefix(GATEWAY_LEASE) for name in until_at if name.startswith(GATEWAY_LEASE)}
-    has_older = any(until_at[GATEWAY_LEASE + peer] > until_at.get(ZSTD_LEASE + peer, 0) for peer in addresses)
-    acquire_leases([GATEWAY_LEASE + address, ZSTD_LEASE + address], address, lease_us)
-    return sorted(addresses - {address}), has_older
+    names = [name for name, _ in _list_unexpired_leases(now())]
+    addresses = {name.removeprefix(GATEWAY_LEASE) for name in names if name.startswith(GATEWAY_LEASE)}
+    acquire_leases([GATEWAY_LEASE + address], address, lease_us)
+    return sorted(addresses - {address})
 
 
 def _get_deferrable_node(node_id: str, instance_id: str) -> Node | None:

@@ -30,7 +30,6 @@ from cloudgrpc.core.payments.incoming.transactions import (
     TransactionHoldReason,
     TransactionSource,
 )
-from cloudgrpc.core.payments.money import format_totals
 from cloudgrpc.core.payments.offers import TRANSFER
 from cloudgrpc.core.payments.payment_states import CREDITABLE, OPEN, PaymentState
 from cloudgrpc.core.payments.statements.parties import MASK, is_same_number
@@ -196,7 +195,7 @@ def open_claims_warning(url: str) -> ClaimsWaiting | None:
         return None
     currencies, counts, sums, newest = zip(*by_currency, strict=True)
     owed = dict(zip(currencies, map(int, sums), strict=True))
-    return ClaimsWaiting(count=sum(counts), totals=owed, amounts=format_totals(owed), url=url, latest_at=max(newest))
+    return ClaimsWaiting(count=sum(counts), totals=owed, url=url, latest_at=max(newest))
 
 
 def confirm(confirmation: ClaimConfirmation, peer: PeerInfo | None, operator: str) -> Payment:

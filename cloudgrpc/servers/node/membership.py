@@ -323,8 +323,7 @@ class ClusterMembership:
     def _update_routes(self, response: pb.RegisterNodeResponse | pb.HeartbeatResponse) -> None:
         """Dial the other gateways listed in the response, and print the route to this node if it has changed.
 
-        `way` says whether the gateway connects to the node's address or uses tunnels. Older gateways send neither
-        field.
+        `way` says whether the gateway connects to the node's address or uses tunnels.
         """
         if self._dialer:
             self._dialer.update_gateways(response.other_gateways)

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 import grpc
 
 from cloudgrpc.core.backoff import Backoff
-from cloudgrpc.errors import CloudError, GatewayUnreachable, NotOffered
+from cloudgrpc.errors import CloudError, GatewayUnreachable
 from cloudgrpc.network import rpc, tunnels
 from cloudgrpc.network.cluster_channel import ClusterChannel
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -32,8 +32,6 @@ log = logging.getLogger(__name__)
 
 DIAL_BACKOFF = Backoff(first_s=0.2, max_s=2.0)
 
-# How long to wait before retrying a gateway that doesn't support tunnels. Registering cuts the wait short.
-UNSUPPORTED_RETRY_S = 60.0
 
 # Stop dialling a gateway if no heartbeat response has listed it for this long.
 GATEWAY_EXPIRY_S = 600.0
@@ -147,17 +145,17 @@ class TunnelDialer:
                     return
                 except CloudError as error:
                     log.debug("the gateway at %s didn't accept the tunnel: %s", address, error)
-                    await self._wait_after_rejection(error)
+                    await self._wait_after_rejection()
                 await asyncio.sleep(DIAL_BACKOFF.first_s)
         finally:
             for task in active_tunnels:
                 task.cancel()
             await asyncio.gather(*active_tunnels, return_exceptions=True)
 
-    async def _wait_after_rejection(self, error: CloudError) -> None:
+    async def _wait_after_rejection(self) -> None:
         self._retry.clear()
         with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(UNSUPPORTED_RETRY_S if isinstance(error, NotOffered) else DIAL_BACKOFF.max_s):
+            async with asyncio.timeout(DIAL_BACKOFF.max_s):
                 await self._retry.wait()
 
     async def _open_tunnel(

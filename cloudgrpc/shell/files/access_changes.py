@@ -28,7 +28,7 @@ def describe(session: Session, action: str, sources: Sequence[RemotePlace], fold
 def describe_ids(session: Session, action: str, entry_ids: Sequence[str], folder_id: str) -> list[str]:
     """Return lines that say whose access an action on these entries would change.
 
-    There are none if the gateway can't tell, because it's too old or the user has signed in with an access key.
+    There are none if the gateway can't tell, because the user has signed in with an access key.
     """
     lines: list[str] = []
     remaining_ids = iter(entry_ids)

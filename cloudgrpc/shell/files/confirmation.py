@@ -1,7 +1,4 @@
-"""Confirm a permanent deletion, showing how much it will destroy, and delete only what the user was shown.
-
-If the gateway is too old to count what would be lost, the prompt shows no amounts and the deletion has no precondition.
-"""
+"""Confirm a permanent deletion, showing how much it will destroy, and delete only what the user was shown."""
 
 from __future__ import annotations
 
@@ -10,7 +7,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from cloudgrpc.client import losses
 from cloudgrpc.core.units import format_size
-from cloudgrpc.errors import NotOffered, PreconditionFailed
+from cloudgrpc.errors import PreconditionFailed
 from cloudgrpc.terminal import render, terminal
 
 if TYPE_CHECKING:
@@ -38,10 +35,7 @@ def confirm_entries(session: Session, paths: Mapping[str, str]) -> dict[str, str
 
     Return their change tokens, keyed by ID, or None if the user declines.
     """
-    try:
-        counted = losses.preview_entries(session, list(paths))
-    except NotOffered:
-        return {} if confirm_delete(list(paths.values()), []) else None
+    counted = losses.preview_entries(session, list(paths))
     if not confirm_delete(list(paths.values()), counted):
         return None
     return dict.fromkeys(paths, NOT_SHOWN) | {loss.file_id: loss.change_token for loss in counted}
@@ -60,19 +54,14 @@ def confirm_delete(paths: Sequence[str], counted: Sequence[pb.Loss]) -> bool:
     return terminal.confirm(f"Permanently delete {what}? This can't be undone.")
 
 
-def delete_if_confirmed(preview: Callable[[], pb.Loss], delete: Callable[[str], T], what: str, where: str) -> T | None:
+def delete_if_confirmed(preview: Callable[[], pb.Loss], delete: Callable[[str], T], where: str) -> T | None:
     """Ask for confirmation, then call `delete` with the change token.
 
     Return its result, or None if the user declines. If the loss changes while the user is deciding, ask again with the
-    new amounts. `where` is the text after the amounts in the prompt, such as "in the trash". `what` is shown instead of
-    the amounts if the gateway can't count them.
+    new amounts. `where` is the text after the amounts in the prompt, such as "in the trash".
     """
     while True:
-        try:
-            loss = preview()
-        except NotOffered:
-            is_confirmed = terminal.confirm(f"Permanently delete {what} {where}? This can't be undone.")
-            return delete("") if is_confirmed else None
+        loss = preview()
         items = render.count(loss.versions, "previous version") if loss.versions else ""
         items = items or _format_files_and_folders(loss.files, loss.folders)
         question = f"Permanently delete {items} {where} ({format_size(loss.bytes)})? This can't be undone."

@@ -38,7 +38,7 @@ class ShellLinks:
     def _report_withheld(self, link: pb.LinkInfo, options: pb.LinkOptions) -> None:
         if not options.hide_position or link.access == "drop":
             return
-        # Ignore errors: the link already exists, and older gateways don't support this request.
+        # Ignore errors, because the link already exists.
         with suppress(CloudError):
             preview = sharing.find_withheld(self._session, link)
             if preview.withheld_count:

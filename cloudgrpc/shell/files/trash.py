@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from contextlib import suppress
 from datetime import datetime
 from functools import partial
 from itertools import groupby
@@ -13,7 +12,7 @@ from cloudgrpc.client import changes, history, losses
 from cloudgrpc.client.storage import get_storage_usage
 from cloudgrpc.core.files.paths import make_loose_key, name_key
 from cloudgrpc.core.units import format_size
-from cloudgrpc.errors import NotInTrash, NotOffered, OwnerOnly, SeveralInTrash
+from cloudgrpc.errors import NotInTrash, OwnerOnly, SeveralInTrash
 from cloudgrpc.shell.files.bulk_operations import BulkOperation
 from cloudgrpc.shell.files.confirmation import confirm_entries, delete_if_confirmed, needs_confirmation
 from cloudgrpc.terminal import render, terminal
@@ -70,7 +69,7 @@ class ShellTrash:
             emptied: pb.EmptyTrashResponse | None = empty()
         else:
             preview = partial(losses.preview_trash, self._session)
-            emptied = delete_if_confirmed(preview, empty, what="everything", where="in the trash")
+            emptied = delete_if_confirmed(preview, empty, where="in the trash")
         if emptied is None:
             print("Nothing was deleted.")
             return
@@ -98,12 +97,8 @@ class ShellTrash:
         ):
             print("Nothing was deleted.")
             return
-        # Read the trash again, because an older gateway ignores `if_match` and would delete an item that was restored.
-        remaining_ids = {entry.file_id for entry in self.entries()}
         for entry in matches:
             with operation.attempt():
-                if entry.file_id not in remaining_ids:
-                    raise NotInTrash(name=entry.path)
                 # The item was deleted from someone else's shared folder.
                 if entry.owner_email:
                     raise OwnerOnly(name=entry.path)
@@ -127,9 +122,7 @@ class ShellTrash:
         return (entry for page in history.iter_trash_pages(self._session, kept=self._kept) for entry in page)
 
     def _has_kept_items(self) -> bool:
-        with suppress(NotOffered):
-            return bool(next(history.iter_trash_pages(self._session, size=1, kept=True), None))
-        return False
+        return bool(next(history.iter_trash_pages(self._session, size=1, kept=True), None))
 
     def _list_hints(self, *, has_rows: bool) -> list[str]:
         if self._kept:

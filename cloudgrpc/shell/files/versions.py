@@ -74,7 +74,7 @@ class ShellVersions:
             deleted: pb.DeleteOlderVersionsResponse | None = delete()
         else:
             preview = partial(losses.preview_previous_versions, self._session, place)
-            deleted = delete_if_confirmed(preview, delete, what="all previous versions", where=scope)
+            deleted = delete_if_confirmed(preview, delete, where=scope)
         if deleted is None:
             print("Nothing was deleted.")
             return

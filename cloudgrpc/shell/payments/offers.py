@@ -5,7 +5,7 @@ from __future__ import annotations
 from copy import copy
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.payments.money import DEFAULT_CURRENCY, format_money
+from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.core.payments.offers import MAX_PRICE_XAF, MAX_QUANTITY
 from cloudgrpc.core.payments.payment_ids import SHORT_ID_DIGITS
 from cloudgrpc.core.units import format_size
@@ -16,7 +16,6 @@ from cloudgrpc.terminal.money import (
     format_payment_number,
     format_validity,
     payment_number_to_json,
-    tier_title,
 )
 
 if TYPE_CHECKING:
@@ -87,7 +86,7 @@ def _replaced_bytes(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier) -> 
 
 
 def _describe_gain(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, quantity: int) -> str:
-    name = f"{quantity} x {tier_title(tier)}" if quantity > 1 else tier_title(tier)
+    name = f"{quantity} x {tier.title}" if quantity > 1 else tier.title
     size = format_size(tier.storage_bytes)
     price = format_money(tier.price_xaf, tier.currency)
     current_bytes = offer.plan.storage_bytes
@@ -134,7 +133,7 @@ def show(offer: pb.GetStorageTiersResponse, *, is_mine: bool) -> None:
     if pending:
         print("\nPending payments:")
     for tier in pending:
-        name = render.printable(tier_title(tier))
+        name = render.printable(tier.title)
         print(f"  {name}; to check its status, run: pay status --payment-id {tier.open_payment_id[:SHORT_ID_DIGITS]}")
 
 
@@ -142,9 +141,8 @@ def to_json(offer: pb.GetStorageTiersResponse, *, is_mine: bool) -> dict[str, ob
     """Return the tiers as JSON data.
 
     mode is "production", "demo", "sandbox" or "transfer", or null if nothing can be bought right now. amount is what's
-    actually charged. Both amount and price are in whole currency units; amount_xaf and price_xaf are the same values
-    under their previously released names. quota_bytes, used_bytes, bought and open_payment_id are null if no one is
-    signed in.
+    actually charged. Both amount and price are in whole currency units; amount_xaf and price_xaf are the same values.
+    quota_bytes, used_bytes, bought and open_payment_id are null if no one is signed in.
     """
     return {
         "mode": offer.mode or None,
@@ -154,7 +152,7 @@ def to_json(offer: pb.GetStorageTiersResponse, *, is_mine: bool) -> dict[str, ob
         "tiers": [
             {
                 "tier_id": tier.tier_id,
-                "name": tier_title(tier),
+                "name": tier.title,
                 "description": tier.description,
                 "storage_bytes": tier.storage_bytes,
                 "days": tier.days,
@@ -162,7 +160,7 @@ def to_json(offer: pb.GetStorageTiersResponse, *, is_mine: bool) -> dict[str, ob
                 "amount_xaf": tier.amount_xaf,
                 "price": tier.price_xaf,
                 "amount": tier.amount_xaf,
-                "currency": tier.currency or DEFAULT_CURRENCY,
+                "currency": tier.currency,
                 "bought": tier.bought if is_mine else None,
                 "open_payment_id": tier.open_payment_id or None,
             }
@@ -189,7 +187,7 @@ def _format_row(tier: pb.StorageTier, *, is_mine: bool) -> list[str]:
     price = format_money(tier.price_xaf, tier.currency)
     return [
         tier.tier_id,
-        render.printable(tier_title(tier)),
+        render.printable(tier.title),
         storage,
         render.count(tier.days, "day") if tier.days else "forever",
         price,

@@ -27,7 +27,6 @@ from cloudgrpc.system.console import ESCAPE_CHAR
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.completion_hints import CompletionKind, get_completion_hint
 from cloudgrpc.terminal.home_paths import expand_home
-from cloudgrpc.terminal.money import tier_title
 from cloudgrpc.text.collation import sort_key
 from cloudgrpc.text.invisible_characters import is_one_line
 
@@ -254,9 +253,7 @@ class Completer:
     def _complete_tier(self, word: str) -> Iterable[CompletionCandidate]:
         session = self._places().session
         offered = tiers(session.gateway, session.token).tiers
-        described = {
-            tier.tier_id: f"{tier_title(tier)}, {format_money(tier.price_xaf, tier.currency)}" for tier in offered
-        }
+        described = {tier.tier_id: f"{tier.title}, {format_money(tier.price_xaf, tier.currency)}" for tier in offered}
         return _match_prefix(((tier_id, render.printable(label)) for tier_id, label in described.items()), word)
 
     def _complete_payment(self, word: str) -> Iterable[CompletionCandidate]:

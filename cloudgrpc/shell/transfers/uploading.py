@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers.attributes import (
     is_unreadable,
-    supports_attributes,
     update_in_drive,
 )
 from cloudgrpc.client.transfers.file_source import LONG_BYTES, Source, read_pieces, source_of, spool_to_file
@@ -266,14 +265,12 @@ class UploadCommand:
     def _upload_many(self, paths: Sequence[Path], target: RemotePlace) -> None:
         """Upload multiple files or whole folders into the `target` folder, and print a summary.
 
-        Files that are already in the drive are skipped unless --force is given. Symlinks are only preserved if the
-        gateway stores attributes, because an older gateway would turn them into text files.
+        Files that are already in the drive are skipped unless --force is given.
         """
         is_recursive = self._options.is_recursive
-        with_links = is_recursive and supports_attributes(self._session)
-        tree = plan(paths, target.path, target.entry_id, is_recursive, self._excludes, with_links=with_links)
+        tree = plan(paths, target.path, target.entry_id, is_recursive, self._excludes, with_links=is_recursive)
         for path in tree.left_out:
-            print_note(left_out_words(path, with_links=with_links))
+            print_note(left_out_words(path, with_links=is_recursive))
         for folder in tree.folders:
             # If the user typed "." or "..", the folder is uploaded under its real name. They may have meant only its
             # contents, so suggest `sync`.

@@ -131,7 +131,7 @@ def test_receipt_formats_currency_in_readers_language(language, currency, expect
 def test_client_can_buy_only_in_currency_it_displayed():
     check_client_currency("", "XAF")
     check_client_currency("KES", "KES")
-    with pytest.raises(CurrencyUnsupported, match="KES, and your client is too old"):
+    with pytest.raises(CurrencyUnsupported, match="KES, which your app doesn't support"):
         check_client_currency("", "KES")
     with pytest.raises(CurrencyChanged):
         check_client_currency("KES", "XAF")

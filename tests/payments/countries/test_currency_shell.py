@@ -6,12 +6,10 @@ import csv
 import json
 import re
 
-import grpc
 import pytest
 
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.errors import Exit
-from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json, admin_key
 from support.clients.grpc_user import rejected
@@ -23,7 +21,6 @@ from support.servers.campay_sandbox import SandboxServer
 pytestmark = pytest.mark.slow
 
 CAMEROON_TERMS = re.compile(r"XAF|FCFA|MTN|Campay|\+237")
-OLDER_SHELL = ((rpc.CLIENT_KEY, "shell 0.4.0 on laptop"),)
 
 
 @pytest.fixture
@@ -37,11 +34,6 @@ def drive(make_cluster):
 def test_country_change_requires_new_prices_and_keeps_old_sales_currency(drive, tmp_path):
     def voucher(tier):
         return admin_json(drive, "voucher", "add", tier, "--yes")[0]["code"]
-
-    def refusal_of_older_shell(method, request):
-        with pytest.raises(grpc.RpcError) as caught:
-            method(request, metadata=OLDER_SHELL)
-        return caught.value.details()
 
     in_francs = voucher("starter")
     admin(drive, "site", "set", "--country", "XX", "--yes", exit_code=Exit.BAD_INPUT)
@@ -69,10 +61,6 @@ def test_country_change_requires_new_prices_and_keeps_old_sales_currency(drive, 
     wanjiru = ShellUser(drive, tmp_path)
     wanjiru.use_session(user)
     in_shillings = voucher("month")
-    too_old = "uses KES, and your client is too old"
-    assert too_old in refusal_of_older_shell(drive.payments.GetStorageTiers, pb.GetStorageTiersRequest())
-    redeem = pb.RedeemVoucherRequest(session_token=user.token, code=in_shillings)
-    assert too_old in refusal_of_older_shell(drive.payments.RedeemVoucher, redeem)
     with rejected("FAILED_PRECONDITION", "currency_unsupported"):
         user.buy("237670000001", "month")
     (tier,) = drive.payments.GetStorageTiers(pb.GetStorageTiersRequest()).tiers
@@ -91,8 +79,6 @@ def test_country_change_requires_new_prices_and_keeps_old_sales_currency(drive, 
         )
     )
     assert not CAMEROON_TERMS.search("".join(screens))
-    history = pb.GetPaymentHistoryRequest(session_token=user.token)
-    assert too_old in refusal_of_older_shell(drive.payments.GetPaymentHistory, history)
 
     # The user hasn't chosen a time zone, so the expiry reminder uses the server's.
     drive.change(f"UPDATE storage_grant SET granted_at = granted_at - {29 * DAY_US}")
@@ -105,7 +91,7 @@ def test_country_change_requires_new_prices_and_keeps_old_sales_currency(drive, 
     months = admin_json(drive, "sales")["months"]
     assert {month["currency"]: month["revenue"] for month in months} == {"KES": 100, "XAF": 500}
     totals = admin_json(drive, "--payments")["totals"]
-    assert (totals["revenue"], totals["revenue_xaf"], totals["other_currencies"]) == (100, 100, ["XAF"])
+    assert (totals["revenue"], totals["other_currencies"]) == (100, ["XAF"])
     assert admin_json(drive, "--status")["revenue_today"] == 100
     receipts = csv.DictReader(admin(drive, "sales", "--csv").splitlines())
     assert [(row["amount"], row["currency"]) for row in receipts] == [("100", "KES"), ("500", "XAF")]

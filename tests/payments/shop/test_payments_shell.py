@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import re
 import signal
-from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING
 
 import grpc
@@ -13,7 +12,6 @@ import pytest
 
 from cloudgrpc.client.session import Gateway, Session
 from cloudgrpc.errors import CloudError, Exit
-from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
 from cloudgrpc.shell.payments import checkout
@@ -26,6 +24,7 @@ from support.clients.grpc_user import CALL_S
 from support.clients.shell_user import ShellUser
 from support.clusters.settings import IDLE
 from support.processes.program import HOST
+from support.servers.fake_gateway import build_server
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -239,7 +238,7 @@ class Flaky(stubs.PaymentServiceServicer):
 
 
 def begin_purchase(flaky: Flaky) -> pb.InitiatePaymentResponse:
-    server = grpc.server(ThreadPoolExecutor(2), options=rpc.SERVER_OPTIONS)
+    server = build_server(threads=2)
     stubs.add_PaymentServiceServicer_to_server(flaky, server)
     port = server.add_insecure_port(f"{HOST}:0")
     server.start()

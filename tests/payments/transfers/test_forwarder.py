@@ -21,7 +21,7 @@ def test_forwarder_confirms_claims_automatically_until_phone_is_disconnected(mak
     customer.use_session(cluster.enroll("jane@example.org"))
 
     def claim(*words):
-        # Scripts written for 0.7.0 may pass any number, because transfers didn't use it.
+        # Clients of the public contract always send a number, even if it's unused.
         order = ("pay", "buy", "--tier", "month", "--to", "M-Pesa", "--phone", "0", "--yes")
         assert "couldn't be used" in customer.run_in_process(*order, exit_code=Exit.TOO_SLOW)
         customer.run_in_process("pay", "claim", *words)

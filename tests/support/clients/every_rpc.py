@@ -77,7 +77,7 @@ _RULES = {
         ListReports GetSearchIndex
         ListUserKeys GetSite ListInvitations ListPayments GetPaymentTotals GetPaymentStats GetAllPayments ListVouchers
         GetShopReport ListAdminKeys ListMasterKeys ListCertificates CheckCluster ListNodeBackups ReconcileCluster
-        ReviewRestoredAccess ListClaims MatchStatement GetPaymentPlaces ListTransactions GetForwarder
+        ReviewRestoredAccess ListClaims GetPaymentPlaces ListTransactions GetForwarder
         GetRetention""",
     ("OPERATE_ROLE", "READS"): "ExportChunks",
     ("OPERATE_ROLE", "MANAGES"): """ReconcilePayment SetPaymentReference RefundPayment ClosePayment CreateVouchers
@@ -765,9 +765,6 @@ RPCS: dict[str, RpcCase] = {
         lambda p: pb.SetPaymentReferenceRequest(payment_id=p.payment_id, transaction_ref="a-reference")
     ),
     "AdminService/ListClaims": _admin_rpc(lambda p: pb.ListClaimsRequest()),
-    "AdminService/MatchStatement": _admin_rpc(
-        lambda p: pb.MatchStatementRequest(statement=b"ID,Amount\nSGH7K2LM9P,10")
-    ),
     "AdminService/ConfirmPayment": _admin_rpc(
         lambda p: pb.ConfirmPaymentRequest(payment_id=p.payment_id, transaction_id="SGH7K2LM9P", received_amount=10)
     ),

@@ -13,8 +13,9 @@ from blake3 import blake3
 
 from cloudgrpc.client.progress import Unwatched
 from cloudgrpc.client.session import Gateway, Session
+from cloudgrpc.core import version_check
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
-from cloudgrpc.errors import PartSizeWrong, UploadDiffers, UploadEnded
+from cloudgrpc.errors import InvalidField, PartSizeWrong, UploadDiffers, UploadEnded
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
@@ -45,7 +46,6 @@ class FakeGateway(stubs.FileServiceServicer):
         self.sent_name, self.sent_size, self.sent, self.version = "movie.bin", len(DATA), DATA, 3
         self.asked: list[tuple[int, int]] = []  # offset and version of each download
         self.while_receiving: Callable[[], object] = lambda: None
-        self.takes_batches = True  # if False, behave like an older gateway without UploadFiles
         self.batches: list[list[str]] = []  # the request_ids of each UploadFiles call
         self.patience_s: dict[str, float] = {}  # timeout of each file's upload call, by file name
         # Errors for the next attempts to upload a file in a batch, by file name.
@@ -54,8 +54,6 @@ class FakeGateway(stubs.FileServiceServicer):
     def UploadFiles(  # noqa: N802 - gRPC's name
         self, request: pb.UploadFilesRequest, context: grpc.ServicerContext
     ) -> pb.UploadFilesResponse:
-        if not self.takes_batches:
-            context.abort(grpc.StatusCode.UNIMPLEMENTED, "Method not found!")
         self.patience_s |= {file.metadata.filename: context.time_remaining() or math.inf for file in request.files}
         self.batches.append([file.metadata.request_id for file in request.files])
         self.while_receiving()
@@ -141,6 +139,11 @@ class FakeUploads(stubs.UploadServiceServicer):
         self.is_away = False  # if True, calls fail as if the gateway were offline
         self.refusal: CloudError | None = None  # the error that PutChunks returns
         self.while_receiving: Callable[[], object] = lambda: None  # called after each chunk
+
+    def FindContents(  # noqa: N802 - gRPC's name
+        self, request: pb.FindContentsRequest, context: grpc.ServicerContext
+    ) -> pb.FindContentsResponse:
+        return pb.FindContentsResponse(success=True, found=[False] * len(request.contents))
 
     def BeginUpload(  # noqa: N802 - gRPC's name
         self, request: pb.BeginUploadRequest, context: grpc.ServicerContext
@@ -261,12 +264,23 @@ class RecordingProgressMeter(Unwatched):
         return sum(self.steps)
 
 
+def build_server(threads: int) -> grpc.Server:
+    """Return a server that passes the client's version check, for fake services to be added to."""
+
+    def reject_message(_request: bytes, context: grpc.ServicerContext) -> None:
+        reject(context, InvalidField(field="message", reason="couldn't be parsed"))
+
+    _, service, method = version_check.MINIMUM_GATEWAY_RPC.split("/")
+    methods = {method: grpc.unary_unary_rpc_method_handler(reject_message)}
+    handlers = [grpc.method_handlers_generic_handler(service, methods)]
+    return grpc.server(ThreadPoolExecutor(threads), handlers, options=rpc.SERVER_OPTIONS)
+
+
 @contextmanager
 def serving(fake: FakeGateway, uploads: FakeUploads | None = None) -> Iterator[Session]:
-    server = grpc.server(ThreadPoolExecutor(16), options=rpc.SERVER_OPTIONS)
+    server = build_server(threads=16)
     stubs.add_FileServiceServicer_to_server(fake, server)
-    if uploads:
-        stubs.add_UploadServiceServicer_to_server(uploads, server)
+    stubs.add_UploadServiceServicer_to_server(uploads or FakeUploads(), server)
     port = server.add_insecure_port("127.0.0.1:0")
     server.start()
     with Gateway(f"127.0.0.1:{port}") as gateway:

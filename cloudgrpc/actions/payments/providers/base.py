@@ -31,7 +31,7 @@ class PaymentChoice:
     phone: str = ""
     place_id: str = ""
     country: str = DEFAULT_COUNTRY
-    # Whether a transfer rejects an invalid number. Clients written for 0.7.0 may send anything, because it was unused.
+    # Whether a transfer rejects an invalid number. The public contract's clients always send one, even if it's unused.
     check_phone: bool = False
 
 

@@ -37,11 +37,6 @@ MAX_LISTED = 50
 class AdminTransactions:
     incoming: IncomingTransactions
 
-    async def MatchStatement(
-        self, request: pb.MatchStatementRequest, _admin: AdminIdentity
-    ) -> pb.MatchStatementResponse:
-        return await self._compare_entries(await self.incoming.read(request.statement, request.password))
-
     async def ImportTransactions(
         self, request: pb.ImportTransactionsRequest, admin: AdminIdentity
     ) -> pb.ImportTransactionsResponse:

@@ -11,8 +11,8 @@ from cloudgrpc.api.grpc.identities import CALLER, get_claimed_node_id
 from cloudgrpc.core.nodes import problems
 from cloudgrpc.core.nodes.node_registration import (
     MAX_BYTES,
+    format_process_id,
     has_valid_ids,
-    identify_process,
     sanitise_line,
     validate_registration,
 )
@@ -124,7 +124,7 @@ class NodeService(NodeServiceServicer):
             max(0, request.chunk_count),
             is_read_only=request.read_only,
             read_only_reason=_read_only_reason(request),
-            # Nodes running 0.1.0 don't send a clock ID, so their IP address identifies the machine instead.
+            # Without a clock ID, the node's IP address identifies its machine.
             machine=sanitise_line(request.clock_id) or CURRENT_PEER.get().host,
             offered_bytes=min(max(0, request.storage_capacity), MAX_BYTES),
         )
@@ -140,7 +140,7 @@ class NodeService(NodeServiceServicer):
         instruction = await self._upgrades.handle_report(request.node_id, _parse_upgrade_report(request.program))
         node = (await self._nodes.view()).get(request.node_id)
         if node:
-            await self._nodes.record_process(node, identify_process(request.process_id, request.clock_id))
+            await self._nodes.record_process(node, format_process_id(request.process_id))
         kit = (
             await self._kit_delivery.get_update(request.node_id, request.kit.kit_id, request.kit.code_made_at)
             if request.HasField("kit")

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.grpc.services import legacy_shells
 from cloudgrpc.api.grpc.services import payment_serializers as views
 from cloudgrpc.core.units import format_rfc3339, format_size
 from cloudgrpc.meta.payments.plans import QuotaSource
@@ -35,7 +34,6 @@ class PaymentService:
         to store them. `is_freeing_enough` means that enabling SetAutoFree would free enough space without a purchase.
         """
         settings = await self._payments.settings()
-        legacy_shells.check_prices(request, settings.currency)
         response = pb.GetStorageTiersResponse(success=True, country=settings.country, currency=settings.currency)
         response.has_no_shop = not settings.sells
         modes = await self._payments.list_modes(settings)
@@ -111,7 +109,6 @@ class PaymentService:
         self, request: pb.CheckPaymentStatusRequest, caller: Caller
     ) -> pb.CheckPaymentStatusResponse:
         payment, quota = await self._payments.check(caller, views.parse_payment_id(request.payment_id))
-        legacy_shells.check_amounts(request, [payment.currency])
         return pb.CheckPaymentStatusResponse(
             success=True,
             payment_id=payment.payment_id,
@@ -126,7 +123,6 @@ class PaymentService:
         self, request: pb.GetPaymentHistoryRequest, caller: Caller
     ) -> pb.GetPaymentHistoryResponse:
         payments, token = await self._payments.history(caller, request.limit, request.page_token)
-        legacy_shells.check_amounts(request, [payment.currency for payment in payments])
         records = list(map(views.record, payments))
         # A purchase request can be given an existing open payment instead of starting a new one. List the IDs of those
         # requests with that payment.
@@ -154,10 +150,6 @@ class PaymentService:
         )
 
     async def RedeemVoucher(self, request: pb.RedeemVoucherRequest, caller: Caller) -> pb.RedeemVoucherResponse:
-        if legacy_shells.is_old_shell(request):
-            # The shell prints the voucher's receipt, so reject the request before the voucher is used up.
-            preview = await self._shop.preview(caller, request.code)
-            legacy_shells.check_amounts(request, [preview.voucher.currency])
         payment = await self._shop.redeem(caller, request.code)
         return pb.RedeemVoucherResponse(success=True, message=views.words(payment), payment=views.record(payment))
 

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.client.transfers.direct.connections import MAX_TICKET_AGE_S, CopyAbsent, NodeConnections
 from cloudgrpc.core.encryption.sealing import TAG_BYTES, ContentCipher
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, count_chunks
-from cloudgrpc.errors import ChunkCorrupt, CloudError, ContentDiffers, NotOffered
+from cloudgrpc.errors import ChunkCorrupt, CloudError, ContentDiffers
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.system.buffers import LargeBuffer
 from cloudgrpc.system.console import wait_for_result
@@ -102,11 +102,7 @@ class DirectDownload:
             if not page or time.monotonic() - requested_at > MAX_TICKET_AGE_S:
                 offset = max(start, position * CHUNK_BYTES)
                 requested_at = time.monotonic()
-                try:
-                    reply = self._request_tickets(offset, end - offset)
-                except NotOffered:
-                    # An older gateway has taken over.
-                    return
+                reply = self._request_tickets(offset, end - offset)
                 page = deque(reply.chunks)
                 cipher = ContentCipher(reply.data_key)
             if not page or page[0].position != position:

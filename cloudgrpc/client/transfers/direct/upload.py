@@ -21,7 +21,6 @@ from cloudgrpc.client.transfers.local_files import local_fault
 from cloudgrpc.core.encryption.sealing import TAG_BYTES, ContentCipher
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.core.transfers.tickets import PAGE_CHUNKS
-from cloudgrpc.errors import NotOffered
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.system.buffers import LargeBuffer
 
@@ -81,8 +80,6 @@ class DirectUpload:
         Raises: FileChanged, LocalFile, any error from the gateway; Stopped.
         """
         with (
-            # NotOffered means that requests now reach an older gateway, which doesn't support direct uploads.
-            suppress(NotOffered),
             ThreadPoolExecutor(MAX_CONCURRENT_CHUNKS, thread_name_prefix="send") as threads,
             calls.track_call(self._connections),
             calls.track_call(self._acknowledgements),
@@ -96,7 +93,6 @@ class DirectUpload:
                 self._collect()
             self._acknowledgements.finish()
             return len(self.chunk_ids) == len(positions) and not self._acknowledgements.has_failed
-        return False
 
     def _iter_tickets(self, positions: range) -> Iterator[tuple[ContentCipher, pb.ChunkTickets]]:
         """Yield the cipher and tickets for each chunk position.

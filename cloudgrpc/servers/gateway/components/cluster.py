@@ -78,6 +78,7 @@ class ClusterComponents:
         self.upgrades = NodeUpgrades(
             database, self.nodes, stats, partial(offered_release.build_offer, config, certificates)
         )
+        registry.add(warnings=self.upgrades.get_warnings)
         # SQLite (no database host) supports only one gateway, so there's no address to announce to others.
         self.gateways = GatewayList(
             database, get_address_for_nodes(config, certificates) if config.database.host else ""

@@ -83,8 +83,7 @@ class TransferComponents:
             drive.silence_s,
             shared.metrics,
             config.data_folder,
-            # During a rolling upgrade, an older gateway may be unable to read compressed chunks.
-            may_compress=lambda: config.encryption.compress and cluster.gateways.all_read_zstd,
+            compresses=config.encryption.compress,
             access_check=shared.access_check,
         )
         self.context = context

@@ -26,11 +26,7 @@ export function size(bytes: number | string | undefined): string {
   return `${format.format(Math.sign(value) * roundTo(unit))}\u00a0${translate(UNITS[unit])}`;
 }
 
-/**
- * Format an amount, such as "1,500 KES" or a fee of "0.20 XAF".
- *
- * Payments and gateways from before 0.5.0 have no currency, which means XAF.
- */
+/** Format an amount, such as "1,500 KES" or a fee of "0.20 XAF". The default currency is XAF. */
 export function money(amount: number | string | undefined, currency: string | undefined): string {
   const value = Number(amount ?? 0);
   const digits = value.toLocaleString(language.value, { minimumFractionDigits: Number.isInteger(value) ? 0 : 2 });

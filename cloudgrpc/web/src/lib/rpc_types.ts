@@ -2675,25 +2675,6 @@ export interface IncomingTransaction {
   maybeCountedEmail?: string;
 }
 
-export interface MatchStatementRequest {
-  statement?: string;
-  password?: string;
-}
-
-export interface MatchStatementResponse {
-  success?: boolean;
-  findings?: StatementFinding[];
-  transactions?: number;
-  roundedIds?: number;
-}
-
-export interface StatementFinding {
-  payment?: PaymentRecord;
-  verdict?: string;
-  lineNumber?: number;
-  row?: string;
-}
-
 export interface ConfirmPaymentRequest {
   paymentId?: string;
   transactionId?: string;
@@ -2729,6 +2710,20 @@ export interface ImportTransactionsResponse {
   success?: boolean;
   added?: number;
   comparison?: MatchStatementResponse;
+}
+
+export interface MatchStatementResponse {
+  success?: boolean;
+  findings?: StatementFinding[];
+  transactions?: number;
+  roundedIds?: number;
+}
+
+export interface StatementFinding {
+  payment?: PaymentRecord;
+  verdict?: string;
+  lineNumber?: number;
+  row?: string;
 }
 
 export interface ListTransactionsRequest {
@@ -4017,7 +4012,6 @@ export interface AdminCalls {
   RefundPayment: [RefundPaymentRequest, RefundPaymentResponse];
   ClosePayment: [ClosePaymentRequest, ClosePaymentResponse];
   ListClaims: [ListClaimsRequest, ListClaimsResponse];
-  MatchStatement: [MatchStatementRequest, MatchStatementResponse];
   ConfirmPayment: [ConfirmPaymentRequest, ConfirmPaymentResponse];
   RefusePayment: [RefusePaymentRequest, RefusePaymentResponse];
   ImportTransactions: [ImportTransactionsRequest, ImportTransactionsResponse];
@@ -4160,7 +4154,6 @@ export const ADMIN_READS: string[] = [
   "GetPaymentStats",
   "GetAllPayments",
   "ListClaims",
-  "MatchStatement",
   "ListTransactions",
   "GetForwarder",
   "GetPaymentPlaces",
@@ -4193,15 +4186,8 @@ export const CLUTTER = /^(\.DS_Store$|\._|~\$|\.~lock\.|Thumbs\.db$|desktop\.ini
 
 export interface Concerns {
   "no_writes.disks_full": { node_id: string; nodes: string };
-  "offline.disk": { node_id: string; no_systemd: boolean; folder: string };
-  "offline.stopped": { node_id: string; no_systemd: boolean; folder: string };
-  "disk_low": { node_id: string; no_systemd: boolean; free_bytes: number; folder: string };
-  "disk_low.full": { node_id: string; no_systemd: boolean; free_bytes: number; folder: string };
-  "address_changed": { node_id: string; no_systemd: boolean; former: string; present: string };
-  "local_name_changed": { node_id: string; no_systemd: boolean; former: string; present: string };
-  "proxy_down": { node_id: string; no_systemd: boolean };
-  "export_overdue": { node_id: string; no_systemd: boolean; folder: string; since_at: number };
-  "shared_quotas": { node_id: string; no_systemd: boolean };
+  "offline.disk": { node_id: string; folder: string };
+  "offline.stopped": { node_id: string; folder: string };
   "lost": { node_id: string; count: number };
   "unreadable": { node_id: string; count: number };
   "no_writes": { node_id: string; takers: number; quorum: number };
@@ -4219,6 +4205,7 @@ export interface Concerns {
   "moving": { node_id: string };
   "replaced": { node_id: string };
   "former_name": { node_id: string };
+  "node_outdated": { node_id: string; minimum: string };
   "duplicate_node": { node_id: string };
   "offline": { node_id: string; lost_id: string };
   "unreachable": { node_id: string };
@@ -4236,7 +4223,9 @@ export interface Concerns {
   "clock": { node_id: string; finding: string };
   "retention_lowered": { node_id: string; setting: string; value: string; lower: string; applies_at: number };
   "retention_differs": { node_id: string; setting: string; value: string; values: string };
-  "gateway_clock": { node_id: string; ahead_s: number; behind_s: number; offset: string };
+  "gateway_clock": { node_id: string; ahead_s: number; behind_s: number };
+  "disk_low": { node_id: string; free_bytes: number; folder: string };
+  "disk_low.full": { node_id: string; free_bytes: number; folder: string };
   "database_fails": { node_id: string; error: string };
   "database_login_rejected": { node_id: string; error: string };
   "database_damaged": { node_id: string; reason: string };
@@ -4254,6 +4243,9 @@ export interface Concerns {
   "task_failing": { node_id: string; task: string; gateway: string; error: string };
   "mail": { node_id: string; error: string };
   "campay": { node_id: string; error: string };
+  "address_changed": { node_id: string; former: string; present: string };
+  "local_name_changed": { node_id: string; former: string; present: string };
+  "proxy_down": { node_id: string };
   "address_unreachable": { node_id: string; host: string; error: string };
   "proxy.untrusted": { node_id: string; host: string; error: string };
   "proxy.ending": { node_id: string; host: string; ends_at: number };
@@ -4268,6 +4260,7 @@ export interface Concerns {
   "master_key_missing": { node_id: string; key_id: string };
   "gateway_lacks_key": { node_id: string; key_id: string; gateway: string };
   "master_keys_differ": { node_id: string; gateways: string };
+  "export_overdue": { node_id: string; folder: string; since_at: number };
   "placeholder_admin_key": { node_id: string };
   "placeholder_cluster_secret": { node_id: string };
   "placeholder_digest_key": { node_id: string };
@@ -4276,17 +4269,11 @@ export interface Concerns {
   "certificate.file": { node_id: string; name: string; ends_at: number };
   "certificate.authority": { node_id: string; name: string; ends_at: number };
   "pool_full": { node_id: string; share: string; deleted_bytes: number };
+  "shared_quotas": { node_id: string };
   "promised": { node_id: string; promised_bytes: number; limit_bytes: number };
   "too_small": { node_id: string };
   "payments": { node_id: string; count: number };
-  "claims": {
-    node_id: string;
-    latest_at: number;
-    count: number;
-    totals: Record<string, number>;
-    amounts: string;
-    url: string;
-  };
+  "claims": { node_id: string; latest_at: number; count: number; totals: Record<string, number>; url: string };
   "sales_rejected": { node_id: string; latest_at: number; count: number };
   "money_missing": { node_id: string; latest_at: number; count: number };
   "orders_unclaimed": { node_id: string; latest_at: number; count: number };

@@ -19,7 +19,6 @@ interface Calls extends AdminCalls {
 }
 
 const LONG_READS: (keyof Calls)[] = [
-  "MatchStatement",
   "GetShopReport",
   "GetSearchIndex",
   "GetAllPayments",
