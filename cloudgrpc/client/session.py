@@ -197,8 +197,9 @@ class Gateway:
 
     def _lacks_minimum_rpc(self, timeout_s: float) -> bool:
         # The message is invalid, so that the gateway rejects it without counting a wrong admin key.
+        probe: grpc.UnaryUnaryMultiCallable[bytes, bytes] = self._channel.unary_unary(version_check.MINIMUM_GATEWAY_RPC)
         try:
-            self._channel.unary_unary(version_check.MINIMUM_GATEWAY_RPC)(b"\xff", timeout=timeout_s)
+            probe(b"\xff", timeout=timeout_s)
         except grpc.RpcError as failure:
             error = self.error_of(failure)
             if not isinstance(error, InvalidField | NotOffered):

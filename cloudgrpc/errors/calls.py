@@ -12,7 +12,6 @@ from cloudgrpc.errors.base import (
     Exit,
     Limit,
     NotAllowed,
-    NotNow,
     Status,
     TooMany,
     TooSlow,
@@ -150,9 +149,10 @@ class NotOffered(CloudError):
     method: str
 
 
-class ClientOutdated(NotNow):
+class ClientOutdated(NotAllowed):
     code = "client_outdated"
-    # The advice is in the message, because the programs that get this error don't know its hint.
+    # The programs that get this error don't know its code, so the advice is in the message. They add a hint that
+    # depends on the status, and this one's is the only one that isn't misleading: to contact the admin.
     words = "CloudGrpc {version} is too old for this server. Upgrade CloudGrpc on this computer to {minimum} or later."
     hint = "You can use the web app in the meantime."
     shown_in = Shown.IN_ENGLISH

@@ -91,10 +91,7 @@ def select(language: str) -> None:
 
 
 def child_environment() -> dict[str, str]:
-    """Return the environment variable that passes the language to a child process.
-
-    Unlike --language, it doesn't break older releases.
-    """
+    """Return the environment variable that passes the language to a child process."""
     return {"LANGUAGE": _current_locale.language}
 
 

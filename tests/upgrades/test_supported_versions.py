@@ -100,7 +100,7 @@ def test_outdated_nodes_stay_readable_and_outdated_shell_is_told_to_upgrade(make
     assert run_release(release, cluster, *admin_args(cluster, "--nodes")).returncode == Exit.OK
 
     request = pb.ListFilesRequest(session_token=alice.token)
-    with rejected("FAILED_PRECONDITION", "client_outdated"):
+    with rejected("PERMISSION_DENIED", "client_outdated"):
         cluster.files.ListFiles(request, metadata=((rpc.CLIENT_KEY, "shell 0.4.0 on laptop"),))
     assert not cluster.files.ListFiles(request, metadata=((rpc.CLIENT_KEY, "shell script 0.1.0"),)).folders
 
@@ -125,6 +125,7 @@ def test_client_rejects_only_outdated_gateway_and_can_still_back_it_up(make_clus
     assert bool(alice.ls().folders) is (commit == OLDEST_SUPPORTED)
     assert not cluster.rows("SELECT kind FROM event WHERE kind LIKE '%refused%'")
 
+    cluster.checkout = ROOT
     assert admin_json(cluster, "--status")["can_write"]
     assert admin_json(cluster, "--nodes")
     admin(cluster, "backup", tmp_path / "backup")

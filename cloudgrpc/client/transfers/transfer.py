@@ -347,9 +347,3 @@ class Transfers:
         if source.hashed == source.size:
             uploaded.check(source.checksum, metadata.filename)
         return uploaded
-
-
-def matching_upload(path: Path, folder_id: str, unfinished: Unfinished) -> pb.UploadStatus | None:
-    """Return the unfinished upload of this file into this folder, or None. Raises: LocalFile."""
-    with source_of(path) as source:
-        return unfinished.get(source.fingerprint(folder_id))

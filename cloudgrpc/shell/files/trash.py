@@ -97,8 +97,12 @@ class ShellTrash:
         ):
             print("Nothing was deleted.")
             return
+        # `if_match` protects an item that was restored in the meantime, but its error wouldn't say so.
+        remaining_ids = {entry.file_id for entry in self.entries()}
         for entry in matches:
             with operation.attempt():
+                if entry.file_id not in remaining_ids:
+                    raise NotInTrash(name=entry.path)
                 # The item was deleted from someone else's shared folder.
                 if entry.owner_email:
                     raise OwnerOnly(name=entry.path)

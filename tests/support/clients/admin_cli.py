@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import json
+import subprocess
 import sys
 from contextlib import redirect_stderr, redirect_stdout
 from typing import TYPE_CHECKING, Any
@@ -27,6 +28,19 @@ def admin_args(cluster: LocalCluster, *words: object) -> list[str]:
     return ["admin", "--gateway", cluster.address, "--data-dir", str(cluster.data), *map(str, words)]
 
 
+def _run(cluster: LocalCluster, *words: object) -> int:
+    # This checkout's `admin` rejects the gateway of an earlier release, so that release runs its own.
+    if (cluster.checkout / "cloudgrpc" / "core" / "version_check.py").exists():
+        return cli.run(admin_args(cluster, *words))
+    command = [sys.executable, "-m", "cloudgrpc", *admin_args(cluster, *words)]
+    result = subprocess.run(
+        command, cwd=cluster.checkout, env=cluster.environment(), capture_output=True, text=True, check=False
+    )
+    sys.stdout.write(result.stdout)
+    sys.stderr.write(result.stderr)
+    return result.returncode
+
+
 def admin(cluster: LocalCluster, *words: object, exit_code: int = Exit.OK) -> str:
     """Run an admin command, check its exit code, and return its output.
 
@@ -34,7 +48,7 @@ def admin(cluster: LocalCluster, *words: object, exit_code: int = Exit.OK) -> st
     """
     output = io.StringIO()
     with redirect_stdout(output), redirect_stderr(output):
-        actual = cli.run(admin_args(cluster, *words))
+        actual = _run(cluster, *words)
     assert actual == exit_code, f"{actual} instead of {exit_code}:\n{output.getvalue()}"
     return output.getvalue()
 
@@ -42,7 +56,7 @@ def admin(cluster: LocalCluster, *words: object, exit_code: int = Exit.OK) -> st
 def admin_streams(cluster: LocalCluster, *words: object, exit_code: int = Exit.OK) -> tuple[str, str]:
     """Like `admin`, but return standard output and standard error separately."""
     with redirect_stdout(io.StringIO()) as stdout, redirect_stderr(io.StringIO()) as stderr:
-        actual = cli.run(admin_args(cluster, *words))
+        actual = _run(cluster, *words)
     assert actual == exit_code, f"{actual} instead of {exit_code}:\n{stdout.getvalue()}{stderr.getvalue()}"
     return stdout.getvalue(), stderr.getvalue()
 
