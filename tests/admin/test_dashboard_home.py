@@ -31,7 +31,7 @@ SMALLEST = TextSize(80, 20)  # 24 lines minus the banner, the shortcut bar and t
 def make_status(**overrides: object) -> pb.SystemStatusResponse:
     defaults: dict[str, object] = {
         "global_capacity_bytes": 6 * GB,
-        "global_used_bytes": GB,
+        "disk": pb.DiskSpace(used_bytes=GB),
         "promised_bytes": 4 * GB,
         "promisable_bytes": 12 * GB,
         "total_users": 1200,
