@@ -139,7 +139,7 @@ def test_recovery_copies_only_missing_files_privately_and_over_quota(launch_clus
     upload_and_log(cluster.enroll("new@example.org"), "newcomer")
     for name in ("disabled", "twice", "evader"):
         upload_and_log(cluster.enroll(f"{name}@example.org"), name)
-    # Without a revocation, the replay doesn't keep this suspension, just like a rollback to 0.9.0.
+    # Without a revocation, the replay doesn't keep this suspension.
     with cluster.transaction("rw") as cursor:
         cursor.execute("UPDATE account SET disabled_at = created_at WHERE email = 'evader@example.org'")
     admin(cluster, "user", "disable", "disabled@example.org", "--reason", "Spam", "--yes")

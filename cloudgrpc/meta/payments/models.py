@@ -146,6 +146,7 @@ class StorageGrant(Table):
     row per payment, so a payment can't be credited twice.
     """
 
+    payment_id: str
     payment = ForeignKeyField(Payment, primary_key=True, on_delete="RESTRICT")
     account_id = TextField()
     storage_bytes = BigIntegerField()
