@@ -285,7 +285,7 @@ def test_copy_never_overwrites_existing_cluster(latest_db: Path, postgres_databa
         copy_database(latest_db, postgres_database)
     assert own.value.advice.startswith("Start the gateway")
     other = unpack_database(ARCHIVED_STEPS[0], tmp_path / "other")
-    with pytest.raises(DatabaseNotEmpty, match=r"a server's database \(accounts: 4") as foreign:
+    with pytest.raises(DatabaseNotEmpty, match=r"a server's database \(accounts: 8") as foreign:
         copy_database(other, postgres_database)
     assert foreign.value.advice.startswith("Create an empty database")
 
