@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import inspect
 import io
+import opcode
+import sys
 import warnings
 from typing import TYPE_CHECKING
 
@@ -43,13 +46,18 @@ class FileWriter(io.BufferedWriter):
         self._store = store
         # If set, `close` leaves the file open until `commit` or `discard` is called.
         self.is_deferred = False
+        # A file that's opened while an exception is being handled, such as an error report, isn't affected by it.
+        self._earlier_exception = sys.exception()
 
     @property
     def name(self) -> str:
         return self.path
 
     def close(self) -> None:
-        if not self.is_deferred:
+        is_failing = sys.exception() is not None and sys.exception() is not self._earlier_exception
+        if is_failing and _is_leaving_failed_block():
+            self.discard()
+        elif not self.is_deferred:
             self.commit()
 
     def commit(self) -> None:
@@ -65,11 +73,6 @@ class FileWriter(io.BufferedWriter):
         """Close the file without uploading anything."""
         self.raw.close()
 
-    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        if kind:
-            self.discard()
-        self.close()
-
     def _dealloc_warn(self, _: object) -> None:
         """Suppress the warning when a text wrapper is garbage-collected while its deferred file is still open."""
 
@@ -83,14 +86,19 @@ class FileWriter(io.BufferedWriter):
 
 
 class TextWriter(io.TextIOWrapper):
-    """Writes text to a FileWriter. After an exception, a plain wrapper would close the writer and upload a partial
-    file.
-    """
-
-    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        if kind and isinstance(self.buffer, FileWriter):
-            self.buffer.discard()
-        self.close()
+    """Writes text to a FileWriter. A plain wrapper would upload a file that's never closed, once it's collected."""
 
     def __del__(self) -> None:
         pass
+
+
+def _is_leaving_failed_block() -> bool:
+    """Return whether the caller is being run by the `__exit__` of a `with` block that raised an exception.
+
+    fsspec, pandas and text wrappers close a file from their own `__exit__`, without passing on the exception. Only the
+    instruction that the interpreter is running tells that apart from a `close()` in an `except` or `finally` clause.
+    """
+    frame = inspect.currentframe()
+    while frame and frame.f_code.co_code[frame.f_lasti] != opcode.opmap["WITH_EXCEPT_START"]:
+        frame = frame.f_back
+    return frame is not None

@@ -185,6 +185,33 @@ class TestDrive(FsspecFixtures):
             raise KeyError
         assert fs.cat("/kept.gz") == b"old"
 
+    @pytest.mark.parametrize("mode", ["w", "wb"])
+    @pytest.mark.parametrize("path", ["/rows.csv", "/rows.csv.gz"])
+    @pytest.mark.parametrize("open_file", [DriveFileSystem.open, fsspec.core.OpenFile])
+    def test_exception_in_with_block_leaves_file_unchanged(self, fs: DriveFileSystem, open_file, path, mode) -> None:
+        fs.pipe(path, b"old")
+        with suppress(KeyError), open_file(fs, path, mode, compression="infer") as file:
+            file.write("half" if mode == "w" else b"half")
+            raise KeyError
+        del file
+        assert fs.cat(path) == b"old"
+
+    def test_explicit_close_and_error_report_are_saved_despite_exception(self, fs: DriveFileSystem) -> None:
+        class Reporter(suppress):
+            def __exit__(self, *details: object) -> bool:
+                with fs.open("/report", "w") as report:
+                    report.write("failed")
+                return True
+
+        file = fs.open("/log", "w")
+        with Reporter():
+            try:
+                file.write("so far")
+                raise KeyError
+            finally:
+                file.close()
+        assert (fs.cat("/log"), fs.cat("/report")) == (b"so far", b"failed")
+
     def test_exact_name_takes_precedence_over_glob(self, fs: DriveFileSystem, tmp_path: Path) -> None:
         (tmp_path / "a[1]").write_text("local exact")
         (tmp_path / "a1").write_text("local other")
