@@ -158,7 +158,7 @@ def test_case_change_in_drive_does_not_end_local_exclusion(fs: DriveFileSystem, 
     fs.pipe({"/t/work/new/plan": b"plan", "/t/notes/b": b"b"})
     for _ in range(2):
         fs.drive.download_folder("/t", stick, delete=True)
-    assert set(read_files(stick)) == {".cloudgrpcignore", "Work/salaries", "Work/new/plan", "notes/a.tmp", "notes/b"}
+    assert set(read_files(stick)) == {".cloudgrpcignore", "work/salaries", "work/new/plan", "notes/a.tmp", "notes/b"}
     fs.drive.upload_folder(stick, "/t")
     assert not fs.glob("/t/*/salaries")
 

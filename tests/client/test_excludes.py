@@ -12,6 +12,7 @@ import pytest
 
 from cloudgrpc.client.transfers.excludes import ExcludePatterns
 from cloudgrpc.client.transfers.local_tree import plan
+from support.files.usb_drives import mounted_stick
 
 pytestmark = pytest.mark.quick
 
@@ -110,3 +111,29 @@ def test_ignore_file_does_not_depend_on_the_current_folder(mirror):
 
 def test_pattern_with_many_stars_is_matched_without_backtracking():
     assert not ExcludePatterns(["*a" * 40 + "b"]).matches(Path("a" * 250), Path(), is_folder=False)
+
+
+def test_pattern_with_many_double_stars_is_matched_without_backtracking():
+    excludes = ExcludePatterns(["**/a/" * 30 + "b"])
+    assert not excludes.matches(Path("a/" * 100 + "c"), Path(), is_folder=False)
+    assert excludes.matches(Path("a/" * 100 + "b"), Path(), is_folder=False)
+
+
+@pytest.mark.lengthy
+@pytest.mark.parametrize(
+    ("patterns", "on_stick", "on_own_disk"),
+    [
+        (["private/"], ["IMG_1.JPG"], ["IMG_1.JPG", "salaries.csv"]),
+        (["*", "!*.jpg"], ["IMG_1.JPG"], []),
+        (["{top}/MIRROR/private"], ["IMG_1.JPG"], ["IMG_1.JPG", "salaries.csv"]),
+    ],
+)
+def test_patterns_ignore_case_only_if_the_disk_does(tmp_path, patterns, on_stick, on_own_disk):
+    def list_uploads(top):
+        create(top / "mirror", ["Private/salaries.csv", "IMG_1.JPG"])
+        excludes = ExcludePatterns([pattern.format(top=top) for pattern in patterns])
+        return sorted(file.path.name for file in plan([top / "mirror"], "/", "", True, excludes).files)
+
+    with mounted_stick(tmp_path / "stick", "exfat") as stick:
+        assert list_uploads(stick) == on_stick
+    assert list_uploads(tmp_path) == on_own_disk

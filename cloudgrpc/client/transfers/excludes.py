@@ -8,6 +8,7 @@ from contextlib import suppress
 from pathlib import Path, PurePath
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.transfers.disk_names import DiskFolder
 from cloudgrpc.client.transfers.local_files import local_fault
 from cloudgrpc.core.files.ignore_rules import IgnoreRule, parse_rule, strip_trailing_blanks
 from cloudgrpc.core.files.paths import name_key
@@ -29,14 +30,16 @@ class ExcludePatterns:
         """`ignore_lines` come from an ignore file, and `patterns` override them.
 
         A pattern that is also a path to something in the local `folder`, such as ./private, matches that item too.
+        As in git, patterns ignore case if that folder's disk does.
 
         Raises: UsageWrong for an invalid pattern.
         """
         self._patterns = patterns
+        flags = _get_flags(folder) if folder and (patterns or ignore_lines) else re.NOFLAG
         # An ignore file must mean the same whichever folder the command is run from.
         self._rules = [
-            *(rule for line in ignore_lines for rule in _build_rules(line, folder, base=folder)),
-            *(rule for line in patterns for rule in _build_rules(line, folder, base=Path())),
+            *(rule for line in ignore_lines for rule in _build_rules(line, folder, folder, flags)),
+            *(rule for line in patterns for rule in _build_rules(line, folder, Path(), flags)),
         ]
         self._is_folder_excluded = {"": False}
 
@@ -73,12 +76,13 @@ class ExcludePatterns:
         if not self._patterns or (is_folder and is_alone):
             return False
         name = name_key(Path(os.path.abspath(path)).name)  # noqa: PTH100 - resolve() would follow a link
+        flags = _get_flags(path.parent)
         rules: list[IgnoreRule] = []
         for line in self._patterns:
             if not is_folder:
-                rules += _build_rules(line, path.parent, base=Path())
+                rules += _build_rules(line, path.parent, Path(), flags)
             elif set(line).isdisjoint("*?"):
-                rules += _anchor(line, path.parent, base=Path(), is_dot_the_folder=False)
+                rules += _anchor(line, path.parent, Path(), flags, is_dot_the_folder=False)
         return _is_excluded(rules, name, is_folder=is_folder)
 
     def _excludes_folder(self, relative: str) -> bool:
@@ -115,22 +119,28 @@ def _is_excluded(rules: Sequence[IgnoreRule], relative: str, *, is_folder: bool)
     return False
 
 
-def _build_rules(line: str, folder: Path | None, base: Path | None) -> list[IgnoreRule]:
-    anchored = _anchor(line, folder, base) if folder and base else ()
-    return [*_parse(line), *anchored]
+def _get_flags(folder: Path) -> re.RegexFlag:
+    return re.IGNORECASE if DiskFolder(folder).ignores_case else re.NOFLAG
 
 
-def _parse(line: str, source: str = "") -> list[IgnoreRule]:
+def _build_rules(line: str, folder: Path | None, base: Path | None, flags: re.RegexFlag) -> list[IgnoreRule]:
+    anchored = _anchor(line, folder, base, flags) if folder and base else ()
+    return [*_parse(line, flags), *anchored]
+
+
+def _parse(line: str, flags: re.RegexFlag = re.NOFLAG, source: str = "") -> list[IgnoreRule]:
     # On Windows, Tab ends a folder's path with a backslash, which would be an unfinished escape.
     pattern = f"{line[:-1]}/" if line.endswith(os.sep) else line
     try:
-        rule = parse_rule(name_key(pattern))
+        rule = parse_rule(name_key(pattern), flags)
     except ValueError as error:
         raise UsageWrong(reason=f"invalid exclude pattern {line}{source}: {error}") from error
     return [rule] if rule else []
 
 
-def _anchor(line: str, folder: Path, base: Path, *, is_dot_the_folder: bool = True) -> Iterator[IgnoreRule]:
+def _anchor(
+    line: str, folder: Path, base: Path, flags: re.RegexFlag, *, is_dot_the_folder: bool = True
+) -> Iterator[IgnoreRule]:
     """Yield rules for the item in `folder` that a pattern names, if it's read as a local path starting from `base`.
 
     With `is_dot_the_folder`, ./NAME starts from `folder` if it would otherwise be outside it.
@@ -140,27 +150,28 @@ def _anchor(line: str, folder: Path, base: Path, *, is_dot_the_folder: bool = Tr
     if "/" not in typed or "\0" in typed or line.startswith("#"):
         return
     path = base / os.path.expanduser(typed)  # noqa: PTH111 - Path raises for an unknown user
-    relative = _find_relative_path(path, folder)
+    relative = _find_relative_path(path, folder, flags)
     if not relative and is_dot_the_folder and typed.startswith("./"):
         path = folder / typed
-        relative = _find_relative_path(path, folder)
+        relative = _find_relative_path(path, folder, flags)
     if not relative:
         return
     # Tab also adds a slash to a symlink that points to a folder.
     is_folder_only = typed.endswith("/") and not os.path.islink(path)  # noqa: PTH114 - Path raises without access
     if os.path.lexists(path) or "[" in relative:
         # Tab doesn't escape the brackets in a name such as "Tax [2026]".
-        yield IgnoreRule(re.compile(re.escape(relative)), is_negated, is_folder_only)
-    yield from _parse(f"{'!' if is_negated else ''}/{relative}{'/' if is_folder_only else ''}")
+        yield IgnoreRule(re.compile(re.escape(relative), flags), is_negated, is_folder_only)
+    yield from _parse(f"{'!' if is_negated else ''}/{relative}{'/' if is_folder_only else ''}", flags)
 
 
-def _find_relative_path(path: Path, folder: Path) -> str:
+def _find_relative_path(path: Path, folder: Path, flags: re.RegexFlag) -> str:
     """Return `path` relative to `folder`, or "" if it isn't inside it. Either may be reached through a symlink."""
     # Making a path absolute fails if the current folder has been deleted.
     with suppress(OSError):
         for resolve in (os.path.abspath, os.path.realpath):
             inner = PurePath(name_key(os.path.normpath(Path(resolve(path.parent), path.name))))
             outer = PurePath(name_key(resolve(folder)))
-            if inner != outer and inner.is_relative_to(outer):
-                return inner.relative_to(outer).as_posix()
+            prefix = f"{outer.as_posix().rstrip('/')}/"
+            if match := re.fullmatch(f"{re.escape(prefix)}(.+)", inner.as_posix(), flags | re.DOTALL):
+                return match[1]
     return ""

@@ -54,7 +54,6 @@ class LocalSide(SyncSide):
         self.backups = backups or LocalBackups(path, NO_BACKUPS)
         # Items omitted from `items` because another item has the same key.
         self.duplicate_names: list[SyncItem] = []
-        self._excludes = excludes
         self._tree = LocalTree()
         if path.is_dir():
             # This fills `_tree`. The remote name and path are left empty, because an upload sets them later.
@@ -97,17 +96,6 @@ class LocalSide(SyncSide):
     def is_ignore_file(self, key: Key) -> bool:
         """Return whether an item is an ignore file, or the file that the folder's ignore file links to."""
         return is_ignore_file(key[-1]) or (key in self.files and self.files[key].path == self._real_ignore_file)
-
-    def would_end_exclusion(self, renamed: Key) -> bool:
-        """Return whether giving a folder the drive's spelling would stop something in it from being excluded."""
-        for item in self._excluded_items:
-            if item.key[: len(renamed)] == renamed:
-                # The disk ignores case, so the new spelling already finds the item.
-                path = self.path.joinpath(*item.names)
-                is_folder = os.path.isdir(path) and not files.is_link(path)  # noqa: PTH112 - Path raises without access
-                if not self._excludes.matches(path, self.path, is_folder=is_folder):
-                    return True
-        return False
 
     def get_cached_checksum(self, key: Key) -> str:
         """Return a file's cached checksum if the file hasn't changed since an earlier sync, otherwise ""."""
@@ -212,10 +200,6 @@ class LocalSide(SyncSide):
         if not blocked:
             self._set_aside.pop(item.key, None)
         return not blocked
-
-    @cached_property
-    def _excluded_items(self) -> list[SyncItem]:
-        return [item for item in self.items if item.kind is SyncItemKind.EXCLUDED]
 
     @cached_property
     def _real_ignore_file(self) -> Path:

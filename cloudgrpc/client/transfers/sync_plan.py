@@ -77,8 +77,6 @@ def plan_sync(
         plan = _plan_upload(sync, differing_keys, local_only_checksums, is_deleting=is_deleting)
     else:
         plan = _plan_download(sync, differing_keys, local_only_checksums, is_deleting=is_deleting)
-        # Otherwise, someone who renames Work to work would make the next upload send the excluded /Work/salaries.
-        renames = [step for step in renames if not sync.local.would_end_exclusion(step.item.key)]
     plan.steps = sort_steps([*renames, *plan.steps])
     return plan
 

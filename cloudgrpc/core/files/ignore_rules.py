@@ -47,7 +47,7 @@ class IgnoreRule:
         return self.regex.fullmatch(path if self.is_anchored else name) is not None
 
 
-def parse_rule(line: str) -> IgnoreRule | None:
+def parse_rule(line: str, flags: re.RegexFlag = re.NOFLAG) -> IgnoreRule | None:
     """Return the rule on a line, or None for a blank line or a comment. Raises: ValueError."""
     pattern = strip_trailing_blanks(line)
     if not pattern or pattern.startswith("#"):
@@ -55,7 +55,7 @@ def parse_rule(line: str) -> IgnoreRule | None:
     if pattern == "!":
         raise ValueError("! must be followed by a pattern")
     glob = pattern.removeprefix("!").removesuffix("/")
-    regex = re.compile(_translate_path(glob.removeprefix("/")), re.DOTALL)
+    regex = re.compile(_translate_path(glob.removeprefix("/")), re.DOTALL | flags)
     return IgnoreRule(regex, pattern.startswith("!"), is_folder_only=pattern.endswith("/"), is_anchored="/" in glob)
 
 
@@ -72,13 +72,15 @@ def _translate_path(glob: str) -> str:
         else:
             components[-1].append(token[0])
     *folders, last = components
-    regex = ""
+    between_double_stars = [""]
     for tokens in folders:
-        if not _is_double_star(tokens):
-            regex += _translate_name(tokens, end="/")
-        elif not regex.endswith(ANY_FOLDERS):
-            regex += ANY_FOLDERS
-    return regex + (".+" if _is_double_star(last) else _translate_name(last, end=r"\Z"))
+        if _is_double_star(tokens):
+            between_double_stars.append("")
+        else:
+            between_double_stars[-1] += _translate_name(tokens, end="/")
+    between_double_stars[-1] += ".+" if _is_double_star(last) else _translate_name(last, end=r"\Z")
+    # As in `_translate_name`, the earliest match of each part is always the best, so it's never reconsidered.
+    return between_double_stars[0] + "".join(f"(?>{ANY_FOLDERS}{part})" for part in between_double_stars[1:])
 
 
 def _is_double_star(tokens: list[str]) -> bool:
