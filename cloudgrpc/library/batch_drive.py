@@ -10,7 +10,7 @@ from cloudgrpc.client.transfers.local_files import local_fault
 from cloudgrpc.client.transfers.parallel import WORKERS, Item, Many, WorkerPool
 from cloudgrpc.errors import CloudError
 from cloudgrpc.library.drive import Drive
-from cloudgrpc.library.folders import raise_first
+from cloudgrpc.library.folders import open_backups, raise_first
 from cloudgrpc.library.paths import parse_path
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -75,10 +75,17 @@ class BatchDrive(Drive):
 
         def download_batch(batch: Sequence[FilePair]) -> list[bool | CloudError | None]:
             files = [(pb.FileEntry(file_id=pair.file_id, file_size=pair.size), pair.path) for pair in batch]
-            return [_to_batch_result(outcome) for outcome in transfers.download_together(files)]
+            return [_to_batch_result(outcome) for outcome in transfers.download_together(files, backups.replace)]
+
+        def download_one(pair: FilePair) -> bool:
+            return bool(self.download(pair.remote, pair.path))
 
         transfers = self._create_operation().transfers
-        _transfer_all(transfers, pairs, lambda pair: bool(self.download(pair.remote, pair.path)), download_batch)
+        # Backups need a folder that contains all the paths, and Windows has none above its drive letters.
+        for anchor in {pair.path.anchor for pair in pairs}:
+            on_disk = [pair for pair in pairs if pair.path.anchor == anchor]
+            with open_backups(self._session, {pair.path: pair.file_id for pair in on_disk}) as backups:
+                _transfer_all(transfers, on_disk, download_one, download_batch)
 
     def _resolve_parent_id(self, file: Address) -> str:
         return self._paths.prepare_target(file).folder.entry_id

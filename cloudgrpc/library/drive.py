@@ -73,19 +73,18 @@ class Drive:
         ca_file: StrPath | None = None,
         tls: bool = False,
         limit_bytes_s: int | None = None,
-        flush: bool = False,
+        flush: bool = False,  # noqa: ARG002 - every download is flushed
         retry_s: float | None = None,
     ) -> None:
         """Set up the connection, which is opened by the first call.
 
         `gateway`: HOST:PORT. `key`: an access key. Both default to the environment variables, and then to the shell's
         saved sign-in. `ca_file`: a certificate authority (CA) to trust. `tls`: trust the system's CAs. `limit_bytes_s`:
-        the speed limit for each transfer. `flush`: wait for large downloads to be flushed to disk, too. `retry_s`: how
+        the speed limit for each transfer. `retry_s`: how
         long to wait for a dropped connection to come back.
         """
         if limit_bytes_s is not None and limit_bytes_s < 1:
             raise InvalidField(field="limit_bytes_s", reason="must be at least 1")
-        self._flush = flush
         self._limit_bytes_s = limit_bytes_s and int(limit_bytes_s)
         self._session = open_session(gateway, key, ca_file, tls, retry_s)
 
@@ -201,13 +200,21 @@ class Drive:
         uploads.discard(self._session, upload.id)
 
     def download(
-        self, path: StrPath, local: StrPath = ".", *, version: int = 0, progress: Progress | None = None
+        self,
+        path: StrPath,
+        local: StrPath = ".",
+        *,
+        version: int = 0,
+        progress: Progress | None = None,
+        backup: bool = True,
     ) -> Transferred:
         """Download a file to a local path or folder, resuming the download if it was interrupted.
 
-        The file only appears once it has been verified.
+        The file only appears once it has been verified. A local file that it replaces is kept for 30 days, unless it
+        matches one of the file's versions or `backup` is false.
         """
-        from cloudgrpc.client.transfers.local_files import local_fault
+        from cloudgrpc.client.transfers.local_files import destination, local_fault
+        from cloudgrpc.library.folders import open_backups
 
         target = _to_local_path(local)
         file = self._paths.file(path)
@@ -217,10 +224,14 @@ class Drive:
             raise local_fault(error, target) from error
         with self._create_operation(progress) as operation:
             info = file.file if file.file and not version else operation.transfers.reader(file.entry_id, version).info()
-            result = operation.transfers.download_file(
-                file.entry_id, target, operation.begin(info.file_size), version=version
-            )
-        return Transferred(str(result.path), result.size, result.version, result.checksum, result.kept_bytes)
+            target = destination(target, info.filename)
+            with open_backups(self._session, {target: file.entry_id}, is_enabled=backup) as backups:
+                meter = operation.begin(info.file_size)
+                result = operation.transfers.download_file(
+                    file.entry_id, target, meter, version=version, is_exact=True, replace=backups.replace
+                )
+        backup_dir = backups.summary.folder if backups.summary.kept_files else None
+        return Transferred(str(target), result.size, result.version, result.checksum, result.kept_bytes, backup_dir)
 
     def upload_folder(
         self,
@@ -596,9 +607,7 @@ class Drive:
         from cloudgrpc.client.transfers.transfer import Transfers
 
         on_grown = (lambda *_: None) if may_grow else None
-        transfers = Transfers(
-            self._session, limit_bytes_s=self._limit_bytes_s, on_grown=on_grown, owns_process=False, flush=self._flush
-        )
+        transfers = Transfers(self._session, limit_bytes_s=self._limit_bytes_s, on_grown=on_grown, owns_process=False)
         return TransferOperation(transfers, progress)
 
     def _store(

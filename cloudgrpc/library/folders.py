@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
-from contextlib import closing
+import logging
+import os
+from contextlib import closing, contextmanager
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers import sync
+from cloudgrpc.client.transfers.download_backups import DownloadBackups
 from cloudgrpc.client.transfers.excludes import ExcludePatterns
 from cloudgrpc.client.transfers.sync_backups import BackupOptions
 from cloudgrpc.client.transfers.sync_plan import list_files_to_read, plan_sync
@@ -14,10 +18,10 @@ from cloudgrpc.errors import InvalidField, LocalFile, Missing, SyncClash
 from cloudgrpc.library.records import Synced
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-    from pathlib import Path
+    from collections.abc import Iterator, Mapping, Sequence
 
     from cloudgrpc.client.address import Address
+    from cloudgrpc.client.session import Session
     from cloudgrpc.client.transfers.sync_report import SyncReport
     from cloudgrpc.errors import CloudError
     from cloudgrpc.library.operation import TransferOperation
@@ -68,6 +72,20 @@ def sync_folder(
     return _to_synced(report)
 
 
+@contextmanager
+def open_backups(
+    session: Session, file_ids: Mapping[Path, str], *, is_enabled: bool = True
+) -> Iterator[DownloadBackups]:
+    """Yield the backups for downloads to these paths, and then log what was kept."""
+    folder = Path(os.path.commonpath([path.parent for path in file_ids]))
+    with closing(DownloadBackups(session, folder, file_ids, is_enabled=is_enabled)) as backups:
+        try:
+            yield backups
+        finally:
+            for line in backups.summary.describe():
+                logging.getLogger("cloudgrpc").warning("%s", line)
+
+
 def raise_first(failures: Sequence[CloudError], notes: Sequence[str] = ()) -> None:
     """Raise the first error, if there is one, with the others and `notes` attached as notes."""
     if failures:
@@ -79,8 +97,7 @@ def raise_first(failures: Sequence[CloudError], notes: Sequence[str] = ()) -> No
 
 def _raise_if_failed(report: SyncReport) -> None:
     clashes = [SyncClash(count=f"{report.plan.clashes:,}")] if report.plan.clashes else []
-    not_kept = [f"Not kept: {path}" for path in report.backups.not_kept if report.backups.not_kept_reason]
-    raise_first([*report.failures, *clashes], [*report.warnings, *report.describe_backups(), *not_kept])
+    raise_first([*report.failures, *clashes], [*report.warnings, *report.describe_backups()])
 
 
 def _to_synced(report: SyncReport) -> Synced:

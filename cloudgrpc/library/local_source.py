@@ -5,17 +5,22 @@ from __future__ import annotations
 import logging
 import os
 import stat
+from functools import partial
 from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING, Any
 
 from fsspec.implementations.local import LocalFileSystem
 
+from cloudgrpc.client.transfers.backup_folders import OwnFolderExcludes
+from cloudgrpc.client.transfers.excludes import NO_EXCLUDES
 from cloudgrpc.client.transfers.local_files import find_name_error, local_fault
 from cloudgrpc.client.transfers.local_tree import left_out_words
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.errors import CloudError, LocalFile
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from cloudgrpc.library.patterns import Info, PathPair
 
 log = logging.getLogger("cloudgrpc")
@@ -25,7 +30,7 @@ class LocalSource(LocalFileSystem):  # type: ignore[misc]  # fsspec has no type 
     """The local file system for a single `put`. It records the errors that fsspec's own listing would ignore.
 
     A symlink to a file is followed. So is a symlink to a folder, if the caller named it or it stays inside the folder
-    that's being uploaded.
+    that's being uploaded. Backups of replaced files are left out.
     """
 
     cachable = False
@@ -35,6 +40,7 @@ class LocalSource(LocalFileSystem):  # type: ignore[misc]  # fsspec has no type 
         self._failures: dict[str, CloudError] = {}
         # The real path of the folder that's being searched.
         self._top = Path()
+        self._is_excluded: Callable[[Path], bool] = lambda _: False
 
     @property
     def failures(self) -> list[CloudError]:
@@ -42,6 +48,8 @@ class LocalSource(LocalFileSystem):  # type: ignore[misc]  # fsspec has no type 
 
     def find(self, path: str, *args: Any, **options: Any) -> Any:
         self._top = Path(os.path.realpath(self._strip_protocol(path)))
+        top = Path(self._strip_protocol(path))
+        self._is_excluded = partial(OwnFolderExcludes(NO_EXCLUDES, top).matches, top=top, is_folder=True)
         return super().find(path, *args, **options)
 
     def info(self, path: Any, **options: Any) -> Any:
@@ -52,7 +60,7 @@ class LocalSource(LocalFileSystem):  # type: ignore[misc]  # fsspec has no type 
         path = self._strip_protocol(path)
         try:
             with os.scandir(path) as entries:
-                infos = [self._describe(entry) for entry in entries]
+                infos = [self._describe(entry) for entry in entries if not self._is_excluded(Path(entry.path))]
         except NotADirectoryError:
             infos = [self.info(path)]
         except FileNotFoundError:

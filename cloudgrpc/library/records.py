@@ -81,6 +81,8 @@ class Transferred:
     checksum: str
     # The number of bytes reused from an interrupted transfer instead of being transferred again.
     resumed_bytes: int
+    # The folder with the local file that a download replaced, or None if it didn't keep one.
+    backup_dir: Path | None = None
 
 
 @dataclass(frozen=True)

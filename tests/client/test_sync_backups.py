@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import secrets
 import shutil
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING
@@ -13,6 +14,7 @@ import pytest
 from cloudgrpc import Drive
 from cloudgrpc.client.transfers.partial_file import make_partial_name
 from cloudgrpc.errors import Exit, LocalFile, UsageWrong
+from cloudgrpc.library.filesystem import DriveFileSystem
 from cloudgrpc.system import files
 from support.clients.local_folders import after_planning, read_files, write_files
 from support.clients.shell_user import ShellUser
@@ -214,32 +216,86 @@ def fill_with_film(drive: Drive, stick: Path) -> None:
     drive.write_bytes("/docs/film", b"n" * size)
 
 
-def test_script_without_room_carries_on_and_reports_it(shell: ShellUser, drive: Drive, stick: Path) -> None:
+def test_file_is_kept_on_a_nearly_full_disk_because_a_rename_needs_no_room(drive: Drive, stick: Path) -> None:
     fill_with_film(drive, stick)
-    output = shell.shell("sync", "drive:/docs", str(stick / "mirror"))
-    assert f"not kept  {stick}/mirror/film\n" in output
-    assert "1 file was replaced or deleted without a backup copy because there isn't enough room." in output
-    assert sorted(text[:5] for text in read_files(stick).values()) == ["last ", "nnnnn", "today"]
+    drive.download_folder("/docs", stick / "mirror")
+    assert sorted(text[:5] for text in read_files(stick).values()) == ["last ", "nnnnn", "ooooo", "today"]
 
 
-def test_terminal_without_room_asks(shell: ShellUser, drive: Drive, stick: Path) -> None:
-    fill_with_film(drive, stick)
-    for answer, exit_code, start in (("n", Exit.NOT_NOW, "o"), ("y", Exit.OK, "n")):
-        terminal = shell.terminal("sync", "drive:/docs", str(stick / "mirror"))
-        terminal.expect_exact("Replace or delete it permanently?")
-        terminal.sendline(answer)
-        assert terminal.wait_for_exit() == exit_code
-        assert read_files(stick / "mirror")["film"][0] == start
+def test_file_that_cannot_be_kept_is_left_unchanged(shell: ShellUser, drive: Drive, mirror: Path, stick: Path) -> None:
+    write_files(mirror, {"film": "o" * shutil.disk_usage(stick).total})
+    drive.write_bytes("/docs/film", b"new")
+    output = shell.shell("sync", "drive:/docs", str(mirror), "--backup-dir", str(stick), exit_code=Exit.NOT_NOW)
+    assert "film: was left unchanged because there isn't enough room" in output
+    assert (read_files(mirror)["film"][0], read_files(mirror)["plan"]) == ("o", "last night")
 
 
-def test_copies_never_expire_or_go_missing_after_server_is_reverted(make_cluster, mirror: Path, stick: Path) -> None:
+def test_no_copy_is_given_up_for_files_that_together_cannot_fit(drive: Drive, stick: Path) -> None:
+    write_files(stick / "mirror", {"plan": "yesterday"})
+    earlier = drive.download_folder("/docs", stick / "mirror").backup_dir
+    for name in "abc":
+        drive.write_bytes(f"/docs/{name}", name.encode() * (shutil.disk_usage(stick).total // 2))
+    with pytest.raises(LocalFile):
+        drive.download_folder("/docs", stick / "mirror")
+    assert read_files(earlier) == {"plan": "yesterday"}
+
+
+def open_file_system(user: GrpcUser) -> DriveFileSystem:
+    return DriveFileSystem(user.cluster.address, key=user.add_key(secrets.token_hex(4)).key)
+
+
+DOWNLOADS = {
+    "shell": lambda shell, _user, mirror: shell.shell("download", "/docs/plan", "-o", str(mirror)),
+    "shell, several files": lambda shell, _user, mirror: shell.shell("download", "/docs/*", "-o", str(mirror)),
+    "library": lambda _shell, user, mirror: open_file_system(user).drive.download("/docs/plan", mirror),
+    "fsspec": lambda _shell, user, mirror: open_file_system(user).get("/docs/*", str(mirror)),
+}
+
+
+@pytest.mark.parametrize("way", DOWNLOADS)
+def test_download_keeps_local_edit_but_not_one_of_the_drives_versions(
+    shell: ShellUser, drive: Drive, user: GrpcUser, mirror: Path, state: Path, way: str
+) -> None:
+    drive.write_bytes("/docs/other", b"other")
+    for next_version in (b"this night", b"tomorrow", b"tomorrow"):
+        DOWNLOADS[way](shell, user, mirror)
+        drive.write_bytes("/docs/plan", next_version)
+    DOWNLOADS[way](shell, user, mirror)
+    assert read_files(mirror)["plan"] == "tomorrow"
+    assert [text for name, text in read_files(state).items() if not name.endswith(".json")] == ["today"]
+
+
+def test_download_of_a_range_keeps_the_file_that_it_replaces(shell: ShellUser, drive: Drive, mirror: Path, state: Path):
+    output = shell.shell("download", "/docs/plan", "--range", "0-3", "-o", str(mirror / "plan"))
+    assert "Kept 1 replaced" in output
+    assert (read_files(mirror)["plan"], "today" in read_files(state).values()) == ("last", True)
+
+
+def test_download_leaves_file_that_cannot_be_kept_unless_backups_are_off(drive: Drive, mirror: Path, state: Path):
+    state.parent.mkdir(parents=True)
+    state.write_text("not a folder")
+    with pytest.raises(LocalFile, match="was left unchanged"):
+        drive.download("/docs/plan", mirror)
+    assert read_files(mirror)["plan"] == "today"
+    assert drive.download("/docs/plan", mirror, backup=False).backup_dir is None
+    assert read_files(mirror)["plan"] == "last night"
+
+
+def test_recursive_uploads_leave_out_backups(shell: ShellUser, drive: Drive, user: GrpcUser, mirror: Path, tmp_path):
+    drive.download("/docs/plan", mirror)
+    write_files(tmp_path / "user", {"letter": "hello"})
+    shell.shell("upload", "-r", str(tmp_path / "user"), "--to", "/docs")
+    file_system = open_file_system(user)
+    file_system.put(str(tmp_path / "user"), "/docs/again", recursive=True)
+    assert file_system.find("/docs") == ["/docs/again/letter", "/docs/plan", "/docs/user/letter"]
+
+
+def test_copies_never_expire_or_go_missing_after_server_is_reverted(make_cluster, mirror: Path) -> None:
     cluster = make_cluster(nodes=1, **IDLE)
     alice = cluster.enroll("alice@example.org")
     with Drive(cluster.address, key=alice.add_key().key) as drive:
         drive.write_bytes("/docs/plan", b"last night")
         earlier = backdate(drive.download_folder("/docs", mirror).backup_dir, days=29)
-        fill_with_film(drive, stick)
-        drive.upload_folder(stick / "mirror", "/other", exclude=["film"])
     earlier = backdate(earlier, days=31)
     cluster.run("admin", "mark-reverted", "--data-dir", str(cluster.data), "--yes").check_returncode()
 
@@ -254,13 +310,3 @@ def test_copies_never_expire_or_go_missing_after_server_is_reverted(make_cluster
         after = backdate(drive.download_folder("/docs", mirror).backup_dir, days=33)
         assert drive.download_folder("/docs", mirror).notes == ()
         assert (earlier.exists(), during.exists(), after.exists()) == (True, True, False)
-
-        with pytest.raises(LocalFile, match="film: was left unchanged because there isn't enough room"):
-            drive.download_folder("/docs", stick / "mirror", delete=True)
-        assert read_files(stick / "mirror")["film"][0] == "o"
-
-        drive.remove("/docs/film")
-        write_files(stick, {"filler": "f" * (shutil.disk_usage(stick).free - MIB // 8)})
-        with pytest.raises(LocalFile, match="film: was left unchanged because there isn't enough room"):
-            drive.download_folder("/docs", stick / "mirror", delete=True)
-        assert (stick / "mirror/film").exists()

@@ -66,8 +66,8 @@ def read_files(folder: Path) -> dict[str, bytes]:
     return {path.name: path.read_bytes() for path in folder.iterdir() if path.is_file()}
 
 
-def open_drive(user: GrpcUser, *, flush: bool = False) -> Drive:
-    return Drive(user.cluster.address, key=user.add_key(read_only=True).key, flush=flush)
+def open_drive(user: GrpcUser) -> Drive:
+    return Drive(user.cluster.address, key=user.add_key(read_only=True).key)
 
 
 def test_batch_returns_latest_versions_within_size_limits(any_db_cluster: LocalCluster) -> None:
@@ -97,9 +97,8 @@ def test_batch_checks_access_to_every_file(idle_cluster: LocalCluster) -> None:
             download_batch(user, shared, other)
 
 
-@pytest.mark.parametrize("flush", [False, True])
-def test_batch_is_flushed_before_rename_and_large_file_only_on_request(
-    idle_cluster: LocalCluster, out: Path, monkeypatch: pytest.MonkeyPatch, flush: bool
+def test_batch_and_large_file_are_flushed_before_rename(
+    idle_cluster: LocalCluster, out: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     user, large = new_user(idle_cluster), content(rpc.SMALL_FILE_BYTES + 1)
     store(user, SAMPLE_FILES, user.mkdir("few"))
@@ -109,7 +108,7 @@ def test_batch_is_flushed_before_rename_and_large_file_only_on_request(
     def record_fsync(handle: int) -> None:
         flushed.append((os.fstat(handle).st_ino, len(list(out.glob("[!.]*")))))
 
-    with open_drive(user, flush=flush) as drive:
+    with open_drive(user) as drive:
         monkeypatch.setattr(os, "fsync", record_fsync)
         drive.download_folder("/few", out)
         output_inodes = {
@@ -121,7 +120,7 @@ def test_batch_is_flushed_before_rename_and_large_file_only_on_request(
         ]
         flushed.clear()
         drive.download("/large", out)
-    assert len(flushed) == 2 * flush
+    assert len(flushed) == 2
     assert read_files(out) == {**SAMPLE_FILES, "large": large}
 
 

@@ -407,12 +407,13 @@ def test_upload_counts_replaced_and_skipped_files_or_keeps_both(alice: ShellUser
     }
 
 
-def test_download_asks_or_warns_if_destination_is_also_a_drive_folder(alice: ShellUser, user: GrpcUser) -> None:
+def test_download_asks_or_fails_if_destination_is_also_a_drive_folder(alice: ShellUser, user: GrpcUser) -> None:
     for name in ("Videos", "Docs"):
         user.upload("file", name.encode(), folder=user.mkdir(name))
-    assert "Warning: Docs exists in your drive" in alice.shell("download", "-r", "Videos", "Docs")
-    assert (alice.folder / "Docs/Videos/file").exists()
-    assert "Warning" not in alice.shell("download", "-r", "Videos", ".")
+    assert "use -o" in alice.shell("download", "-r", "Videos", "Docs", exit_code=Exit.USAGE)
+    assert not (alice.folder / "Docs").exists()
+    alice.shell("download", "-r", "/Videos", "Videos")
+    assert (alice.folder / "Videos/Videos/file").exists()
     terminal = alice.terminal("download", "-r", "Videos", "Docs")
     terminal.expect_exact("Your choice")
     terminal.sendline("")

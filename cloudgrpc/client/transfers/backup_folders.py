@@ -33,7 +33,7 @@ from cloudgrpc.errors import LocalFile
 from cloudgrpc.system import disk_features, files, locks
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Iterator
     from pathlib import PurePath
 
 KEEP_DAYS = 30
@@ -153,7 +153,7 @@ class BackupFolders:
         return [run for root in self._roots if _can_use(root) for name in names for run in _list_runs(root / name)]
 
     def list_own_folders(self) -> list[Path]:
-        """Return the folders that no sync may transfer or delete, which may not exist yet."""
+        """Return the folders that are never uploaded or deleted, which may not exist yet."""
         folders = list(self._roots)
         with suppress(RuntimeError):
             folders.append(files.cache_folder())
@@ -175,12 +175,13 @@ class BackupFolders:
         return roots
 
 
-class SyncExcludes(ExcludePatterns):
+class OwnFolderExcludes(ExcludePatterns):
     """The user's patterns, plus the backup and cache folders, which no pattern can include again."""
 
-    def __init__(self, patterns: ExcludePatterns, top: Path, own_folders: Iterable[Path]) -> None:
-        """`top` is the local folder of the sync."""
+    def __init__(self, patterns: ExcludePatterns, top: Path, chosen_folder: Path | None = None) -> None:
+        """`top` is the local folder of the transfer, and `chosen_folder` is the user's own folder for backups."""
         super().__init__()
+        own_folders = BackupFolders(top).list_own_folders() + ([chosen_folder] if chosen_folder else [])
         self._user_patterns = patterns
         real_top = Path(os.path.realpath(top))
         self._top_parts = real_top.parts

@@ -287,7 +287,7 @@ class FileDownload:
             self._meter.moved(len(piece))
         if (part.size, part.checksum) != (info.file_size, info.checksum):
             raise ContentDiffers(name=info.filename)
-        part.rename_to(path, self._attributes, flush=self._calls.is_flushing, replace=self._replace)
+        part.rename_to(path, self._attributes, replace=self._replace)
         if part.size > LITTER_BYTES:
             forget_others(path, self._reader.file_id)
         return Downloaded(path, info.checksum, info.file_size, info.version, self._resumed_bytes)

@@ -16,6 +16,7 @@ from cloudgrpc.client.transfers.attributes import (
     attributes_from_stat,
     is_transferable_link,
 )
+from cloudgrpc.client.transfers.backup_folders import OwnFolderExcludes
 from cloudgrpc.client.transfers.digest_cache import get_change_token
 from cloudgrpc.client.transfers.excludes import NO_EXCLUDES, ExcludePatterns
 from cloudgrpc.client.transfers.local_files import find_name_error, local_fault
@@ -90,7 +91,7 @@ def plan(
     """Collect the files and folders to upload into a remote folder.
 
     `drive_path` and `folder_id` identify the remote folder. `is_recursive` allows folders and includes their contents.
-    See `walk` for `excludes` and `with_links`. Each folder's ignore file also applies.
+    See `walk` for `excludes` and `with_links`. Each folder's ignore file also applies, and backups are left out.
 
     Raises: UsageWrong if two paths have the same name, or for a folder without `is_recursive`; LocalFile for a path
     that doesn't exist.
@@ -110,7 +111,7 @@ def plan(
             tree.files.append(_make_entry(path, _stat(path), target))
         elif is_recursive:
             top = LocalFolder(path, name, target, f"{target.drive_path}/{name}")
-            walk(top, tree, excludes.with_ignore_file(path), with_links=with_links)
+            walk(top, tree, OwnFolderExcludes(excludes.with_ignore_file(path), path), with_links=with_links)
         else:
             raise UsageWrong(reason=f"{path} is a folder; add -r to upload it and its contents")
     for path, reason in tree.misnamed.items():

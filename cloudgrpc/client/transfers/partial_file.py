@@ -27,7 +27,6 @@ from cloudgrpc.client.transfers.attributes import (
 from cloudgrpc.client.transfers.local_files import destination, local_fault
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
-from cloudgrpc.network.rpc import SMALL_FILE_BYTES
 from cloudgrpc.system import files, flushing
 
 if TYPE_CHECKING:
@@ -42,7 +41,7 @@ MAX_BYTES = 200
 # 4 MiB writes use three times as much CPU time as writes of this size.
 WRITE_BYTES = 1 << 20
 
-# Renames a finished download to its final path, like `files.replace`. A sync passes one that keeps the old file.
+# Renames a finished download to its final path, like `files.replace`. Commands pass one that keeps the old file.
 Replace = Callable[[str | Path, Path], None]
 
 
@@ -111,17 +110,13 @@ class PartialFile:
         target: Path,
         attributes: FileAttributes = NO_ATTRIBUTES,
         *,
-        flush: bool = True,
         replace: Replace = files.replace,
     ) -> None:
-        """Rename the file to `target`. Without `flush`, only small files are flushed to disk. Raises: OSError."""
-        flush = flush or self.size <= SMALL_FILE_BYTES
+        """Flush the file to disk, and rename it to `target`. Raises: OSError."""
         self.set_attributes(attributes)
-        if flush:
-            flushing.flush(self.handle)
+        flushing.flush(self.handle)
         self.rename(target, replace)
-        if flush:
-            flushing.flush_folder(target.parent)
+        flushing.flush_folder(target.parent)
 
     def set_attributes(self, attributes: FileAttributes) -> None:
         restore(self.handle, attributes)
@@ -154,7 +149,7 @@ def part_of(target: Path, file_id: str, version: int, *, is_private: bool = Fals
 
 
 @contextmanager
-def aside(target: Path) -> Iterator[BinaryIO]:
+def aside(target: Path, replace: Replace = files.replace) -> Iterator[BinaryIO]:
     """Yield a temporary file that replaces `target` if the block succeeds, and is deleted otherwise.
 
     Raises: LocalFile.
@@ -165,7 +160,7 @@ def aside(target: Path) -> Iterator[BinaryIO]:
             yield file
             file.flush()
             flushing.flush(file.fileno())
-        files.replace(path, target)
+        replace(path, target)
         flushing.flush_folder(target.parent)
     except OSError as error:
         raise local_fault(error, target) from error

@@ -63,13 +63,10 @@ class Calls:
         self,
         limit_bytes_s: int | None = None,
         *,
-        is_flushing: bool = False,
         outages: OutageWaiter | None = None,
         stop: threading.Event | None = None,
     ) -> None:
         self._outages = outages
-        # Whether large downloads are also flushed to disk.
-        self.is_flushing = is_flushing
         self._live: set[Live] = set()
         self._lock = threading.Lock()
         self._is_stopped = stop or threading.Event()

@@ -11,7 +11,7 @@ from collections import Counter
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.transfers.backup_folders import SyncExcludes
+from cloudgrpc.client.transfers.backup_folders import OwnFolderExcludes
 from cloudgrpc.client.transfers.folder_download import is_ignore_file
 from cloudgrpc.client.transfers.local_files import opened
 from cloudgrpc.client.transfers.parallel import Outcome
@@ -57,7 +57,7 @@ def open_sync(places: Places, transfers: Transfers, request: SyncRequest) -> Upl
     """List both sides. The caller must close the local one. Raises: UsageWrong, LocalFile, any gateway error."""
     session = places.session
     backups = LocalBackups(request.local_path, request.backups)
-    excludes = SyncExcludes(request.excludes, request.local_path, backups.own_folders)
+    excludes = OwnFolderExcludes(request.excludes, request.local_path, request.backups.folder)
     if not request.is_upload:
         backups.check_target()
     drive = DriveSide(

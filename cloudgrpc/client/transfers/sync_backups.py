@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers.attributes import attributes_from_stat, restore
 from cloudgrpc.client.transfers.backup_folders import (
+    KEEP_DAYS,
     BackupFolders,
     BackupRun,
     ServerRecord,
@@ -27,7 +28,8 @@ from cloudgrpc.client.transfers.backup_folders import (
 from cloudgrpc.client.transfers.local_files import local_fault, opened
 from cloudgrpc.client.transfers.partial_file import aside
 from cloudgrpc.core.files.paths import make_numbered_name
-from cloudgrpc.core.files.sync_space import choose_unkept, choose_unkept_on_target_disk, get_margin_bytes
+from cloudgrpc.core.files.sync_space import choose_unkept, get_margin_bytes
+from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import LocalFile, UsageWrong
 from cloudgrpc.system import files, flushing
 from cloudgrpc.system.disk_features import find_existing
@@ -57,10 +59,8 @@ class BackupSummary:
     folder: Path | None = None
     kept_files: int = 0
     kept_bytes: int = 0
-    # The files that were replaced or deleted without a copy.
+    # The files that were replaced or deleted without a copy, because the user turned backups off.
     not_kept: list[Path] = field(default_factory=list)
-    # Why they weren't kept, or "" if the user asked for that.
-    not_kept_reason: str = ""
     # Whether the copies are removed after KEEP_DAYS.
     expires: bool = True
     is_on_other_disk: bool = False
@@ -69,6 +69,29 @@ class BackupSummary:
     # Whether the server has been restored or reverted, so that it may have lost files.
     is_server_restored: bool = False
 
+    def describe(self, *, is_dry_run: bool = False) -> list[str]:
+        """Return the sentences that say what was kept, where and for how long."""
+        lines = []
+        if self.kept_files:
+            verb = "Would keep" if is_dry_run else "Kept"
+            kept = f"{count_noun(self.kept_files, 'replaced or deleted file')} ({format_size(self.kept_bytes)})"
+            duration = f" for {KEEP_DAYS} days" if self.expires else ""
+            disk = ", which is on a different disk" if self.is_on_other_disk else ""
+            lines.append(f"{verb} {kept}{duration} in {self.folder}{disk}")
+        if self.pruned_runs:
+            removed = "Would remove" if is_dry_run else "Removed"
+            lines.append(f"{removed} the copies from {count_noun(self.pruned_runs, 'earlier sync')} to make room.")
+        if self.is_server_restored:
+            lines.append(
+                "The server was restored or reverted, so it may have lost files. Existing copies will never be "
+                "removed automatically. The same applies to new copies until a sync with --delete completes."
+            )
+        return lines
+
+
+def count_noun(number: int, noun: str) -> str:
+    return f"{number:,} {noun}" if number == 1 else f"{number:,} {noun}s"
+
 
 class LocalBackups:
     """The backups of one sync. `replace` and `delete` are thread-safe."""
@@ -76,10 +99,9 @@ class LocalBackups:
     def __init__(self, target: Path, options: BackupOptions) -> None:
         """Set up the backups without changing anything. Raises: UsageWrong if the chosen folder can't be used."""
         self.summary = BackupSummary(expires=options.folder is None)
-        # The files that there's no room to keep, as found by `plan_space`.
+        # The files that won't be kept, as found by `plan_space`. Unless backups are off, they're left as they are.
         self.unkept: dict[Key, SyncItem] = {}
-        # Whether those files are left as they are, instead of being replaced or deleted without a copy.
-        self.leaves_unkept = False
+        self._refusal_reason = ""
         self._options = options
         self._defaults = BackupFolders(target)
         self._record = ServerRecord()
@@ -92,11 +114,6 @@ class LocalBackups:
         self._folders: dict[Names, Path] = {}
         if options.folder:
             _check_chosen_folder(options.folder, self._defaults.target)
-
-    @property
-    def own_folders(self) -> list[Path]:
-        """The folders that the sync must neither transfer nor delete."""
-        return self._defaults.list_own_folders() + ([self._options.folder] if self._options.folder else [])
 
     def check_target(self) -> None:
         """Check that a download wouldn't change a backup folder or the cache. Raises: UsageWrong."""
@@ -132,7 +149,6 @@ class LocalBackups:
         if self._record.is_recovering:
             self.summary.is_server_restored = True
             self.summary.expires = False
-            self.leaves_unkept = self._options.is_enabled
         if is_dry_run:
             return
         for run in self._runs_to_pin:
@@ -163,35 +179,19 @@ class LocalBackups:
         target = self._defaults.target
         losses = [*replaced, *deleted]
         folder = self._options.folder or (self._defaults.choose_folder() if losses else None)
-        target_disk = _DiskSpace(target, runs)
-        transfer_bytes = sum(transfer_sizes)
-        if transfer_bytes > target_disk.free_bytes:
-            # Don't give up any copy for a file that wouldn't fit even if all of them were gone.
-            max_bytes = target_disk.free_bytes + target_disk.measure_removable_bytes()
-            max_bytes += sum(item.size for item in replaced)
-            transfer_bytes = sum(size for size in transfer_sizes if size <= max_bytes)
-        unkept: Sequence[SyncItem] = losses
+        unkept = losses
         if losses and self._options.is_enabled:
-            self.summary.not_kept_reason = "there isn't enough room" if folder else "there's no writable folder"
-        if losses and self._options.is_enabled and folder:
-            self.summary.folder = folder
-            self.summary.is_on_other_disk = not is_same_disk(folder, target)
-            if self.summary.is_on_other_disk:
-                unkept = self._plan_copies(_DiskSpace(folder, runs), losses)
-            else:
-                unkept = []
-                if target_disk.free_bytes < transfer_bytes + target_disk.margin_bytes:
-                    unkept = choose_unkept_on_target_disk(
-                        replaced,
-                        deleted,
-                        transfer_bytes=transfer_bytes,
-                        free_bytes=target_disk.free_bytes + target_disk.measure_removable_bytes(),
-                        margin_bytes=target_disk.margin_bytes,
-                    )
+            self._refusal_reason = "there isn't enough room" if folder else "there's no writable folder"
+            if folder:
+                self.summary.folder = folder
+                self.summary.is_on_other_disk = not is_same_disk(folder, target)
+                # On the target's own disk, a file is kept by renaming it, which needs no room.
+                unkept = self._plan_copies(_DiskSpace(folder, runs), losses) if self.summary.is_on_other_disk else []
         self.unkept = {item.key: item for item in unkept}
         # A replaced file that doesn't stay on this disk leaves its space to the next download.
         freed_sizes = [item.size for item in replaced if self.summary.is_on_other_disk or item.key in self.unkept]
-        self._prune(target_disk, transfer_bytes - sum(freed_sizes) + max(freed_sizes, default=0))
+        if transfer_sizes:
+            self._prune(_DiskSpace(target, runs), sum(transfer_sizes) - sum(freed_sizes) + max(freed_sizes, default=0))
 
     def predict(self, item: SyncItem, path: Path) -> None:
         """Count a file that a dry run would replace or delete."""
@@ -211,9 +211,9 @@ class LocalBackups:
 
     def find_refusal(self, key: Key, path: Path) -> LocalFile | None:
         """Return an error if a file must be left as it is because it can't be kept."""
-        if not (self.leaves_unkept and key in self.unkept):
+        if not (self._options.is_enabled and key in self.unkept):
             return None
-        return LocalFile(path=path, reason=f"was left unchanged because {self.summary.not_kept_reason} for a copy")
+        return LocalFile(path=path, reason=f"was left unchanged because {self._refusal_reason} for a copy")
 
     def replace(self, new: str | Path, path: Path, names: Names) -> None:
         """Keep the file at `path`, and rename `new` over it. `names` is its path in the target.
@@ -247,8 +247,19 @@ class LocalBackups:
         return unkept
 
     def _prune(self, disk: _DiskSpace, needed_bytes: int) -> None:
-        """Choose the oldest runs on a disk for removal, until it has room for `needed_bytes` and its margin."""
+        """Choose the oldest runs on a disk for removal, until it has room for `needed_bytes` and its margin.
+
+        If removing all of them wouldn't restore the margin, only make room for `needed_bytes`. If it wouldn't even do
+        that, remove none.
+        """
         shortfall_bytes = needed_bytes + disk.margin_bytes - disk.free_bytes
+        if shortfall_bytes <= 0:
+            return
+        removable_bytes = disk.measure_removable_bytes()
+        if shortfall_bytes > removable_bytes:
+            shortfall_bytes -= disk.margin_bytes
+        if shortfall_bytes > removable_bytes:
+            return
         for run in disk.iter_runs():
             if shortfall_bytes <= 0:
                 return
@@ -295,6 +306,9 @@ class LocalBackups:
                 raise
         else:
             return False
+        disk = _DiskSpace(backup, runs=[])
+        if state.st_size > max(disk.free_bytes - disk.margin_bytes, 0):
+            raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
         _copy(path, backup, state)
         self.summary.is_on_other_disk = True
         return True

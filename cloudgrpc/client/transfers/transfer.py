@@ -58,7 +58,6 @@ class Transfers:
         on_grown: OnGrown | None = None,
         on_versions_dropped: Callable[[str, int], None] | None = None,
         owns_process: bool = True,
-        flush: bool = False,
         deduplicate: bool = True,
         prepare: Callable[[Source], None] = lambda _: None,
     ) -> None:
@@ -71,8 +70,6 @@ class Transfers:
 
         `owns_process`: pass False when running inside another program, to leave its memory allocator alone.
 
-        `flush`: flush every download to disk. Otherwise only small files are flushed.
-
         `on_versions_dropped`: called with a file's name and a count, if the server deleted previous versions of the
         file to make room for it.
 
@@ -84,7 +81,7 @@ class Transfers:
         if owns_process:
             rpc.tune_allocator()
         self._session = session
-        self._calls = Calls(limit_bytes_s, is_flushing=flush, outages=session.outages)
+        self._calls = Calls(limit_bytes_s, outages=session.outages)
         self.adopt_thread = self._calls.adopt_thread
         self._batch_downloads = BatchDownloads(session, self._calls)
         self.limit_bytes_s = limit_bytes_s

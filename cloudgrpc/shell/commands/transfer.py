@@ -49,13 +49,14 @@ def _add_common_options(parser: CommandParser) -> CommandParser:
 
 
 def _add_flush(parser: CommandParser) -> None:
-    parser.add_argument("--flush", action="store_true", help="also wait for large downloads to be written to disk")
+    # Every download is flushed, so this asks for nothing more.
+    parser.add_argument("--flush", action="store_true", help=argparse.SUPPRESS)
 
 
 def _build_common_options(args: argparse.Namespace) -> TransferOptions:
     from cloudgrpc.shell.transfers.options import TransferOptions
 
-    return TransferOptions(args.limit_rate, args.exclude or (), args.exclude_from or (), getattr(args, "flush", False))
+    return TransferOptions(args.limit_rate, args.exclude or (), args.exclude_from or ())
 
 
 def _build_upload_parser() -> CommandParser:
@@ -115,13 +116,14 @@ def _build_download_parser() -> CommandParser:
         "download",
         """
         Download files, or folders with -r. If you give several arguments without -o, the
-        last one is the OUTPUT. If it's also a folder in your drive, you'll be asked to
-        choose; in scripts, use -o. A file is only saved, or an existing one replaced, after
+        last one is the OUTPUT. If it's also in your drive, you'll be asked to choose, and a
+        script must use -o. A file is only saved, or an existing one replaced, after
         its checksum has been verified. To resume an interrupted download, run the same
         command again.
 
         If a local file with the same name has different content, you'll be asked what to do.
-        In a script, the file is replaced and a message is printed.
+        In a script, the file is replaced. A replaced file is kept for 30 days, unless it
+        matches one of the versions in your drive.
         """,
         """
         download /photos/cat.jpg
@@ -162,6 +164,7 @@ def _build_download_parser() -> CommandParser:
         ("--keep-both", "keep existing files and save downloads under a new name, such as 'a (2).txt'"),
     ):
         existing.add_argument(flag, dest="existing", action="store_const", const=flag, help=help_text)
+    parser.add_argument("--no-backup", action="store_true", help="replace local files permanently")
     _add_flush(parser)
     return _add_common_options(parser)
 
@@ -179,8 +182,8 @@ def _build_sync_parser() -> CommandParser:
         is never transferred or deleted.
 
         In your drive, changed files get a new version and deleted files go to the trash. On
-        this computer, replaced and deleted files are kept for 30 days if there's room, and
-        the summary says where. If there's a conflict, such as a file where a folder is
+        this computer, replaced and deleted files are kept for 30 days, and the summary says
+        where. A file that can't be kept is left unchanged. If there's a conflict, such as a file where a folder is
         needed, the item is left unchanged and the sync fails. With --delete, the conflicting
         item is replaced, unless it's a special file or a symlink that points outside the
         folder.
@@ -216,11 +219,7 @@ def _build_sync_parser() -> CommandParser:
         )
     )
     backups.add_argument("--no-backup", action="store_true", help="replace and delete local files permanently")
-    parser.add_argument(
-        "--yes",
-        action="store_true",
-        help="allow --delete even if SOURCE is empty, and skip confirmation if there's no room to keep the old files",
-    )
+    parser.add_argument("--yes", action="store_true", help="allow --delete even if SOURCE is empty")
     parser.add_argument("--json", action="store_true", help="print the differences and the result as JSON")
     _add_flush(parser)
     return _add_common_options(parser)
@@ -291,7 +290,11 @@ class TransferCommands:
         from cloudgrpc.shell.transfers.downloading import DownloadCommand, DownloadOptions
 
         options = DownloadOptions(
-            args.recursive, args.version, args.range, args.existing and ExistingFilePolicy(args.existing)
+            args.recursive,
+            args.version,
+            args.range,
+            args.existing and ExistingFilePolicy(args.existing),
+            keeps_backups=not args.no_backup,
         )
         DownloadCommand(self._session(), self._places(), options, _build_common_options(args)).download(
             args.words, args.output

@@ -68,7 +68,7 @@ class DownloadConflictResolver:
         An answer ending in "all" also applies to the remaining files.
         """
         if not can_ask():
-            print_note(f"Replacing {path} (use --skip-existing or --keep-both to keep existing files)")
+            print_note(f"Replacing {path}")
             return ExistingFilePolicy.REPLACE
         for_all = '; add "all" to apply to the rest' if self._planned else ""
         question = f"{path} already exists. Replace it? (k to keep both{for_all}) [y/N/k] "

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import sys
 import time
+from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -18,6 +19,7 @@ from cloudgrpc.client.transfers.attributes import (
     localise_attributes,
     restore,
 )
+from cloudgrpc.client.transfers.download_backups import DownloadBackups
 from cloudgrpc.client.transfers.file_download import Extent
 from cloudgrpc.client.transfers.folder_download import RemoteTree, TreeDownload, tree_into
 from cloudgrpc.client.transfers.local_files import destination, local_fault
@@ -42,10 +44,11 @@ from cloudgrpc.terminal.progress_bar import show_progress
 from cloudgrpc.terminal.terminal import can_ask, choose
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from cloudgrpc.client.places import Places, RemotePlace
     from cloudgrpc.client.session import Session
+    from cloudgrpc.client.transfers.partial_file import Replace
     from cloudgrpc.client.transfers.ranges import Range
     from cloudgrpc.client.transfers.remote_entry import RemoteEntry
     from cloudgrpc.shell.transfers.options import TransferOptions
@@ -59,12 +62,14 @@ class DownloadOptions(Struct, frozen=True):
     version: int = 0
     range: Range | None = None
     existing: ExistingFilePolicy | None = None
+    keeps_backups: bool = True
 
 
 class DownloadCommand:
     def __init__(
         self, session: Session, places: Places, options: DownloadOptions, transfer_options: TransferOptions
     ) -> None:
+        self._session = session
         self._places = places
         self._options = options
         self._transfer_options = transfer_options
@@ -114,30 +119,28 @@ class DownloadCommand:
     def _is_last_a_source(self, words: Sequence[str]) -> bool:
         """Return whether the last argument is another item to download, rather than the output.
 
-        If it could be either, the user is asked. In a script, the last argument is always the output.
+        If it could be either, the user is asked. Raises: UsageWrong if they can't be.
         """
         last = words[-1]
         # ".", ".." and "/" are folders in every drive, but as the last argument they always mean the output.
         if last in {STDOUT, *words[:-1]} or Path(last).name in {"", ".."}:
             return False
         try:
-            is_folder = self._places.find(last).is_folder
+            place = self._places.find(last)
         except (Missing, InvalidField, UsageWrong):
             return False
-        # After several sources, the output would be a folder, even if it's named like a file.
-        could_be_either = self._options.is_recursive or (not is_folder and len(words) > 2)
-        if not is_folder and can_ask() and Path(last).is_file():
-            title = f"{last} exists both on this computer and in your drive."
-            choice = choose(title, ["Download it too", f"Save the download as {last}"])
-        elif could_be_either and can_ask():
-            choice = choose(f"{last} exists in your drive.", ["Download it too", f"Save the download in {last}"])
-        else:
-            if could_be_either:
-                print_note(
-                    f"Warning: {last} exists in your drive, but it won't be downloaded, because the last argument is "
-                    "the destination. Use -o to name the destination."
-                )
+        if any(source.entry_id == place.entry_id for source in self._places.expand(words[:-1])):
             return False
+        if not place.is_folder and Path(last).is_file():
+            title, as_output = f"{last} exists both on this computer and in your drive.", f"as {last}"
+        # After several sources, the output would be a folder, even if it's named like a file.
+        elif self._options.is_recursive or (not place.is_folder and len(words) > 2):
+            title, as_output = f"{last} exists in your drive.", f"in {last}"
+        else:
+            return False
+        if not can_ask():
+            raise UsageWrong(reason=f"{last} is also in your drive, so use -o to name the destination")
+        choice = choose(title, ["Download it too", f"Save the download {as_output}"])
         if choice is None:
             raise KeyboardInterrupt
         return choice == 0
@@ -183,7 +186,8 @@ class DownloadCommand:
             return
         path = DownloadConflictResolver(self._options.existing).choose_path(wanted, partial(is_equal, file=file))
         if path and attributes.link_target:
-            create_symlink(path, attributes)
+            with self._keep_replaced(path.parent, {}) as put_in_place:
+                create_symlink(path, attributes, put_in_place)
             print(render.printable(f"Downloaded {path} (symlink to {attributes.link_target})"))
         elif path:
             self._receive(place, path, file.file_size)
@@ -193,11 +197,25 @@ class DownloadCommand:
         """Whether local files must be left untouched, including their timestamps and modes."""
         return self._options.existing in {ExistingFilePolicy.SKIP, ExistingFilePolicy.KEEP_BOTH}
 
+    @contextmanager
+    def _keep_replaced(self, folder: Path, file_ids: Mapping[Path, str]) -> Iterator[Replace]:
+        """Yield the function that puts a download in place, and then say which local files it has kept."""
+        backups = DownloadBackups(self._session, folder, file_ids, is_enabled=self._options.keeps_backups)
+        try:
+            yield backups.replace
+        finally:
+            backups.close()
+            for line in backups.summary.describe():
+                print_note(line)
+
     def _receive(self, place: RemotePlace, path: Path, size: int) -> None:
         started = time.monotonic()
-        with show_progress(place.name, size) as meter:
+        with (
+            self._keep_replaced(path.parent, {path: place.entry_id}) as put_in_place,
+            show_progress(place.name, size) as meter,
+        ):
             result = self._transfers.download_file(
-                place.entry_id, path, meter, version=self._options.version, is_exact=True
+                place.entry_id, path, meter, version=self._options.version, is_exact=True, replace=put_in_place
             )
         stats = describe_transfer(result.size, result.kept_bytes, "here", time.monotonic() - started)
         print(f"Downloaded {render.printable(str(result.path))} ({stats})")
@@ -217,7 +235,11 @@ class DownloadCommand:
         if path is None:
             return
         started = time.monotonic()
-        with show_progress(place.name, extent.length or 0) as meter, aside(path) as file:
+        with (
+            self._keep_replaced(path.parent, {}) as put_in_place,
+            show_progress(place.name, extent.length or 0) as meter,
+            aside(path, put_in_place) as file,
+        ):
             restore(file.fileno(), FileAttributes(mode=localise_attributes(info).mode))
             self._transfers.copy_out(reader, file, extent, meter)
         stats = render.speed_text(extent.length or 0, time.monotonic() - started)
@@ -253,8 +275,12 @@ class DownloadCommand:
         for entry in () if self._keeps_existing else equal:
             restore(entry.path, entry.attributes)
         started = time.monotonic()
-        with show_progress("Downloading", tree.size, len(tree.files)) as meter:
-            outcome = TreeDownload(self._transfers, meter).run(tree)
+        file_ids = {entry.path: entry.file.file_id for entry in tree.files}
+        with (
+            self._keep_replaced(target, file_ids) as put_in_place,
+            show_progress("Downloading", tree.size, len(tree.files)) as meter,
+        ):
+            outcome = TreeDownload(self._transfers, meter, put_in_place=put_in_place).run(tree)
         suffix = describe_existing(len(equal) + outcome.there, "here") + describe_excluded(len(tree.excluded))
         suffix += describe_count(skipped, "skipped") + describe_count(replaced, "replaced")
         result = describe_totals(outcome, time.monotonic() - started)
@@ -314,6 +340,7 @@ class DownloadCommand:
         options += ["-o", output] if output is not None else []
         options += ["--version", str(self._options.version)] if self._options.version else []
         options += [self._options.existing] if self._options.existing else []
+        options += [] if self._options.keeps_backups else ["--no-backup"]
         return format_command("download", options + self._transfer_options.words(), words)
 
 

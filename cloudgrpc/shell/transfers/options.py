@@ -22,7 +22,6 @@ class TransferOptions(Struct, frozen=True):
     limit_bytes_s: int | None = None
     patterns: Sequence[str] = ()
     pattern_files: Sequence[str] = ()
-    flush: bool = False
 
     def transfers(
         self,
@@ -37,7 +36,6 @@ class TransferOptions(Struct, frozen=True):
             limit_bytes_s=self.limit_bytes_s,
             on_grown=on_grown,
             on_versions_dropped=warn_versions_dropped,
-            flush=self.flush,
             deduplicate=deduplicate,
             prepare=prepare,
         )
@@ -54,5 +52,4 @@ class TransferOptions(Struct, frozen=True):
             *([f"--limit-rate={self.limit_bytes_s}"] if self.limit_bytes_s else []),
             *(f"--exclude={pattern}" for pattern in self.patterns),
             *(f"--exclude-from={file}" for file in self.pattern_files),
-            *(["--flush"] if self.flush else []),
         ]

@@ -28,7 +28,6 @@ from cloudgrpc.shell.transfers.outcomes import describe_totals, print_note, rais
 from cloudgrpc.shell.transfers.resume_hints import explain_how_to_resume, format_command, format_resume_hint
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.progress_bar import show_progress
-from cloudgrpc.terminal.terminal import can_ask, confirm
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -61,7 +60,7 @@ class SyncOptions:
     is_dry_run: bool = False
     # Whether to read local files even if their digests are cached.
     ignores_cached_checksums: bool = False
-    # Whether to continue even if the source is empty, or if there's no room to keep the old files.
+    # Whether to continue even if the source is empty.
     is_confirmed: bool = False
     is_json: bool = False
     backup_dir: str | None = None
@@ -102,7 +101,6 @@ class SyncCommand:
         for step in plan.steps:
             if step.action in {SyncAction.CLASH, SyncAction.LEAVE} and not step.is_failure:
                 print(_format_step(sync, step), file=sys.stderr)
-        self._ask_about_unkept_files(sync)
         with explain_how_to_resume(self._transfers, self._build_resume_command(source, target), is_resumable=True):
             try:
                 return run_sync(sync, plan, show_progress)
@@ -112,21 +110,6 @@ class SyncCommand:
                 for warning in sync.target.warnings:
                     print_note(warning)
                 raise
-
-    def _ask_about_unkept_files(self, sync: UploadSync | DownloadSync) -> None:
-        """In a terminal, let the user spare the files that can't be kept. The rest of the sync runs either way."""
-        backups = sync.local.backups
-        reason = backups.summary.not_kept_reason
-        if not (backups.unkept and reason) or backups.leaves_unkept or self._options.is_confirmed or not can_ask():
-            return
-        items = list(backups.unkept.values())
-        size = format_size(sum(item.size for item in items))
-        print_note(f"Can't keep a copy of {render.count(len(items), 'file')} ({size}) because {reason}:")
-        for item in items[:MAX_NAMED_FILES]:
-            print_note(f"  {sync.local.display_path(item)}")
-        if len(items) > MAX_NAMED_FILES:
-            print_note(f"  and {len(items) - MAX_NAMED_FILES:,} more")
-        backups.leaves_unkept = not confirm(f"Replace or delete {'it' if len(items) == 1 else 'them'} permanently?")
 
     def _prepare_sync(self, source: str, target: str) -> UploadSync | DownloadSync:
         """List both folders, and return an upload or a download depending on which one is in the drive.
@@ -186,9 +169,6 @@ class SyncCommand:
                     print(_format_step(sync, step))
         for warning in report.warnings:
             print_note(f"Warning: {warning}")
-        if report.backups.not_kept_reason:
-            for path in report.backups.not_kept:
-                print_note(f"not kept  {path}")
         if self._options.is_json:
             return
         print(f"{_summarise_changes(sync, report, seconds)}; {_summarise_unchanged(report)}")
