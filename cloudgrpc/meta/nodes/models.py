@@ -119,7 +119,7 @@ class Node(Table):
     # When the node was distrusted and its copies stopped counting. Null while the node is trusted.
     distrusted_at = BigIntegerField(null=True)
 
-    # Empty for nodes older than 0.4.0.
+    # Empty if the node doesn't report one.
     version = TextField(default="")
     # One of the states in `core.nodes.upgrades`.
     upgrade = TextField(default="")
