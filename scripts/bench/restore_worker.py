@@ -43,7 +43,8 @@ def write_backup(path: Path, folder: Path, files: int) -> None:
             meta.add_node(f"node{number}")
         meta.run(generated.files, account_id, 0, files, NODES)
         meta.sql("PRAGMA cache_size = -1000000")
-        meta.run(vars(schema).get("fill_derived") or schema.backfills.run)
+        # The baseline has this function under another name.
+        meta.run(vars(schema).get("fill_derived") or import_module("cloudgrpc.meta.migrations.backfills").run)
         meta.sql("UPDATE media SET state = 'ready'")
         meta.sql("DELETE FROM job")
         meta.read(backup.write, file, __version__)
