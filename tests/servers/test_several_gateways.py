@@ -120,7 +120,7 @@ def test_lost_response_is_retried_for_reads_but_not_for_writes(pair: Pair) -> No
     with ThreadPoolExecutor() as threads:
         with TcpProxy(first.port) as connection:
             gateway = Gateway(f"{connection.address},{second.address}")
-            gateway.is_serving(CALL_S)
+            gateway.call(gateway.auth.WhoAmI, pb.WhoAmIRequest(session_token=cara.token))
             connection.down.hold_after(0)
             listing = gateway.begin(gateway.files.ListFiles, pb.ListFilesRequest(session_token=cara.token))
             call = threads.submit(gateway.call, gateway.sharing.CreateLink, request, CALL_S)
