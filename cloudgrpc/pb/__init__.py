@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 7cf5bed18bf956aab327f4cfdfd1bec16fb100ccdd6f7d3814a72756ff930fe5
+# sha256 of the proto: 63de4f9a073d92892b9742c705f8e9dc2c4a8eb032ded3c7e16a2414442a738b

@@ -14673,7 +14673,7 @@ class SiteSettings(_message.Message):
     time_zone: _builtins.str
     """such as "Africa/Nairobi"; "" uses [web] utc_offset_h"""
     sells: _builtins.bool
-    """whether the server sells storage; a gateway that leaves this unset does sell storage"""
+    """whether the server sells storage"""
     @_builtins.property
     def domains(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """such as example.org; a subdomain needs its own entry"""

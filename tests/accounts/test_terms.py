@@ -168,7 +168,7 @@ def test_announcement_reaches_users_immediately_and_invalid_one_is_rejected(driv
 
 def test_doctor_reports_incomplete_terms_as_error_only_if_storage_is_sold():
     def finding(*, is_selling=True, **site):
-        (result,) = run_checks(pb.SiteSettings(**site), is_selling=is_selling)
+        (result,) = run_checks(pb.SiteSettings(sells=True, **site), is_selling=is_selling)
         return result.status, result.to_do
 
     named = {"server_countries": "Cameroun", "seller_name": "Ndi", "seller_address": "Kribi"}
