@@ -35,7 +35,7 @@ def add_backup(database, *, is_tested=True):
 
 
 def pass_days(database, days):
-    for table, column in (("node_backup", "began_at"), ("change_log", "created_at"), ("event", "at")):
+    for table, column in (("node_backup", "began_at"), ("change_log", "created_at"), ("change_log", "passed_at")):
         database.age(table, column, days * DAY_US)
 
 

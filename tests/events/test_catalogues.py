@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.api.grpc.services import payment_serializers
 from cloudgrpc.core import event_kinds
 from cloudgrpc.core.accounts import notifications
 from cloudgrpc.core.accounts.locales import Locale
@@ -15,7 +14,7 @@ from cloudgrpc.core.monitoring.admin_warnings import ClaimsWaiting
 from cloudgrpc.core.payments import reasons
 from cloudgrpc.errors import MobileMoneyDown, PaymentRefused
 from cloudgrpc.languages.placeholders import find_names, include_remedies
-from cloudgrpc.meta.payments.models import Payment
+from cloudgrpc.old_formats import messages as old_messages
 
 if TYPE_CHECKING:
     from cloudgrpc.catalogue import Entry
@@ -101,12 +100,11 @@ def test_rejected_payment_request_maps_to_error_code() -> None:
     ],
 )
 def test_legacy_failed_payment_gets_code_from_its_reason(reason: str, code: str) -> None:
-    assert payment_serializers.record(Payment(state="failed", reason=reason, storage_bytes=1)).failure.code == code
+    coded = old_messages.parse_failure_reason(reason)
+    assert (coded.code if coded else "") == code
 
 
 def test_legacy_flagged_payment_gets_code_and_facts_from_its_text() -> None:
     flag = reasons.CampayRecordMismatch(difference=reasons.CurrencyMismatch(currency="EUR"))
     stored = "Campay's record does not match: it is in 'EUR', not in XAF"
-    payment = Payment(state="processing", attention=stored, storage_bytes=1, email="", account_id="")
-    record = payment_serializers.serialize_admin_record(payment)
-    assert {"code": record.attention_coded.code, "facts": record.attention_coded.facts} == flag.serialize()
+    assert old_messages.serialize(old_messages.parse_review_reason(stored)) == flag.serialize()

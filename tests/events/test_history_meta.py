@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import importlib
 import json
 import re
 from functools import partial
@@ -18,6 +19,7 @@ from cloudgrpc.meta.events.models import Event
 from cloudgrpc.meta.files import changes, copying, versions
 from cloudgrpc.meta.files.changes import MoveTarget
 from cloudgrpc.meta.files.copying import CopyTarget
+from cloudgrpc.meta.models import DATABASE
 from cloudgrpc.meta.sharing import sharing
 from cloudgrpc.meta.sharing.sharing import Terms
 from support.metadata.meta_database import HOUR, KEEP, LIMITS, Meta, visitor
@@ -245,6 +247,8 @@ def test_legacy_events_get_code_and_path_appropriate_to_each_reader(database: Me
     make_folder(database, bob, "a (b) was created", outer)
     before = shown()
     database.run(as_released)
+    migration = importlib.import_module("cloudgrpc.meta.migrations.0037_coded_messages")
+    database.run(lambda: migration.up(None, DATABASE.obj))
     assert shown() == before
     assert {"folder.made", "share.made"} <= {code for code, _ in before}
     assert "secret" not in str(read_history(database, bob))
