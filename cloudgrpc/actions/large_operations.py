@@ -47,11 +47,12 @@ class LargeOperations:
         self._db = database
         self._jobs = job_runner
         self._copies = FairSemaphore(MAX_CONCURRENT_COPIES, MAX_CONCURRENT_COPIES_PER_ACCOUNT)
-        self._steps: dict[Step, Callable[..., None]] = {
+        self._steps: dict[Step, Callable[..., object]] = {
             Step.DISABLE_KEY_LINKS: links.continue_ending_key_links,
             Step.ERASE_ACCOUNT: closed_accounts.erase_contents,
             Step.FREE_STORAGE: auto_free.continue_repaying,
             Step.MOVE_FOLLOWERS: partial(trash.continue_moving_followers, limits),
+            Step.SUSPEND_KEY_LINKS: links.suspend_for_key,
             Step.UPDATE_AUTHOR: authors.update_versions,
         }
 

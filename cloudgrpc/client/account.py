@@ -67,6 +67,9 @@ def add_key(session: Session, options: pb.AccessKeyOptions) -> pb.AddAccessKeyRe
     return session.call(session.gateway.auth.AddAccessKey, request)
 
 
-def revoke_key(session: Session, name_or_id: str, *, with_links: bool = False) -> None:
-    request = pb.EndAccessKeyRequest(session_token=session.token, key_id=name_or_id, with_links=with_links)
-    session.call(session.gateway.auth.EndAccessKey, request)
+def revoke_key(session: Session, name_or_id: str, *, with_links: bool = False, keep_links: bool = False) -> int:
+    """Revoke an access key, and return how many of its links were suspended."""
+    request = pb.EndAccessKeyRequest(
+        session_token=session.token, key_id=name_or_id, with_links=with_links, keep_links=keep_links
+    )
+    return session.call(session.gateway.auth.EndAccessKey, request).suspended_links

@@ -35,10 +35,10 @@ def list_versions(session: Session, file: RemotePlace) -> Iterator[pb.VersionEnt
         yield from page.versions
 
 
-def restore_version(session: Session, file: RemotePlace, number: int, if_version: int | None) -> int:
-    """Restore the content of a previous version and return the latest version number."""
+def restore_version(session: Session, file: RemotePlace, number: int, if_version: int | None, *, reveal: bool) -> int:
+    """Restore the content of a previous version and return the latest version number. For `reveal`, see `restore`."""
     request = pb.RestoreVersionRequest(
-        session_token=session.token, file_id=file.entry_id, version=number, expected_version=if_version
+        session_token=session.token, file_id=file.entry_id, version=number, expected_version=if_version, reveal=reveal
     )
     return session.call(session.gateway.history.RestoreVersion, request).version
 
@@ -70,14 +70,21 @@ def iter_trash_pages(session: Session, size: int = 0, *, kept: bool = False) -> 
 
 
 def restore(
-    session: Session, entry_id: str, folder: RemotePlace | None, name: str, ignores_warnings: bool = False
+    session: Session,
+    entry_id: str,
+    folder: RemotePlace | None,
+    name: str,
+    ignores_warnings: bool = False,
+    *,
+    reveal: bool,
 ) -> str:
     """Restore an item from the trash and return its new path.
 
     `folder`, `name`: pass None and "" to use the original folder and name. `ignores_warnings`: instead of failing, use
-    the root folder if the original folder no longer exists, and add a number if the name is taken.
+    the root folder if the original folder no longer exists, and add a number if the name is taken. `reveal`: go
+    ahead even if people who have never seen the item will get access to it.
 
-    Raises: NameTaken, PlaceGone.
+    Raises: NameTaken, PlaceGone, WouldReveal.
     """
     request = pb.RestoreFileRequest(
         session_token=session.token,
@@ -85,13 +92,14 @@ def restore(
         target_folder_id=folder.entry_id if folder else None,
         new_name=name,
         make_room=ignores_warnings,
+        reveal=reveal,
     )
     return session.call(session.gateway.history.RestoreFile, request, TREE_TIMEOUT_S).path
 
 
-def restore_since(session: Session, since: str, *, kept: bool = False) -> pb.RestoreSinceResponse:
+def restore_since(session: Session, since: str, *, kept: bool, reveal: bool) -> pb.RestoreSinceResponse:
     """Restore everything deleted since the given RFC 3339 timestamp. For `kept`, see `iter_trash_pages`."""
-    request = pb.RestoreSinceRequest(session_token=session.token, since=since, kept_only=kept)
+    request = pb.RestoreSinceRequest(session_token=session.token, since=since, kept_only=kept, reveal=reveal)
     return session.call(session.gateway.history.RestoreSince, request, TREE_TIMEOUT_S)
 
 

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client import paging
 from cloudgrpc.client.session import TREE_TIMEOUT_S
+from cloudgrpc.core.accounts.sign_in_links import expand_user_name, is_user_name
 from cloudgrpc.errors import ShareUnknown, UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -61,21 +62,37 @@ def join(session: Session, link: str) -> str:
     return session.call(session.gateway.sharing.JoinFolder, request).folder_id
 
 
-def unshare(session: Session, place: RemotePlace, email: str, *, recursive: bool = False) -> pb.UnshareFileResponse:
-    """Stop sharing a file or folder with one person, and return the access that remains. Raises: ShareUnknown.
+def get_audience(session: Session, place: RemotePlace) -> pb.GetAudienceResponse:
+    """Return who can open a file or folder, or something inside it."""
+    request = pb.GetAudienceRequest(session_token=session.token, file_ids=[require_shareable(place).entry_id])
+    return session.call(session.gateway.sharing.GetAudience, request, TREE_TIMEOUT_S)
 
-    `recursive`: also remove their shares of anything inside the folder.
+
+def unshare(session: Session, place: RemotePlace, email: str) -> pb.UnshareFileResponse:
+    """Remove a person from a file or folder and everything in it, and return the access that remains.
+
+    Raises: ShareUnknown.
     """
     request = pb.UnshareFileRequest(
-        session_token=session.token,
-        file_id=require_shareable(place).entry_id,
-        shared_with_email=email,
-        scope="inside" if recursive else "",
+        session_token=session.token, file_id=require_shareable(place).entry_id, shared_with_email=email
     )
     try:
         return session.call(session.gateway.sharing.UnshareFile, request, TREE_TIMEOUT_S)
     except ShareUnknown as error:
-        raise ShareUnknown.with_message(f"{place.path} isn't shared with {email}.") from error
+        raise ShareUnknown.with_message(_explain_missing_share(session, place, email)) from error
+
+
+def _explain_missing_share(session: Session, place: RemotePlace, email: str) -> str:
+    """Say that a person has no share of an item, without suggesting that they can't open it if they can."""
+    if place.permission != "own":
+        return f"Only the owner of {place.path} can remove people from it."
+    audience = get_audience(session, place).audience
+    addresses = {email.strip().lower(), expand_user_name(email) if is_user_name(email) else email}
+    if folders := [grant.filename for grant in audience.grants if grant.email in addresses]:
+        return f"{email} can open {place.path} through the shared folder {folders[0]}. Remove them there instead."
+    if audience.public_links or audience.invitation_links:
+        return f"{place.path} isn't shared with {email} directly, but anyone with a link to it can open it."
+    return f"{place.path} isn't shared with {email}."
 
 
 def unshare_everything(session: Session, email: str) -> pb.UnshareFileResponse:
@@ -86,7 +103,7 @@ def unshare_everything(session: Session, email: str) -> pb.UnshareFileResponse:
 
 def unshare_by_token(session: Session, token: str) -> pb.UnshareFileResponse:
     request = pb.UnshareFileRequest(session_token=session.token, share_token=token)
-    return session.call(session.gateway.sharing.UnshareFile, request)
+    return session.call(session.gateway.sharing.UnshareFile, request, TREE_TIMEOUT_S)
 
 
 def describe_remaining_access(removal: pb.UnshareFileResponse) -> list[str]:
@@ -96,12 +113,10 @@ def describe_remaining_access(removal: pb.UnshareFileResponse) -> list[str]:
     who = removal.removed[0].shared_with_email
     sentences = [
         f"{who} still has access to {share.path or 'an item in the trash, if you restore it'}."
-        for share in [*removal.kept_above, *removal.kept_inside]
+        for share in removal.kept_above
     ]
-    if unlisted_count := removal.kept_inside_count - len(removal.kept_inside):
-        sentences.append(f"{who} still has access to {unlisted_count:,} more inside this folder.")
     sentences += [
-        f"{who} can rejoin {link.filename} if they have its invitation link (ID {link.link_id})."
+        f"{who} can join {link.filename} if they have its invitation link (ID {link.link_id})."
         for link in removal.links.grants
     ]
     if removal.links.public_links:

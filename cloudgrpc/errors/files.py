@@ -134,11 +134,24 @@ class PlacePublished(PlaceGone):
         "The folder that contained {name} is now shared, directly or by link, with people who have never seen this "
         "item."
     )
-    hint = "Use --to FOLDER if you still want to restore it there, or --anyway to restore it to the root folder."
+    hint = (
+        "Use --to FOLDER --reveal if you still want to restore it there, or --anyway to restore it to the root folder."
+    )
     customer_words = (
         "The folder that contained “{name}” is now shared with people who have never seen this item. Choose where "
         "to restore it."
     )
+
+
+class WouldReveal(NotNow):
+    code = "would_reveal"
+    words = "Restoring {name} would show it to people who have never seen it, through a link or share."
+    hint = "Add --reveal to restore it anyway."
+    customer_words = (
+        "Restoring “{name}” would show it to people who have never seen it. To confirm, restore it from the trash or "
+        "the version history in the web app."
+    )
+    name: str
 
 
 class VersionNewest(NotNow):

@@ -422,9 +422,14 @@ class Drive:
         """Yield the versions of a file, newest first."""
         return map(records.version_of, history.list_versions(self._session, self._paths.file(path)))
 
-    def restore_version(self, path: StrPath, version: int, *, if_version: int | None = None) -> int:
-        """Restore a previous version as the latest one, and return its new version number."""
-        return history.restore_version(self._session, self._paths.file(path), version, if_version)
+    def restore_version(
+        self, path: StrPath, version: int, *, if_version: int | None = None, reveal: bool = False
+    ) -> int:
+        """Restore a previous version as the latest one, and return its new version number.
+
+        Raises: WouldReveal if a link or share would show that version for the first time, unless `reveal` is set.
+        """
+        return history.restore_version(self._session, self._paths.file(path), version, if_version, reveal=reveal)
 
     def remove_version(self, path: StrPath, version: int, *, if_match: str = "") -> None:
         """Permanently delete a previous version."""
@@ -446,23 +451,25 @@ class Drive:
         pages = history.iter_trash_pages(self._session, kept=kept)
         return (records.trash_item_of(entry) for page in pages for entry in page)
 
-    def restore(self, item: TrashItem, target: StrPath | None = None) -> str:
+    def restore(self, item: TrashItem, target: StrPath | None = None, *, reveal: bool = False) -> str:
         """Restore an item from the trash to its original location or to `target`, and return its path.
 
-        Raises: NameTaken, PlaceGone; QuotaExceeded for a kept item.
+        Raises: NameTaken, PlaceGone; QuotaExceeded for a kept item; WouldReveal if a link or share would show the item
+        for the first time, unless `reveal` is set.
         """
         if target is None:
-            return history.restore(self._session, item.id, None, "")
+            return history.restore(self._session, item.id, None, "", reveal=reveal)
         destination = self._paths.prepare_target(parse_path(target, parse_path(item.path).name))
-        return history.restore(self._session, item.id, destination.folder, destination.name)
+        return history.restore(self._session, item.id, destination.folder, destination.name, reveal=reveal)
 
-    def restore_since(self, since: datetime, *, kept: bool = False) -> int:
+    def restore_since(self, since: datetime, *, kept: bool = False, reveal: bool = False) -> int:
         """Restore everything deleted since the given time, and return the number of items restored.
 
         If an item's name is already taken, a number is added to it. If its folder no longer exists, it's restored to
-        the root folder. If its path would be too long, it stays in the trash. For `kept`, see `trash`.
+        the root folder. If its path would be too long, it stays in the trash. So does an item from someone else's
+        folder that needs `reveal` (see `restore`). For `kept`, see `trash`.
         """
-        return history.restore_since(self._session, _format_time(since), kept=kept).restored
+        return history.restore_since(self._session, _format_time(since), kept=kept, reveal=reveal).restored
 
     def rewind(
         self,
@@ -510,7 +517,7 @@ class Drive:
         return records.entry_of(self._paths.places.by_id(sharing.join(self._session, link)))
 
     def unshare(self, path: StrPath, email: str) -> None:
-        """Remove one share. If the person still has a way in, a warning is logged. See also `remove_person`."""
+        """Remove someone from a file or folder and everything in it. If they keep a way in, a warning is logged."""
         _log_remaining_access(sharing.unshare(self._session, self._paths.find(path), email))
 
     def remove_person(self, email: str, path: StrPath | None = None) -> None:
@@ -521,7 +528,7 @@ class Drive:
         if path is None:
             removal = sharing.unshare_everything(self._session, email)
         else:
-            removal = sharing.unshare(self._session, self._paths.find(path), email, recursive=True)
+            removal = sharing.unshare(self._session, self._paths.find(path), email)
         _log_remaining_access(removal)
 
     def shares(self) -> Iterator[Share]:
@@ -565,19 +572,19 @@ class Drive:
         until: datetime | None = None,
         password: str | None = None,
         max_downloads: int | None = None,
-        hide_position: bool = False,
+        hide_position: bool | None = None,
     ) -> Link:
         """Create a public link.
 
         If `access` is "join_read" or "join_write", create an invitation link to a folder instead.
-        `hide_position`: remove locations from the photos and videos that visitors download.
+        Locations are removed from the photos and videos that visitors download, unless `hide_position` is False.
         """
         options = pb.LinkOptions(
             access=access,
             until=_format_time(until) or None,
             password=password,
             max_downloads=max_downloads,
-            hide_position=hide_position or None,
+            hide_position=hide_position,
         )
         return records.link_of(sharing.create_link(self._session, self._paths.find(path), options))
 

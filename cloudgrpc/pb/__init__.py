@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 63de4f9a073d92892b9742c705f8e9dc2c4a8eb032ded3c7e16a2414442a738b
+# sha256 of the proto: 6c739958036f96c9e87b0cd0b5ff9e6bd3cc6498661898ee4605d9b83b981a13

@@ -1460,21 +1460,28 @@ class EndAccessKeyRequest(_message.Message):
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
     KEY_ID_FIELD_NUMBER: _builtins.int
     WITH_LINKS_FIELD_NUMBER: _builtins.int
+    KEEP_LINKS_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     key_id: _builtins.str
     """the key's ID or name"""
     with_links: _builtins.bool
-    """also disable the public links created with this key"""
+    """The public links that the key created are suspended until the owner resumes them with ChangeLink, unless one of
+    these two is set.
+    disable them permanently
+    """
+    keep_links: _builtins.bool
+    """leave them working"""
     def __init__(
         self,
         *,
         session_token: _builtins.str = ...,
         key_id: _builtins.str = ...,
         with_links: _builtins.bool = ...,
+        keep_links: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["key_id", b"key_id", "session_token", b"session_token", "with_links", b"with_links"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["keep_links", b"keep_links", "key_id", b"key_id", "session_token", b"session_token", "with_links", b"with_links"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -1487,15 +1494,18 @@ class EndAccessKeyResponse(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
+    SUSPENDED_LINKS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
+    suspended_links: _builtins.int
     def __init__(
         self,
         *,
         success: _builtins.bool = ...,
+        suspended_links: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["success", b"success", "suspended_links", b"suspended_links"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -5372,6 +5382,7 @@ class RestoreFileRequest(_message.Message):
     TARGET_FOLDER_ID_FIELD_NUMBER: _builtins.int
     NEW_NAME_FIELD_NUMBER: _builtins.int
     MAKE_ROOM_FIELD_NUMBER: _builtins.int
+    REVEAL_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     file_id: _builtins.str
     """a file or folder ID"""
@@ -5385,6 +5396,10 @@ class RestoreFileRequest(_message.Message):
     ALREADY_EXISTS respectively. An original folder that has been given a link or been shared since the deletion is
     treated as no longer existing. If the original folder is restored within an hour, the item is moved back into it.
     """
+    reveal: _builtins.bool
+    """Confirms a restore that would show the item to people who have never seen it, through a link or share of the folder
+    in target_folder_id or of a folder in someone else's drive. If false, that fails with the error would_reveal.
+    """
     def __init__(
         self,
         *,
@@ -5393,10 +5408,11 @@ class RestoreFileRequest(_message.Message):
         target_folder_id: _builtins.str | None = ...,
         new_name: _builtins.str = ...,
         make_room: _builtins.bool = ...,
+        reveal: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_target_folder_id", b"_target_folder_id", "target_folder_id", b"target_folder_id"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_target_folder_id", b"_target_folder_id", "file_id", b"file_id", "make_room", b"make_room", "new_name", b"new_name", "session_token", b"session_token", "target_folder_id", b"target_folder_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_target_folder_id", b"_target_folder_id", "file_id", b"file_id", "make_room", b"make_room", "new_name", b"new_name", "reveal", b"reveal", "session_token", b"session_token", "target_folder_id", b"target_folder_id"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__target_folder_id: _TypeAlias = _typing.Literal["target_folder_id"]  # noqa: Y015
     _WhichOneofArgType__target_folder_id: _TypeAlias = _typing.Literal["_target_folder_id", b"_target_folder_id"]  # noqa: Y015
@@ -5439,12 +5455,15 @@ class RestoreSinceRequest(_message.Message):
     SINCE_FIELD_NUMBER: _builtins.int
     KEY_ID_FIELD_NUMBER: _builtins.int
     KEPT_ONLY_FIELD_NUMBER: _builtins.int
+    REVEAL_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     since: _builtins.str
     key_id: _builtins.str
     """only restore items deleted by the device in this MassDeletion; "" for all"""
     kept_only: _builtins.bool
     """restore kept items instead of the trash (see ListTrashRequest); can't be combined with key_id"""
+    reveal: _builtins.bool
+    """see RestoreFileRequest"""
     def __init__(
         self,
         *,
@@ -5452,10 +5471,11 @@ class RestoreSinceRequest(_message.Message):
         since: _builtins.str = ...,
         key_id: _builtins.str = ...,
         kept_only: _builtins.bool = ...,
+        reveal: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["kept_only", b"kept_only", "key_id", b"key_id", "session_token", b"session_token", "since", b"since"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["kept_only", b"kept_only", "key_id", b"key_id", "reveal", b"reveal", "session_token", b"session_token", "since", b"since"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -5469,6 +5489,7 @@ class RestoreSinceResponse(_message.Message):
     RESTORED_FIELD_NUMBER: _builtins.int
     DISPLACED_FIELD_NUMBER: _builtins.int
     FAILED_FIELD_NUMBER: _builtins.int
+    WITHHELD_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     restored: _builtins.int
     """number of items restored from the trash; a folder counts as one"""
@@ -5476,6 +5497,10 @@ class RestoreSinceResponse(_message.Message):
     """number of restored items that were renamed or put in the root folder"""
     failed: _builtins.int
     """number of items left in the trash because their paths would be too deep or too long;"""
+    withheld: _builtins.int
+    """also kept items that there is no room for, and withheld items
+    number of items left in the trash because restoring them needs reveal
+    """
     def __init__(
         self,
         *,
@@ -5483,10 +5508,11 @@ class RestoreSinceResponse(_message.Message):
         restored: _builtins.int = ...,
         displaced: _builtins.int = ...,
         failed: _builtins.int = ...,
+        withheld: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["displaced", b"displaced", "failed", b"failed", "restored", b"restored", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["displaced", b"displaced", "failed", b"failed", "restored", b"restored", "success", b"success", "withheld", b"withheld"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -6124,11 +6150,14 @@ class RestoreVersionRequest(_message.Message):
     FILE_ID_FIELD_NUMBER: _builtins.int
     VERSION_FIELD_NUMBER: _builtins.int
     EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
+    REVEAL_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     file_id: _builtins.str
     version: _builtins.int
     expected_version: _builtins.int
     """see FileMetadata"""
+    reveal: _builtins.bool
+    """confirms restoring a version that has is_unpublished; if false, that fails with would_reveal"""
     def __init__(
         self,
         *,
@@ -6136,10 +6165,11 @@ class RestoreVersionRequest(_message.Message):
         file_id: _builtins.str = ...,
         version: _builtins.int = ...,
         expected_version: _builtins.int | None = ...,
+        reveal: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version", "expected_version", b"expected_version"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version", "expected_version", b"expected_version", "file_id", b"file_id", "session_token", b"session_token", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version", "expected_version", b"expected_version", "file_id", b"file_id", "reveal", b"reveal", "session_token", b"session_token", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__expected_version: _TypeAlias = _typing.Literal["expected_version"]  # noqa: Y015
     _WhichOneofArgType__expected_version: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version"]  # noqa: Y015
@@ -7034,14 +7064,15 @@ class UnshareFileRequest(_message.Message):
     """use with shared_with_email as an alternative to share_token"""
     shared_with_email: _builtins.str
     scope: _builtins.str
-    """For the owner. "" removes one share. "inside" also removes the person's shares of anything in the folder, or deleted
-    from it. "everything" removes all of their shares, and only takes shared_with_email. Many shares are removed in
-    steps, so repeat the request if it fails.
+    """For the owner. "" or "inside" removes the person's shares of the item, and of anything in it or deleted from it.
+    "everything" removes all of their shares, and only takes shared_with_email. Invitation links to those folders then
+    reject the person until the owner adds them by address. Many shares are removed in steps, so repeat the request if
+    it fails.
     """
     preview: _builtins.bool
     """for the owner: return the response without removing anything"""
     bar_rejoining: _builtins.bool
-    """For the owner: make the existing invitation links to the folder, and to the folders inside it, reject this person."""
+    """ignored, because a removed person is always barred"""
     def __init__(
         self,
         *,
@@ -7063,10 +7094,6 @@ Global___UnshareFileRequest: _TypeAlias = UnshareFileRequest  # noqa: Y015
 
 @_typing.final
 class UnshareFileResponse(_message.Message):
-    """The member's sync apps may keep their copy for a while. See ListEndedShares. Copies that they've already made can't
-    be taken back. Only the owner gets the fields after `message`.
-    """
-
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -7081,6 +7108,7 @@ class UnshareFileResponse(_message.Message):
     message: _builtins.str
     removed_count: _builtins.int
     kept_inside_count: _builtins.int
+    """always 0"""
     @_builtins.property
     def removed(self) -> _containers.RepeatedCompositeFieldContainer[Global___ShareEntry]:
         """up to 50"""
@@ -7091,12 +7119,12 @@ class UnshareFileResponse(_message.Message):
 
     @_builtins.property
     def kept_inside(self) -> _containers.RepeatedCompositeFieldContainer[Global___ShareEntry]:
-        """up to 50 of the shares that they keep inside the folder"""
+        """always empty"""
 
     @_builtins.property
     def links(self) -> Global___Audience:
-        """Links to the items, to folders above them or to anything inside them. The person can use any that they know. Only
-        invitation links are listed.
+        """The links that the person can still use: public links to the items, to folders above them or to anything inside
+        them, and invitation links to folders above. Only invitation links are listed.
         """
 
     def __init__(
@@ -7419,7 +7447,9 @@ class LinkOptions(_message.Message):
     notify: _builtins.bool
     """email the owner when files are uploaded"""
     hide_position: _builtins.bool
-    """remove location data from photos and videos; if that isn't possible, don't serve them"""
+    """Remove location data from photos and videos; if that isn't possible, don't serve them. If omitted, it's turned on
+    when a link is created for downloads, or changed to allow them.
+    """
     def __init__(
         self,
         *,

@@ -424,7 +424,7 @@ class AuthServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def EndAccessKey(self, request, context):
-        """Added: revoke an access key and stop any transfers that are using it.
+        """Added: revoke an access key, stop any transfers that are using it and suspend the links that it created.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -3910,8 +3910,7 @@ class SharingServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def UnshareFile(self, request, context):
-        """Stop sharing an item, remove a person from a folder's contents or from everything, or leave a share that the caller
-        received.
+        """Remove a person from an item and its contents or from everything, or leave a share that the caller received.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -134,7 +134,7 @@ class AuthServiceStub:
     ListAccessKeys: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAccessKeysRequest, _cloud_storage_pb2.ListAccessKeysResponse]
     """Added: list the caller's access keys, newest first."""
     EndAccessKey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndAccessKeyRequest, _cloud_storage_pb2.EndAccessKeyResponse]
-    """Added: revoke an access key and stop any transfers that are using it."""
+    """Added: revoke an access key, stop any transfers that are using it and suspend the links that it created."""
     GetDeviceRequest: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetDeviceRequestRequest, _cloud_storage_pb2.GetDeviceRequestResponse]
     """Added: get details of the sync app that is requesting access through a link."""
     AllowDevice: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AllowDeviceRequest, _cloud_storage_pb2.AllowDeviceResponse]
@@ -234,7 +234,7 @@ class AuthServiceAsyncStub(AuthServiceStub):
     ListAccessKeys: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAccessKeysRequest, _cloud_storage_pb2.ListAccessKeysResponse]  # type: ignore[assignment]
     """Added: list the caller's access keys, newest first."""
     EndAccessKey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndAccessKeyRequest, _cloud_storage_pb2.EndAccessKeyResponse]  # type: ignore[assignment]
-    """Added: revoke an access key and stop any transfers that are using it."""
+    """Added: revoke an access key, stop any transfers that are using it and suspend the links that it created."""
     GetDeviceRequest: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetDeviceRequestRequest, _cloud_storage_pb2.GetDeviceRequestResponse]  # type: ignore[assignment]
     """Added: get details of the sync app that is requesting access through a link."""
     AllowDevice: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AllowDeviceRequest, _cloud_storage_pb2.AllowDeviceResponse]  # type: ignore[assignment]
@@ -511,7 +511,7 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.EndAccessKeyRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.EndAccessKeyResponse, _abc.Awaitable[_cloud_storage_pb2.EndAccessKeyResponse]]:
-        """Added: revoke an access key and stop any transfers that are using it."""
+        """Added: revoke an access key, stop any transfers that are using it and suspend the links that it created."""
 
     @_abc_1.abstractmethod
     def GetDeviceRequest(
@@ -1332,9 +1332,7 @@ class SharingServiceStub:
     nothing is shared with any of them.
     """
     UnshareFile: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.UnshareFileRequest, _cloud_storage_pb2.UnshareFileResponse]
-    """Stop sharing an item, remove a person from a folder's contents or from everything, or leave a share that the caller
-    received.
-    """
+    """Remove a person from an item and its contents or from everything, or leave a share that the caller received."""
     GetInvitation: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetInvitationRequest, _cloud_storage_pb2.GetInvitationResponse]
     """--- Receiving shares ---
 
@@ -1412,9 +1410,7 @@ class SharingServiceAsyncStub(SharingServiceStub):
     nothing is shared with any of them.
     """
     UnshareFile: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.UnshareFileRequest, _cloud_storage_pb2.UnshareFileResponse]  # type: ignore[assignment]
-    """Stop sharing an item, remove a person from a folder's contents or from everything, or leave a share that the caller
-    received.
-    """
+    """Remove a person from an item and its contents or from everything, or leave a share that the caller received."""
     GetInvitation: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetInvitationRequest, _cloud_storage_pb2.GetInvitationResponse]  # type: ignore[assignment]
     """--- Receiving shares ---
 
@@ -1507,9 +1503,7 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.UnshareFileRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.UnshareFileResponse, _abc.Awaitable[_cloud_storage_pb2.UnshareFileResponse]]:
-        """Stop sharing an item, remove a person from a folder's contents or from everything, or leave a share that the caller
-        received.
-        """
+        """Remove a person from an item and its contents or from everything, or leave a share that the caller received."""
 
     @_abc_1.abstractmethod
     def GetInvitation(

@@ -22,5 +22,5 @@ def print_remaining(session: Session) -> None:
         return
     if apps:
         lines = [f"  {render.printable(app.name)}" for app in apps]
-        advice = "To disconnect one, run: keys end NAME --with-links"
+        advice = "To disconnect one, run: keys end NAME"
         print("These apps are still connected and can open your files:", *lines, advice, sep="\n", file=sys.stderr)

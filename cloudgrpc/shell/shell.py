@@ -333,7 +333,7 @@ class Shell:
     def _load_change_commands(self) -> list[Command]:
         from cloudgrpc.shell.commands.change import ChangeCommands
 
-        return ChangeCommands(self._session, self.places, lambda: self.is_prompting).build_commands()
+        return ChangeCommands(self._session, self.places).build_commands()
 
     def _load_history_commands(self) -> list[Command]:
         from cloudgrpc.shell.commands.history import HistoryCommands
@@ -348,7 +348,7 @@ class Shell:
     def _load_link_commands(self) -> list[Command]:
         from cloudgrpc.shell.commands.links import LinkCommands
 
-        return LinkCommands(self._session, self.places, lambda: self.is_prompting).build_commands()
+        return LinkCommands(self._session, self.places).build_commands()
 
     def _load_pay_commands(self) -> list[Command]:
         from cloudgrpc.shell.commands.pay import PayCommands

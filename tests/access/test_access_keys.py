@@ -165,15 +165,15 @@ def test_shell_manages_keys_and_prefers_key_over_session(idle_cluster, tmp_path)
     assert json.loads(person.run_in_process("keys", "--json")) == []
 
 
-def test_shell_key_revoke_disables_its_links_only_with_flag(idle_cluster, tmp_path):
+def test_shell_key_revoke_suspends_keeps_or_disables_its_links(idle_cluster, tmp_path):
     user = new_user(idle_cluster)
     own, person = user.link(user.mkdir("papers")), ShellUser(idle_cluster, tmp_path)
     person.use_session(user)
-    for flags, remaining in ((["--with-links"], 1), ([], 2)):
+    for flags, states in ((["--with-links"], []), ([], ["suspended"]), (["--keep-links"], ["active", "suspended"])):
         app = SyncAppClient(user, for_device=True)
         app.ocs("POST", "/apps/files_sharing/api/v1/shares", path="/papers", shareType=3)
         person.run_in_process("keys", "end", app.key_name, *flags)
-        assert len(user.links()) == remaining
+        assert [link.state for link in user.links()] == [*states, "active"]
         assert own.link_id in [link.link_id for link in user.links()]
 
 

@@ -12,13 +12,14 @@ import pytest
 
 from cloudgrpc.actions.sharing.sharing import REMOVAL_BATCH_SIZE, ShareManager
 from cloudgrpc.admin.commands.restored_access import format_revocations
+from cloudgrpc.core.accounts.access_keys import AccessKeyOptions
 from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.core.backups.revocations import RevocationKind, intersect_link_options
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files.link_policy import LinkOptions, LinkPolicy
 from cloudgrpc.errors import BackupAwaited, RemovedFromFolder
 from cloudgrpc.meta import schema
-from cloudgrpc.meta.accounts import account_admin, accounts, closed_accounts, invitations, sessions
+from cloudgrpc.meta.accounts import access_keys, account_admin, accounts, closed_accounts, invitations, sessions
 from cloudgrpc.meta.accounts.models import Account, Session
 from cloudgrpc.meta.backups import (
     money_replay,
@@ -139,10 +140,10 @@ def test_replay_reapplies_every_kind_of_revocation_in_any_file_order(database, r
 @pytest.mark.lengthy
 def test_removed_member_stays_barred_after_restore_email_change_and_sweep(database, restored_from):
     alice, bob = database.enroll(), database.enroll()
-    link_id = link_folder(database, alice, "Class", access="join_write")
+    link_folder(database, alice, "Class", access="join_write")
     folder_id = database.run(invitation_links.join, bob, "digest 0").folder_id
     data = back_up(database)
-    asyncio.run(ShareManager(database.database).unshare(alice, "", folder_id, bob.email, bar_rejoining=True))
+    asyncio.run(ShareManager(database.database).unshare(alice, "", folder_id, bob.email))
     later = journal_records(database)
     with restored_from(data) as restored:
         restored.run(revocation_replay.replay, later)
@@ -151,9 +152,25 @@ def test_removed_member_stays_barred_after_restore_email_change_and_sweep(databa
         restored.run(revocations.sweep)
         with pytest.raises(RemovedFromFolder):
             restored.run(invitation_links.join, replace(bob, email="new@example.org"), "digest 0")
-        restored.run(links.disable, alice, link_id)
+        restored.run(changes.purge, alice, folder_id)
+        restored.sweep()
         restored.run(revocations.sweep)
         assert not restored.rows("SELECT 1 FROM invitation_limit")
+
+
+@pytest.mark.lengthy
+def test_revoked_keys_links_stay_suspended_after_restore_and_admins_resume(database, restored_from):
+    alice = database.enroll()
+    link_folder(database, alice, "Papers")
+    key = database.run(access_keys.create, alice.email, AccessKeyOptions("phone"), "digest", LIMITS)
+    database.sql(f"UPDATE link SET key_id = '{key.key_id}' WHERE account_id = '{alice.account_id}'")
+    data = back_up(database)
+    assert database.run(access_keys.revoke, alice.email, "phone") == 1
+    later = journal_records(database)
+    with restored_from(data) as restored:
+        restored.run(revocation_replay.replay, later)
+        restored.run(restored_access.set_suspended, restored_access.AccessSelection(), "boss", is_suspended=False)
+        assert [link.state for link in restored.read(links.list_own, alice, "", None, 9)[0]] == ["suspended"]
 
 
 @pytest.mark.lengthy
@@ -336,7 +353,10 @@ def test_replay_keeps_new_addresses_out_of_block_lists_and_pending_shares(databa
     with restored_from(data) as restored:
         restored.run(revocation_replay.replay, records)
         for person in (early, late):
-            assert restored.read(contacts.map_blocked, person.email) == {new_email: mover.email}
+            assert restored.read(contacts.map_blocked, person.email) == {
+                new_email: mover.email,
+                mover.email: mover.email,
+            }
         (share,), _ = restored.read(sharing.list_owned, early, "", None, 9)
         assert (share.email, share.current_email) == (mover.email, new_email)
 

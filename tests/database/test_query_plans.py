@@ -291,7 +291,7 @@ def test_file_and_folder_changes_avoid_full_scans(database: Meta, statements: Sq
         partial(copying.copy, bob, file_id, CopyTarget(folder, "mine"), LIMITS, KEEP),
         partial(copying.copy, bob, file_id, CopyTarget(folder, "mine", replace=True), LIMITS, 1),
         partial(versions.list_page, bob, file_id, 9, 10),
-        partial(versions.restore, alice, file_id, 1, 5, KEEP),
+        partial(versions.restore, alice, file_id, 1, 5, KEEP, reveals=True),
         partial(versions.delete, alice, file_id, 2),
         partial(trash_and_versions.measure, alice.account_id),
         partial(trash_and_versions.find_oldest, alice.account_id, 1 << 60, 100),

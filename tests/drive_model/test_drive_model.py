@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from drive_model.runner import ModelTestRunner, choose_focus, list_topic_names
-from drive_model.steps import backup_keys, files, folder_transfers, trash
+from drive_model.steps import backup_keys, files, folder_transfers, scripts, trash
 from support.processes.program import ROOT
 
 SOAK_STEPS = 100_000
@@ -46,6 +46,8 @@ def test_invariants_hold_for_history(tmp_path: Path, topic: str) -> None:
         runner.required_steps = list(backup_keys.REQUIRED_STEPS)
     if topic == "files":
         runner.required_steps = [files.upload_through_s3, files.delete_through_s3]
+    if topic == "scripts":
+        runner.required_steps = list(scripts.REQUIRED_STEPS)
     if topic == "trash":
         runner.required_steps = list(trash.REQUIRED_STEPS)
     runner.run(seed, step_count=1)

@@ -119,7 +119,7 @@ def pick_random_change(
         partial(changes.trash, person, entry_id),
         partial(changes.purge, person, entry_id),
         partial(trash.restore_since, person, 0, None, 1, LIMITS),
-        partial(versions.restore, person, entry_id, rng.randint(1, 3), None, KEEP),
+        partial(versions.restore, person, entry_id, rng.randint(1, 3), None, KEEP, reveals=True),
         partial(set_attributes, person, entry_id, FileAttributes(rng.randint(1, 9), rng.choice([None, 0o600])), None),
         partial(sharing.unshare_with, person, entry_id, other.email),
         partial(write_operations.move, request, to, LIMITS),

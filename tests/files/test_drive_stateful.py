@@ -192,7 +192,7 @@ class DriveStateMachine(RuleBasedStateMachine):
         self.run_on_both(
             lambda: self.model.restore(person, entry_id, folder_id, name, resolves_conflicts=resolves_conflicts),
             lambda: trash.restore(
-                self.people[person], entry_id, RestoreTarget(folder_id, name, resolves_conflicts), LIMITS
+                self.people[person], entry_id, RestoreTarget(folder_id, name, resolves_conflicts, reveals=True), LIMITS
             ),
         )
 
@@ -219,7 +219,7 @@ class DriveStateMachine(RuleBasedStateMachine):
             )
         newest, actual = self.run_on_both(
             lambda: self.model.restore_version(person, file_id, number, expected, first),
-            lambda: versions.restore(self.people[person], file_id, number, expected, KEEP),
+            lambda: versions.restore(self.people[person], file_id, number, expected, KEEP, reveals=True),
         )
         assert newest == actual
 

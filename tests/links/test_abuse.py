@@ -275,7 +275,9 @@ def test_takedown_blocks_content_on_all_links_of_account_until_restored(server, 
     for data in (bad, innocent):
         owner.upload("later", data, folder=folder)
     assert fetch(later_link.url).content == innocent
-    server.history.RestoreVersion(pb.RestoreVersionRequest(session_token=owner.token, file_id=later, version=2))
+    server.history.RestoreVersion(
+        pb.RestoreVersionRequest(session_token=owner.token, file_id=later, version=2, reveal=True)
+    )
     owner.change_album(album, added_ids=[again])
     owner.end_link(link.link_id)
     for entry_id in (file_id, owner.resolve("/all/copy").file.file_id, again, later, folder):
@@ -350,7 +352,7 @@ def test_takedown_blocks_every_version_that_link_exposed(owner, is_reported):
     owner.upload("page", b"harmless")
     moderate(owner, "take-down", link)
     owner.cluster.history.RestoreVersion(
-        pb.RestoreVersionRequest(session_token=owner.token, file_id=file_id, version=2)
+        pb.RestoreVersionRequest(session_token=owner.token, file_id=file_id, version=2, reveal=True)
     )
     with rejected("PERMISSION_DENIED", "content_taken_down"):
         owner.link(file_id)

@@ -85,7 +85,7 @@ def test_other_peoples_sidecar_changes_no_photo_and_stays_visible(database, alic
         case "restore":
             file_id = database.put(alice, name, 1, parent_id=database.mkdir(alice, "Private", folder))
             database.run(changes.trash, bob, file_id)
-            database.run(trash.restore, bob, file_id, trash.RestoreTarget(folder), LIMITS)
+            database.run(trash.restore, bob, file_id, trash.RestoreTarget(folder, reveals=True), LIMITS)
     read_sidecars(database, alice)
 
     assert (shown(database, alice), dated_by_sidecar(database)) == (["/Trip/a.jpg"], [])

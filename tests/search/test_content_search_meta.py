@@ -10,12 +10,14 @@ import pytest
 from cloudgrpc.core.accounts.access_keys import KeyScope
 from cloudgrpc.core.files.search_words import SearchWords
 from cloudgrpc.errors import Missing
-from cloudgrpc.meta.files import changes
+from cloudgrpc.meta.files import changes, copying, trash
 from cloudgrpc.meta.files.file_search import SearchPage
 from cloudgrpc.meta.files.search_scopes import WordQuery
 from cloudgrpc.meta.links.models import Report
 from cloudgrpc.meta.links.visits import VisitorPrincipal
+from cloudgrpc.meta.photos import hidden_filter
 from cloudgrpc.meta.search import content_matching, content_search, index_state
+from support.metadata.meta_database import KEEP, LIMITS
 from support.metadata.searched_drive import WEB_APP_FILTER, Documents
 
 if TYPE_CHECKING:
@@ -216,6 +218,26 @@ def test_locked_folder_is_never_matched_or_counted(drive: Documents, alice: Call
             assert drive.search(person, "loyer", folder) == SearchPage([])
             assert drive.search(person, "loyer", folder, names=True, count_hidden=True) == SearchPage([])
             assert drive.search(person, "loyer", folder, names=True, only_hidden=True) == SearchPage([])
+
+
+@pytest.mark.parametrize("way", ["rename", "restore", "copy", "copy inside"])
+def test_locked_folder_stays_unsearchable_under_another_name(
+    database: Meta, drive: Documents, alice: Caller, way: str
+) -> None:
+    drive.add("Top/Locked Folder/a.txt", "loyer")
+    drive.hide("Top/Locked Folder")
+    folder_id = drive.ids["Top/Locked Folder"]
+    if way == "restore":
+        database.run(changes.trash, alice, folder_id)
+        database.run(trash.restore, alice, folder_id, trash.RestoreTarget(None, "Private"), LIMITS)
+    elif way != "copy":
+        database.run(changes.move, alice, folder_id, changes.MoveTarget(None, "Private"), LIMITS)
+    if way.startswith("copy"):
+        source_id = folder_id if way == "copy" else drive.ids["Top"]
+        database.run(copying.copy, alice, source_id, copying.CopyTarget("", "Copy"), LIMITS, KEEP)
+    locked_ids = database.read(hidden_filter.list_locked_folder_ids, [alice.account_id])
+    assert len(locked_ids) == (2 if way.startswith("copy") else 1)
+    assert drive.find(alice, "loyer") == []
 
 
 def test_hidden_photos_are_counted_and_listed_only_for_their_owner(

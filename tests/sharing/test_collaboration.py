@@ -298,28 +298,28 @@ def test_invitation_link_never_undoes_reduced_permission(anna, folder):
     assert [item.permission for item in anna.shares()] == ["read"]
 
 
-def test_existing_invitation_links_reject_only_barred_member(anna, folder):
+def test_invitation_links_reject_only_removed_members(anna, folder):
     ben, newcomer = new_user(anna.cluster), f"new.{anna.email}"
-    folders = (folder, anna.mkdir("Inside", folder), anna.mkdir("Other"))
-    link, inside, other = (anna.link(each, access="join_write").url for each in folders)
+    inner = anna.mkdir("Inside", folder)
+    link, inside, other = (anna.link(each, access="join_write").url for each in (folder, inner, anna.mkdir("Other")))
     ben.join(link)
-    anna.unshare(file_id=folder, email=ben.email, bar_rejoining=True, preview=True)
-    anna.unshare(file_id=folder, email=ben.email)
-    ben.join(link)
-    ben.unshare(anna.shares()[0].share_token, bar_rejoining=True)
+    anna.unshare(file_id=folder, email=ben.email, preview=True)
+    ben.unshare(anna.shares()[0].share_token)
     ben.join(link)
     anna.share(folder, newcomer)
     for email in (ben.email, newcomer):
-        anna.unshare(file_id=folder, email=email, bar_rejoining=True)
+        anna.unshare(file_id=folder, email=email)
+    anna.move(inner, "")
     for user, url in [(ben, link), (ben, inside), (anna.cluster.enroll(newcomer), link)]:
         with rejected("NOT_FOUND", "removed_from_folder"):
             user.join(url)
     assert not anna.shares()
-    assert new_user(anna.cluster).join(link) == ben.join(anna.link(folder, access="join_read").url) == ben.join(link)
+    assert new_user(anna.cluster).join(link) == folder
     ben.join(other)
-    anna.unshare(email=ben.email, scope="everything", bar_rejoining=True)
-    with rejected("NOT_FOUND", "removed_from_folder"):
-        ben.join(other)
+    anna.unshare(email=ben.email, scope="everything")
+    for url in (other, anna.link(anna.mkdir("Later"), access="join_read").url):
+        with rejected("NOT_FOUND", "removed_from_folder"):
+            ben.join(url)
 
 
 @pytest.mark.parametrize("change", ["until_at = 1", "is_suspended = TRUE"])

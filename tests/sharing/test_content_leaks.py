@@ -92,7 +92,7 @@ class Drive:
 
         def restore_elsewhere() -> None:
             changes.trash(alice, file_id)
-            trash.restore(alice, file_id, trash.RestoreTarget(folder_id), LIMITS)
+            trash.restore(alice, file_id, trash.RestoreTarget(folder_id, reveals=True), LIMITS)
 
         steps = [
             *[lambda: self.write(name, rng.choice(SAVE_STEPS), is_save=True)] * 5,

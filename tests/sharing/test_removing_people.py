@@ -28,7 +28,7 @@ def shared_copies(user, folder):
     return [(change["path"], author) for change, author in changes if change["action"] == "copy_shared"]
 
 
-def test_removal_reports_access_kept_above_inside_and_through_links(anna):
+def test_removal_reports_access_kept_above_and_through_links(anna):
     ben = new_user(anna.cluster)
     office = anna.mkdir("Office")
     clients = anna.mkdir("Clients", office)
@@ -42,15 +42,15 @@ def test_removal_reports_access_kept_above_inside_and_through_links(anna):
 
     preview = anna.unshare(token, preview=True)
     assert len(anna.shares()) == 4
-    assert paths(preview.removed) == ["/Office/Clients"]
-    assert (paths(preview.kept_above), paths(preview.kept_inside)) == (["/Office"], ["/Office/Clients/Mbarga"])
-    assert {link.link_id for link in preview.links.grants} == set(invitations[:2])
+    assert paths(preview.removed) == ["/Office/Clients", "/Office/Clients/Mbarga"]
+    assert paths(preview.kept_above) == ["/Office"]
+    assert {link.link_id for link in preview.links.grants} == {invitations[0]}
     assert preview.links.public_links == 1
 
     removal = anna.unshare(token)
     removal.message = preview.message
     assert removal == preview
-    assert len(anna.shares()) == 3
+    assert len(anna.shares()) == 2
 
 
 def test_removal_from_inside_covers_pending_suspended_and_trashed_shares(anna):
@@ -66,7 +66,7 @@ def test_removal_from_inside_covers_pending_suspended_and_trashed_shares(anna):
     anna.delete(old)
 
     removal = anna.unshare(file_id=clients, email=ben.email, scope="inside")
-    assert (paths(removal.removed), removal.kept_inside_count) == (["/Clients", "/Clients/Mbarga", ""], 0)
+    assert paths(removal.removed) == ["/Clients", "/Clients/Mbarga", ""]
     remaining = {(share.path, share.shared_with_email) for share in anna.shares()}
     assert remaining == {("/Clients 2", ben.email), ("/Clients/Mbarga", carl.email)}
 

@@ -172,10 +172,10 @@ def test_unshare_says_what_access_remains_and_can_remove_it(
     for folder in (clients, alice_api.mkdir("Mbarga", clients), alice_api.mkdir("Bills")):
         alice_api.share(folder, who)
     link = alice_api.link(clients, access="join_read")
-    output = alice.run_in_process("unshare", who, "Clients")
-    assert f"{who} still has access to /Clients/Mbarga." in output
-    assert f"can rejoin Clients if they have its invitation link (ID {link.link_id})" in output
-    assert "still has access" not in alice.run_in_process("unshare", "-r", who, "Clients")
+    output = alice.run_in_process("unshare", who, "Clients/Mbarga")
+    assert f"{who} still has access to /Clients." in output
+    assert f"can join Clients if they have its invitation link (ID {link.link_id})" in output
+    assert alice.run_in_process("unshare", "-r", who, "Clients") == f"Stopped sharing /Clients/ with {who}\n"
     alice.run_in_process("unshare", "--all", who, "Clients", exit_code=Exit.USAGE)
     assert [share.path for share in alice_api.shares()] == ["/Bills"]
     assert f"Stopped sharing 1 item with {who}" in alice.run_in_process("unshare", "--all", who)
@@ -266,7 +266,7 @@ def test_writer_can_change_shared_folder_and_owner_can_restore(
     alice.run_in_process("share", bob_api.email, "trip", "--write")
     trip = f"shared:{alice_api.email}/trip"
     output = bob.script_in_process(
-        f"mkdir -p {trip}/day/one", f"cp photo {trip}/day", f"cd {trip}", "mv map plan", "rm day/photo"
+        f"mkdir -p {trip}/day/one", f"cp photo {trip}/day --yes", f"cd {trip}", "mv map plan", "rm day/photo"
     )
     assert f"Moved {trip}/map to {trip}/plan" in output
     assert "to its owner's trash" in output
@@ -314,7 +314,7 @@ def test_member_joins_by_link_restores_file_and_reads_history(
     assert f"{trip}/ (can edit)" in bob.run_in_process("shared", "join", url)
     bob.run_in_process("rm", f"{trip}/map")
     bob.run_in_process("trash", "rm", "map", exit_code=Exit.NOT_ALLOWED)
-    assert "shared folders are still in the trash" in bob.run_in_process("trash", "empty")
+    assert "shared folders are still in the trash" in bob.run_in_process("trash", "empty", "--yes")
     assert f"Restored {trip}/map" in bob.run_in_process("restore", f"{trip}/map")
     events = json.loads(bob.run_in_process("history", trip, "--json"))
     assert [(item["message"], item["by"]) for item in events[1:]] == [

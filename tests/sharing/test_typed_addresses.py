@@ -8,13 +8,19 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.actions.sharing.sharing import ShareManager
-from cloudgrpc.core.sharing.removal import RemovalScope
-from cloudgrpc.errors import ShareUnknown
 from cloudgrpc.meta.events import folder_history
-from cloudgrpc.meta.files import changes, trash, versions
+from cloudgrpc.meta.files import changes, trash, tree, versions
 from cloudgrpc.meta.links import invitation_limits
 from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.sharing import access_reports, contacts, folder_offers, members, sharing
+from cloudgrpc.meta.sharing import (
+    access_reports,
+    contacts,
+    editor_restores,
+    folder_offers,
+    members,
+    past_transfers,
+    sharing,
+)
 from cloudgrpc.meta.sharing.sharing import Terms
 from sharing.test_consent import pending_by_name, share_new_folder
 from sharing.test_share_names import change_email
@@ -45,7 +51,7 @@ def is_in_history(database: Meta, owner: Caller, text: str) -> bool:
 
 
 @pytest.mark.parametrize("is_blocked", [False, True])
-def test_unaccepted_share_is_shown_changed_and_removed_by_typed_address(
+def test_unaccepted_share_is_shown_and_removed_by_typed_address(
     database: Meta, alice: Caller, bob: Caller, is_blocked: bool
 ) -> None:
     if is_blocked:
@@ -53,17 +59,12 @@ def test_unaccepted_share_is_shown_changed_and_removed_by_typed_address(
     folder_id = database.mkdir(alice, "a")
     share_id = database.run(sharing.share, alice, folder_id, bob.email, READ)
     moved = move_away(database, move_away(database, bob))
-    assert database.run(sharing.share, alice, folder_id, bob.email, Terms("write", None)) == share_id
     assert list_shown(database, alice, folder_id) == [bob.email] * 3
-    assert [share.terms.permission for share in received_shares(database, moved)] == ([] if is_blocked else ["write"])
-    assert database.read(members.find_owned_share, alice, share_id) == (folder_id, bob.email)
-    # Guessing the new address confirms nothing.
+    assert len(received_shares(database, moved)) == (0 if is_blocked else 1)
     assert database.read(sharing.list_owned, alice, "", None, 9, moved.email)[0] == []
-    with pytest.raises(ShareUnknown):
-        database.read(members.plan_removal, alice, moved.email, "", RemovalScope.EVERYTHING)
-    plan = database.read(members.plan_removal, alice, bob.email, "", RemovalScope.EVERYTHING)
-    assert [share.share_id for share in plan.removed] == [share_id]
-    database.run(sharing.unshare_with, alice, folder_id, bob.email)
+    plan = database.read(members.plan_removal, alice, bob.email, "")
+    assert [(share.share_id, share.email) for share in plan.removed] == [(share_id, bob.email)]
+    asyncio.run(ShareManager(database.database).unshare(alice, "", folder_id, bob.email))
     assert list_shown(database, alice, folder_id) == []
     assert not is_in_history(database, alice, moved.email)
 
@@ -89,12 +90,11 @@ def test_expired_share_keeps_new_address_out_of_senders_history(database: Meta, 
 
 def test_removal_by_typed_address_stops_account_from_rejoining(database: Meta, bob: Caller) -> None:
     office = Office(database)
-    link_id = office.link(office.clients, access="join_write")
     database.run(sharing.share, office.owner, office.clients, bob.email, READ)
     moved = move_away(database, bob)
     manager = ShareManager(database.database)
-    asyncio.run(manager.unshare(office.owner, "", office.clients, bob.email, bar_rejoining=True))
-    assert database.read(invitation_limits.applies, moved, link_id, invitation_limits.LimitKind.REMOVED)
+    asyncio.run(manager.unshare(office.owner, "", office.clients, bob.email))
+    assert database.read(invitation_limits.find, [office.clients], moved.email) == "removed"
 
 
 def test_accepting_share_shows_new_address(database: Meta, alice: Caller, bob: Caller) -> None:
@@ -183,3 +183,80 @@ def test_transfer_preview_shows_and_sorts_by_typed_addresses(database: Meta) -> 
         assert pending == [first.email, second.email]
         blocked = [office.viewer.email] if person is office.editor else []
         assert [item.grant.shown_email for item in preview.ended] == [*blocked, above.email]
+
+
+def take_over(database: Meta, email: str) -> Caller:
+    return change_email(database, database.enroll(), email)
+
+
+def test_invited_address_means_its_current_holder(database: Meta, alice: Caller, bob: Caller) -> None:
+    folder_id = database.mkdir(alice, "a")
+    database.run(sharing.share, alice, folder_id, bob.email, READ)
+    moved = move_away(database, bob)
+    successor = take_over(database, bob.email)
+    database.run(sharing.share, alice, folder_id, bob.email, Terms("write", None))
+    assert [share.terms.permission for share in received_shares(database, successor)] == ["write"]
+    assert received_shares(database, moved) == []
+    assert list_shown(database, alice, folder_id) == [bob.email] * 3
+
+
+@pytest.mark.parametrize("is_typed_as_new", [False, True])
+def test_removal_covers_shares_under_both_addresses(
+    database: Meta, alice: Caller, bob: Caller, is_typed_as_new: bool
+) -> None:
+    folder_id = database.mkdir(alice, "a")
+    database.run(sharing.share, alice, database.mkdir(alice, "inner", folder_id), bob.email, READ)
+    moved = move_away(database, bob)
+    database.run(sharing.share, alice, folder_id, moved.email, READ)
+    email = moved.email if is_typed_as_new else bob.email
+    asyncio.run(ShareManager(database.database).unshare(alice, "", folder_id, email, "inside"))
+    assert received_shares(database, moved) == []
+
+
+def test_block_covers_the_address_that_it_shows(database: Meta, alice: Caller, bob: Caller) -> None:
+    database.run(sharing.respond, alice, bob.email, "block")
+    move_away(database, bob)
+    share_new_folder(database, database.enroll(), alice, "welcome")
+    second_account = take_over(database, bob.email)
+    share_new_folder(database, second_account, alice, "a")
+    assert pending_by_name(database, alice) == {"welcome": True}
+    database.run(sharing.respond, alice, bob.email, "unblock")
+    assert pending_by_name(database, alice) == {"welcome": True, "a": True}
+
+
+def is_in_notifications(database: Meta, person: Caller, text: str) -> bool:
+    emailed = database.rows(f"SELECT * FROM notice WHERE email = '{person.email}'")
+    return text in str(
+        [emailed, database.rows(f"SELECT * FROM listed_notice WHERE account_id = '{person.account_id}'")]
+    )
+
+
+def test_transfer_notifications_keep_new_address_from_blocked_people(database: Meta) -> None:
+    office = Office(database)
+    above = office.add_member(office.parent)
+    database.run(sharing.respond, office.editor, above.email, "block")
+    office.editor = move_away(database, office.editor)
+    folder = office.transfer()
+    assert not is_in_notifications(database, above, office.editor.email)
+    assert is_in_notifications(database, above, "Clients")
+
+    database.run(sharing.unshare_with, office.editor, folder.entry_id, office.owner.email)
+    database.run(sharing.respond, office.editor, office.owner.email, "block")
+    moved = move_away(database, office.editor)
+    recreated_id = database.mkdir(office.owner, "Clients", office.parent)
+    parent = database.read(tree.resolve_folder, office.owner, office.parent)
+    database.run(past_transfers.report_if_recreated, parent, "Clients", recreated_id)
+    assert not is_in_notifications(database, office.owner, moved.email)
+    assert is_in_notifications(database, office.owner, "/Office/Clients")
+
+
+def test_pending_editors_restore_keeps_new_address_out_of_notification(
+    database: Meta, alice: Caller, bob: Caller
+) -> None:
+    folder_id = database.mkdir(alice, "a")
+    database.run(sharing.share, alice, folder_id, bob.email, Terms("write", None))
+    database.run(sharing.respond, alice, bob.email, "block")
+    moved = move_away(database, bob)
+    database.run(editor_restores.notify_owner, moved, database.read(tree.resolve_folder, moved, folder_id))
+    assert not is_in_notifications(database, alice, moved.email)
+    assert is_in_notifications(database, alice, bob.email)

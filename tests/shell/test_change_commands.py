@@ -260,7 +260,7 @@ def test_rm_moves_to_trash_and_continues_after_errors(alice: ShellUser, alice_ap
     assert "3 of 6 couldn't be deleted." in output
     assert "rm -r PATH" in alice.run_in_process("rm", "full", exit_code=Exit.NOT_NOW)
     assert list_paths(alice_api) == ["/full/", "/full/c", "/keep"]
-    alice.script_in_process("rm -r full", "restore full", "rm --permanent -r full", "delete keep --permanent")
+    alice.script_in_process("rm -r full", "restore full", "rm --permanent -r full --yes", "delete keep --permanent")
     assert list_paths(alice_api) == []
     assert alice.run_in_process("trash", "--json").count('"id"') == 3
 
@@ -319,12 +319,6 @@ def test_mv_and_cp_ask_at_prompt_before_changing_who_has_access(alice: ShellUser
     assert prompt.wait_for_exit() == Exit.OK
     assert list_paths(alice_api) == ["/office/", "/office/salary", "/team/"]
 
-    # A single command may be part of a script, so it doesn't wait for an answer.
-    single = alice.terminal("cp", "/office/salary", "/team")
-    single.expect_exact("Gains access: cleo@example.org")
-    single.expect_exact("Copied /office/salary")
-    assert single.wait_for_exit() == Exit.OK
-
 
 def test_restore_asks_editor_at_terminal_before_publishing(alice: ShellUser, alice_api: GrpcUser) -> None:
     owner = new_user(alice_api.cluster)
@@ -335,20 +329,18 @@ def test_restore_asks_editor_at_terminal_before_publishing(alice: ShellUser, ali
         alice_api.delete(owner.upload(name, b"x", folder=folder_id).file_id)
     owner.share(folder_id, "cleo@example.org")
     prompt = alice.terminal()
-    for command, answer, outcome in (
-        ("restore --since 1h", "n", "Nothing was changed."),
-        ("restore pay", "y", "Restored"),
-    ):
-        prompt.give(command)
-        prompt.expect_exact("Gains access: 1 other person")
-        prompt.expect_exact("Change who has access?")
+    for answer, outcome in (("n", "Nothing was changed."), ("y", "Restored")):
+        prompt.give("restore pay")
+        prompt.expect_exact("people who have never seen it")
+        prompt.expect_exact("Restore it?")
         prompt.sendline(answer)
         prompt.expect_exact(outcome)
-    assert owner.names(folder_id) == ["pay"]
     prompt.give("exit")
     assert prompt.wait_for_exit() == Exit.OK
-    output = alice.shell("restore", "plan") + alice.script("restore --since 1h", "pwd")
-    assert "access" not in output
+    for line in ("restore plan", "restore --since 1h"):
+        assert "--reveal" in alice.run_in_process(said=line, exit_code=Exit.NOT_NOW)
+    assert owner.names(folder_id) == ["pay"]
+    alice.script_in_process("restore plan --reveal", "restore --since 1h --reveal")
     assert owner.names(folder_id) == ["pay", "piped", "plan"]
 
 

@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc import cli
-from cloudgrpc.client import sharing
 from cloudgrpc.client.session import Gateway, SignIn
 from cloudgrpc.client.trusted_gateways import KnownGateways
 from cloudgrpc.errors import Exit
@@ -145,21 +144,12 @@ def test_du_sync_and_rm_accept_common_flags(alice: ShellUser, alice_api: GrpcUse
     alice.script_in_process("rm -rf missing top", "restore top")
 
 
-def test_link_hides_locations_by_default_only_in_a_terminal(alice: ShellUser, alice_api: GrpcUser) -> None:
+def test_link_hides_locations_by_default(alice: ShellUser, alice_api: GrpcUser) -> None:
     alice_api.mkdir("trip")
-    alice.run_in_process(said="link trip --name script")
-    assert alice.terminal("link", "trip", "--name", "single").wait_for_exit() == Exit.OK
-    alice.environment["NO_COLOR"] = "1"
-    terminal = alice.terminal()
-    for line in ("--name piped | cat", "--name shown --no-hide-position", "--name invitation --join"):
-        terminal.give(f"link trip {line}")
-        terminal.expect("http")
-    terminal.give("exit")
-    terminal.wait_for_exit()
-    with Gateway(alice.cluster.address) as gateway:
-        links = list(sharing.list_links(Shell(gateway, alice.store).places().session))
-    hidden = {link.label: link.hide_position for link in links}
-    assert hidden == {"script": False, "single": True, "piped": True, "shown": False, "invitation": False}
+    for options in ("script", "shown --no-hide-position", "invitation --join"):
+        alice.run_in_process(said=f"link trip --name {options}")
+    hidden = {link.label: link.hide_position for link in alice_api.links()}
+    assert hidden == {"script": True, "shown": False, "invitation": False}
 
 
 def test_lpwd_and_lcd_show_and_change_local_folder(alice: ShellUser, alice_api: GrpcUser) -> None:

@@ -1,4 +1,4 @@
-"""Test that an editor is warned, and the owner notified, when a restore shows something to new readers."""
+"""Test that an editor is asked, and the owner notified, when a restore shows something to new readers."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import pytest
 
 from cloudgrpc.core.sharing.audience import ReaderCounts
 from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import changes, trash, versions
+from cloudgrpc.meta.files import changes, trash, tree, versions
 from cloudgrpc.meta.sharing import access_reports, sharing
 from support.metadata.meta_database import KEEP, LIMITS, Meta
 from trash.test_rewind_audiences_meta import ANYWHERE, publish
@@ -51,7 +51,7 @@ def test_editor_restore_after_wider_sharing_is_counted_and_reported(
         assert (gained.counts, gained.listed) == (ReaderCounts(*counts), [])
     later = database.read(access_reports.preview_restore, bob, [], since_at=database.run(now) + 1)
     assert later.gained.counts == ReaderCounts(0, 0, 0)
-    database.run(trash.restore_since, bob, 0, None, 9, LIMITS)
+    database.run(trash.restore_since, bob, 0, None, 9, LIMITS, reveals=True)
     assert list_emailed_paths(database, alice) == ["/office/salaries"]
 
 
@@ -84,11 +84,11 @@ def test_editor_restore_into_public_folder_is_counted_and_reported(
     file_id = database.put(alice, "salaries", 1, parent_id=office)
     database.run(changes.trash, bob, file_id)
     assert database.read(access_reports.preview_restore, bob, [file_id], public_id).gained.counts.public_links == 1
-    database.run(trash.restore, bob, file_id, trash.RestoreTarget(public_id), LIMITS)
+    database.run(trash.restore, bob, file_id, trash.RestoreTarget(public_id, reveals=True), LIMITS)
     assert list_emailed_paths(database, alice) == ["/office/public/salaries"]
 
 
-def test_file_that_follows_its_restored_folder_to_new_readers_is_reported(
+def test_file_does_not_follow_its_restored_folder_to_new_readers(
     database: Meta, alice: Caller, bob: Caller, office: str
 ) -> None:
     folder_id = database.mkdir(alice, "team", office)
@@ -98,7 +98,7 @@ def test_file_that_follows_its_restored_folder_to_new_readers_is_reported(
     database.run(changes.trash, bob, folder_id)
     for entry_id in (file_id, folder_id):
         database.run(trash.restore, bob, entry_id, ANYWHERE, LIMITS)
-    assert list_emailed_paths(database, alice) == ["/office/team/salaries"]
+    assert database.read(tree.get_owner_path, file_id) == "/office/salaries"
 
 
 def test_restore_preview_tells_former_editor_nothing(database: Meta, alice: Caller, bob: Caller, office: str) -> None:
@@ -121,7 +121,7 @@ def test_unpublished_version_is_flagged_for_editor_and_its_restore_is_reported(
     assert list_unpublished(database, bob, file_id) == [1]
     database.run(versions.restore, bob, file_id, 2, None, 9 * KEEP)
     assert list_emailed_paths(database, alice) == []
-    database.run(versions.restore, bob, file_id, 1, None, 9 * KEEP)
+    database.run(versions.restore, bob, file_id, 1, None, 9 * KEEP, reveals=True)
     assert list_emailed_paths(database, alice) == ["/office/plan"]
     database.run(sharing.share, alice, office, bob.email, sharing.Terms("read", None))
     assert list_unpublished(database, bob, file_id) == []

@@ -71,9 +71,9 @@ def test_trash_rm_and_empty_trash_erase_kept_items(shell, drive):
     shell.run_in_process("trash", "--kept", "empty", exit_code=Exit.USAGE)
     shell.run_in_process("trash", "rm", "--kept", "deleted")
     assert [item.path for item in drive.trash(kept=True)] == ["/replaced"]
-    assert "backup keys" in shell.run_in_process("trash", "empty")
+    assert "backup keys" in shell.run_in_process("trash", "empty", "--yes")
     assert list(drive.trash(kept=True)) == []
-    assert "backup keys" not in shell.run_in_process("trash", "empty")
+    assert "backup keys" not in shell.run_in_process("trash", "empty", "--yes")
 
 
 def test_client_is_told_when_an_overwrite_deletes_versions(ada, shell):

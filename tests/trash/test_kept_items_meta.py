@@ -7,7 +7,6 @@ import pytest
 from backups.test_revocations_meta import make_link, moderate_link
 from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.core.sharing.removal import RemovalScope
 from cloudgrpc.errors import AccessKeyConfined, Missing, NotInTrash, PlacePublished, PreconditionFailed, QuotaExceeded
 from cloudgrpc.meta.accounts import closed_accounts, exports
 from cloudgrpc.meta.backups import restore_mode
@@ -336,7 +335,7 @@ def test_links_and_shares_of_a_kept_folder_can_be_ended_before_it_is_restored(da
         )
 
     assert list_access() == (["trashed"], [""], [bob.email])
-    assert len(database.read(members.plan_removal, ada, bob.email, "", RemovalScope.EVERYTHING).removed) == 1
+    assert len(database.read(members.plan_removal, ada, bob.email, "").removed) == 1
     database.run(links.disable, ada, link_id)
     assert list_access()[0] == []
     database.run(changes.purge, ada, folder)

@@ -193,7 +193,7 @@ def test_shell_restores_since_timestamp_and_deletes_previous_versions(
     assert "no items in the trash deleted since" in shell.run_in_process("restore", "--since", "yesterday")
     for wrong in (["restore"], ["restore", "a", "--since", "1h"], ["versions", "rm", "a"], ["restore", "--since", "x"]):
         shell.run_in_process(*wrong, exit_code=Exit.USAGE)
-    assert "1 previous version in / and freed 5 B" in shell.run_in_process("versions", "rm", "/", "--older")
+    assert "1 previous version in / and freed 5 B" in shell.run_in_process("versions", "rm", "/", "--older", "--yes")
     assert version_numbers(ada, file_id) == [2]
 
 

@@ -45,15 +45,15 @@ def test_rewind_from_shell_and_library_undoes_ransomware_and_device_sees_it(idle
         "  /b.locked",
     ]
     assert ada.names() == ["a", "b.locked"]
-    assert "rewind --undo" in shell.run_in_process("rewind", "/", "--to", "1h")
+    assert "rewind --undo" in shell.run_in_process("rewind", "/", "--to", "1h", "--yes")
     assert [device("GET", f"/{name}", 200).text for name in ada.names()] == ["good a", "good b"]
     assert device("GET", "/a", 200).headers["ETag"] != tag
-    assert "nothing to undo" in shell.run_in_process("rewind", "/", "--to", "1h")
+    assert "nothing to undo" in shell.run_in_process("rewind", "/", "--to", "1h", "--yes")
     with open_library(ada) as drive:
         assert drive.undo_rewind().counts == {"reverted": 1, "restored": 1, "trashed": 1}
         assert drive.rewind("/", an_hour_ago(), dry_run=True).paths["trashed"] == ["/b.locked"]
     assert device("GET", "/a", 200).text == "encrypted"
-    shell.run_in_process("rewind", "--undo")
+    shell.run_in_process("rewind", "--undo", "--yes")
     assert ada.names() == ["a", "b"]
     for wrong in (["/"], ["--to", "1h"], ["/", "--undo"], ["/", "--to", "never"]):
         shell.run_in_process("rewind", *wrong, exit_code=Exit.USAGE)
@@ -72,7 +72,7 @@ def test_shell_rewind_fails_after_doing_the_rest_if_something_is_lost_but_not_if
         cursor.execute(f"UPDATE entry SET created_at = 1 WHERE account_id = '{ada.user_id}'")
     backup_app("PUT", "/pack", 201, "new")
     ada.upload("essay", b"encrypted")
-    output = shell.run_in_process("rewind", "/", "--to", "1h")
+    output = shell.run_in_process("rewind", "/", "--to", "1h", "--yes")
     assert "could break its backups: 1 (1 file, 3 B)\n  /restic/\n" in output
     assert backup_app.read("/pack") == b"new"
 
@@ -81,7 +81,7 @@ def test_shell_rewind_fails_after_doing_the_rest_if_something_is_lost_but_not_if
     ada.delete(gone_id, permanent=True)
     shell.run_in_process("rewind", "/", "--to", "1h", "--dry-run")
     for _ in range(2):
-        shell.run_in_process("rewind", "/", "--to", "1h", exit_code=Exit.FAILED)
+        shell.run_in_process("rewind", "/", "--to", "1h", "--yes", exit_code=Exit.FAILED)
         assert ada.download(essay_id) == b"good"
 
 
@@ -96,11 +96,11 @@ def test_shell_rewind_lists_skipped_files_and_options_include_them(idle_cluster,
     device("DELETE", "/trip/passport", 204)
     device("PUT", "/new.jpg", 201, "photo")
     shell.run_in_process("share", "member@example.org", "/trip")
-    output = shell.run_in_process("rewind", "/", "--to", "1h")
+    output = shell.run_in_process("rewind", "/", "--to", "1h", "--yes")
     assert "--trash-photos): 1 (1 file, 5 B)\n  /new.jpg" in output
     assert "(add --reveal to rewind them): 1 (1 file, 7 B)\n  /trip/passport" in output
     device("GET", "/trip/passport", 404)
-    shell.run_in_process("rewind", "/", "--to", "1h", "--reveal", "--trash-photos")
+    shell.run_in_process("rewind", "/", "--to", "1h", "--reveal", "--trash-photos", "--yes")
     device("GET", "/trip/passport", 200)
     device("GET", "/new.jpg", 404)
 
@@ -214,7 +214,7 @@ def test_shell_asks_before_restoring_version_never_shown_by_link(idle_cluster, t
     ada.link(save(ada, "plan", 1, 2))
 
     terminal = shell.terminal("versions", "restore", "plan", "1")
-    terminal.expect_exact("will see version 1 for the first time. Restore it? [y/N]")
+    terminal.expect_exact("through a link or share. Restore it? [y/N]")
     terminal.sendline("n")
     assert terminal.wait_for_exit() == Exit.OK
     assert count_versions(ada, "plan") == 2

@@ -240,7 +240,9 @@ def test_file_is_not_restored_by_default_into_folder_since_moved_under_link(data
     database.run(lambda: [changes.trash(alice, file_id) for file_id in (first, second)])
     database.run(changes.move, alice, trip, changes.MoveTarget(public), LIMITS)
     assert database.run(trash.restore, alice, first, ANYWHERE, LIMITS) == "/a"
-    assert database.run(trash.restore, alice, second, trash.RestoreTarget(trip), LIMITS) == "/public/trip/b"
+    assert (
+        database.run(trash.restore, alice, second, trash.RestoreTarget(trip, reveals=True), LIMITS) == "/public/trip/b"
+    )
 
 
 @pytest.mark.lengthy
@@ -321,5 +323,5 @@ def test_restored_file_does_not_follow_folder_after_edit_sharing_or_one_day(
         publish(database, alice, outer)
     else:
         database.age("displaced_entry", "restored_at", 86_400_000_000)
-    database.run(trash.restore, alice, inner, trash.RestoreTarget(outer), LIMITS)
+    database.run(trash.restore, alice, inner, trash.RestoreTarget(outer, reveals=True), LIMITS)
     assert "/a" in read_tree(database, alice.root_id)

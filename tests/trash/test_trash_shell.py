@@ -70,7 +70,7 @@ def test_trash_lists_original_paths_and_expiry_dates(alice: ShellUser, alice_use
         (file_id, "file", "a.jpg", "/photos/a.jpg", 1500),
     ]
     assert all(entry["deleted_at"] < entry["ends_at"] for entry in entries)
-    assert "is empty" in alice.script("trash rm a.jpg 2026", "trash")
+    assert "is empty" in alice.script("trash rm a.jpg 2026 --yes", "trash")
     assert alice.run_in_process("trash", "--json") == "[]\n"
 
 
@@ -78,17 +78,19 @@ def test_trash_rm_deletes_permanently_by_name_path_or_id(alice: ShellUser, alice
     ids = [alice_user.upload(name, b"x").file_id for name in ("by-name", "by-path", "by-id", "kept")]
     for file_id in ids:
         alice_user.delete(file_id)
-    output = alice.run_in_process("trash", "rm", "by-name", "/by-path", ids[2][:8], "nothing", exit_code=Exit.NOT_FOUND)
+    output = alice.run_in_process(
+        "trash", "rm", "by-name", "/by-path", ids[2][:8], "nothing", "--yes", exit_code=Exit.NOT_FOUND
+    )
     assert "Permanently deleted /by-id." in output
     assert "nothing isn't in the trash." in output
     assert trashed_paths(alice) == ["/kept"]
 
 
-def test_trash_empty_in_script_skips_prompt_and_reports_freed_space(alice: ShellUser, alice_user: GrpcUser) -> None:
+def test_trash_empty_with_yes_skips_prompt_and_reports_freed_space(alice: ShellUser, alice_user: GrpcUser) -> None:
     for name in ("a", "b"):
         alice_user.delete(alice_user.upload(name, b"x" * 1000).file_id)
     alice_user.upload("kept", b"x")
-    output = alice.script_in_process("trash empty", "trash empty")
+    output = alice.script_in_process("trash empty --yes", "trash empty")
     assert "Permanently deleted 2 files and folders and freed 2.0 KB." in output
     assert "The trash is empty." in output
     assert alice_user.names() == ["kept"]
@@ -303,7 +305,7 @@ def test_restore_to_deleted_folder_needs_option_in_script(alice: ShellUser, alic
 def test_restore_to_deleted_folder_prompts_in_terminal(alice: ShellUser, alice_user: GrpcUser) -> None:
     alice.script_in_process("mkdir a b")
     alice_user.upload("1.txt", b"x", folder=alice_user.ls().folders[0].folder_id)
-    alice.script_in_process("rm a/1.txt", "rm --permanent a")
+    alice.script_in_process("rm a/1.txt", "rm --permanent a --yes")
     terminal = alice.terminal("restore", "1.txt")
     terminal.expect_exact("no longer exists.")
     terminal.expect_exact("1  restore it to the root folder")

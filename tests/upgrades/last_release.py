@@ -388,7 +388,8 @@ class Office:
     def check_invitation_limits(self):
         """Check that the invitation link neither lets Dave rejoin, nor gives Carol edit access again."""
         self.check_team(carol="read")
-        self.anna.unshare("Team", self.carol)
+        (share,) = self.anna.call("SharingService/ListShares", fileId=self._team_id)["shares"]
+        self.carol.call("SharingService/UnshareFile", shareToken=share["shareToken"])
         self.join_team()
         self.check_team(carol="read")
 

@@ -6,7 +6,7 @@ import secrets
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.accounts.access_keys import KEY_BYTES, PREFIX
+from cloudgrpc.core.accounts.access_keys import KEY_BYTES, PREFIX, LinkFate
 from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.meta.accounts import access_keys, backup_reminders, devices
 from cloudgrpc.system import clock
@@ -98,11 +98,9 @@ class AccessKeys:
             # Only wait after a success, because a skipped check would look like a recovery.
             self._next_check_s = clock.monotonic() + CHECK_INTERVAL_S
 
-    async def end(self, user: str, name: str, operator: str = "", *, with_links: bool = False) -> None:
-        """Revoke the key with this ID or name. Raises: UserUnknown, AccessKeyUnknown."""
-        await self._db.run(
-            access_keys.revoke, user, name, with_links=with_links, peer=CURRENT_PEER.get(), operator=operator
-        )
+    async def end(self, user: str, name: str, operator: str = "", link_fate: LinkFate = LinkFate.SUSPEND) -> int:
+        """Revoke the key with this ID or name, and count its suspended links. Raises: UserUnknown, AccessKeyUnknown."""
+        return await self._db.run(access_keys.revoke, user, name, link_fate, peer=CURRENT_PEER.get(), operator=operator)
 
     def _add_s3_credentials(self, key: str, listed: ListedKey) -> NewKey:
         if listed.is_for_device:

@@ -98,18 +98,20 @@ class Trash:
         return await self._db.run(kept_restores.restore, principal, entry_id, target, self._limits)
 
     async def restore_since(
-        self, principal: Principal, since: int, key_id: str = "", *, kept_only: bool = False
+        self, principal: Principal, since: int, key_id: str = "", *, kept_only: bool = False, reveals: bool = False
     ) -> TrashRestoreResult:
         """Restore everything that was deleted at or after the timestamp `since`, in batches.
 
         If `key_id` is given, restore only what was deleted with that access key. With `kept_only`, restore what backup
-        keys have deleted or replaced, instead of the trash.
+        keys have deleted or replaced, instead of the trash. For `reveals`, see `RestoreTarget`.
 
         Raises: InvalidField.
         """
         if key_id and kept_only:
             raise InvalidField(field="key_id", reason="can't be combined with kept_only")
-        restore_page = kept_restores.restore_since if kept_only else partial(trash.restore_since, key_id=key_id)
+        restore_page = (
+            kept_restores.restore_since if kept_only else partial(trash.restore_since, key_id=key_id, reveals=reveals)
+        )
         total = trash.TrashRestoreResult()
         after = None
         while True:

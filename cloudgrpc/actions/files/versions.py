@@ -54,9 +54,13 @@ class FileVersions:
         page, last = await self._db.read(versions.list_page, principal, file_id, before, limit)
         return page, write_token(last) if last is not None else ""
 
-    async def restore(self, principal: Principal, file_id: str, number: int, expected_version: int | None) -> int:
+    async def restore(
+        self, principal: Principal, file_id: str, number: int, expected_version: int | None, *, reveals: bool = False
+    ) -> int:
         """Make a previous version current again and return its new number. Raises: see `versions.restore`."""
-        return await self._db.run(versions.restore, principal, file_id, number, expected_version, self._keep)
+        return await self._db.run(
+            versions.restore, principal, file_id, number, expected_version, self._keep, reveals=reveals
+        )
 
     async def delete(self, principal: Principal, file_id: str, number: int, if_match: str = "") -> None:
         """Delete one version of a file. Raises: see `versions.delete`."""

@@ -17,7 +17,7 @@ from cloudgrpc.core.event_kinds import PERMISSION_LABELS
 from cloudgrpc.core.paging import check_page_size
 from cloudgrpc.core.sharing import email_lists
 from cloudgrpc.core.sharing.consent import ACCEPTED, WAITING
-from cloudgrpc.core.sharing.removal import RemovalScope
+from cloudgrpc.core.sharing.removal import EVERYTHING
 from cloudgrpc.errors import InvalidField, ListTooLong, ShareUnknown
 from cloudgrpc.meta.accounts import users
 from cloudgrpc.meta.links import invitation_limits
@@ -41,7 +41,7 @@ log = logging.getLogger(__name__)
 
 MAX_SHARES_PAGE_SIZE = 1000
 MAX_REPORTED_ENTRIES = 5000
-EXPIRY_BATCH_SIZE = 1000
+EXPIRY_BATCH_SIZE = 250
 # Each removal also writes an event and a revocation, and other writes wait for the whole batch.
 REMOVAL_BATCH_SIZE = 100
 RECIPIENTS_PER_RUN = 50
@@ -173,16 +173,15 @@ class ShareManager:
         scope: str = "",
         *,
         is_preview: bool = False,
-        bar_rejoining: bool = False,
     ) -> RemovalPlan | None:
-        """Remove a share, identified either by its ID or by the shared entry and the recipient's address.
+        """Remove a person from an entry and its contents, given a share's ID, or the entry and their address.
 
-        `scope` is a `RemovalScope`. Return what was removed and what remains, or None if a recipient left the share.
-        With `bar_rejoining`, the existing invitation links of those folders reject the person from now on.
+        With the `scope` EVERYTHING, remove them from the whole drive. Return what was removed and what remains, or None
+        if a recipient left the share.
 
         Raises: InvalidField, Missing.
         """
-        removal_scope = _parse_scope(scope, share_id, entry_id, email)
+        _check_scope(scope, share_id, entry_id, email)
         if not share_id:
             email = await self.resolve_address(email, "shared_with_email")
         elif owned := await self._db.read(members.find_owned_share, principal, share_id):
@@ -193,14 +192,13 @@ class ShareManager:
             owner_id = await self._db.run(sharing.unshare, principal, share_id)
             await self._db.run(revoked_uploads.clean_up, owner_id)
             return None
-        plan = await self._db.read(members.plan_removal, principal, email, entry_id, removal_scope)
+        plan = await self._db.read(members.plan_removal, principal, email, entry_id, is_current=bool(share_id))
         if is_preview:
             return plan
-        if bar_rejoining:
-            # This comes first, because a request can only be repeated while there's a share left to remove.
-            folder_ids = {entry_id, *(share.entry_id for share in plan.removed)} if entry_id else None
-            for address in sorted({share.current_email for share in plan.removed}):
-                await self._db.run(invitation_limits.add, principal.account_id, folder_ids, address, LimitKind.REMOVED)
+        # This comes first, because a request can only be repeated while there's a share left to remove.
+        folder_ids = [entry_id or principal.root_id]
+        for address in sorted({share.current_email for share in plan.removed}):
+            await self._db.run(invitation_limits.add, principal.account_id, folder_ids, address, LimitKind.REMOVED)
         await self._remove(principal, plan, entry_id)
         return plan
 
@@ -209,8 +207,9 @@ class ShareManager:
         other_ids = [*plan.purged_ids, *(share.share_id for share in plan.removed if share.entry_id != entry_id)]
         for start in range(0, len(other_ids), REMOVAL_BATCH_SIZE):
             await self._db.run(sharing.unshare_many, principal, other_ids[start : start + REMOVAL_BATCH_SIZE])
-        if any(share.entry_id == entry_id for share in plan.removed):
-            await self._db.run(sharing.unshare_with, principal, entry_id, plan.email)
+        for share in plan.removed:
+            if share.entry_id == entry_id:
+                await self._db.run(sharing.unshare_with, principal, entry_id, share.current_email)
         # The recipient can no longer write here. Abort their open uploads and release their WebDAV locks, which frees
         # the owner's quota.
         await self._db.run(revoked_uploads.clean_up, principal.account_id)
@@ -306,14 +305,13 @@ def _check_entry_count(entry_ids: Sequence[str]) -> None:
         raise InvalidField(field="file_ids", reason=f"must have at most {MAX_REPORTED_ENTRIES} items")
 
 
-def _parse_scope(scope: str, share_id: str, entry_id: str, email: str) -> RemovalScope:
-    if scope not in list(RemovalScope):
+def _check_scope(scope: str, share_id: str, entry_id: str, email: str) -> None:
+    if scope not in {"", "inside", EVERYTHING}:
         raise InvalidField(field="scope", reason="must be inside, everything or empty")
     if share_id and (entry_id or email):
         raise InvalidField(field="share_token", reason="must be empty when file_id and shared_with_email are specified")
-    if scope == RemovalScope.EVERYTHING and (share_id or entry_id):
+    if scope == EVERYTHING and (share_id or entry_id):
         raise InvalidField(field="scope", reason="can't be everything when share_token or file_id is specified")
-    return RemovalScope(scope)
 
 
 def _parse_terms(permission: str, until: str) -> Terms:

@@ -94,8 +94,7 @@ class LinkShares:
         if fields.get("shareType") != str(LINK_SHARE):
             raise InvalidField(field="shareType", reason="must be a link; to share with people, use the web app")
         entry_id = await self._resources.find_id_by_path(DavRequest(caller, _split_path_parts(fields.get("path", ""))))
-        # Always hide photo locations, because the apps have no way to request it.
-        options = _parse_options(fields) | {"hide_position": True}
+        options = _parse_options(fields)
         return await self._serialise_link(caller, await self._links.create(caller, entry_id, options))
 
     async def _get(self, request: Request, caller: Caller) -> object:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from enum import Enum, auto
+
 from msgspec import Struct
 
 from cloudgrpc.core import field_errors
@@ -59,3 +61,11 @@ def check_key_name(raw_name: str) -> str:
     if not name or len(name) > MAX_NAME_LENGTH or not is_one_line(name):
         raise InvalidField(field="name", reason=field_errors.BadText(maximum=MAX_NAME_LENGTH))
     return name
+
+
+class LinkFate(Enum):
+    """What happens to the public links that a key created, when it's revoked."""
+
+    SUSPEND = auto()
+    DISABLE = auto()
+    KEEP = auto()

@@ -154,9 +154,9 @@ class FolderOfferDeclined(Notification):
 
 
 class FolderTransferNotification(Notification):
-    """The base class for telling someone that the item `name` now belongs to `owner`."""
+    """The base class for telling someone that the item `name` now belongs to `owner`, which is "" after a block."""
 
-    words = "{name} now belongs to {owner}"
+    words = "{name} has a new owner[ ({owner})]"
     page = "/shared"
     rank = EmailPriority.NEWS
     name: str
@@ -171,7 +171,7 @@ class OwnFolderTransferred(FolderTransferNotification):
 
     code = "own_folder_transferred"
     words = (
-        "{name} now belongs to {owner}"
+        "{name} has a new owner[ ({owner})]"
         "[, but unsynced changes were saved in your own folder {unsynced_path}, so move them across]"
     )
     subject = "Your folder has a new owner"
@@ -323,6 +323,15 @@ class LinkNeedsCheck(Notification):
         "the files, then enable the link again."
     )
     name: str
+
+
+class KeyLinksSuspended(Notification):
+    code = "key_links_suspended"
+    words = "{device}"
+    page = "/shared?by=me"
+    subject = "Links from a disconnected app were suspended"
+    closing = "The public links that this app created have stopped working. Turn back on any that you still need."
+    device: str
 
 
 class FilesSharedAgain(Notification):

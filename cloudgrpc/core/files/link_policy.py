@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import unicodedata
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, fields, replace
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core import field_errors
@@ -98,6 +98,13 @@ class LinkPolicy:
             raise InvalidField(field="until", reason=field_errors.NotInFuture())
         if self.max_days and (until_at is None or until_at > now + self.max_days * DAY_US):
             raise LinkTooLong(days=self.max_days)
+
+
+def apply_overrides(before: LinkOptions, overrides: Mapping[str, Any], *, is_new: bool) -> LinkOptions:
+    """Return a link's settings after a request. A link that starts to serve files hides locations by default."""
+    options = replace(before, **overrides)
+    starts_serving = options.may_read and (is_new or not before.may_read)
+    return replace(options, hide_position=overrides.get("hide_position", True)) if starts_serving else options
 
 
 def check_album_name(name: str) -> str:

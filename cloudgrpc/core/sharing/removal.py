@@ -8,30 +8,21 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-
-class RemovalScope(StrEnum):
-    # One share.
-    ITEM = ""
-    # The person's shares of a folder and of anything inside it.
-    INSIDE = "inside"
-    # All of the person's shares in the drive.
-    EVERYTHING = "everything"
+# The scope of a request that removes all of a person's shares in the drive.
+EVERYTHING = "everything"
 
 
 class ShareFate(StrEnum):
     REMOVED = "removed"
     KEPT_ABOVE = "kept_above"
-    KEPT_INSIDE = "kept_inside"
     UNRELATED = "unrelated"
 
 
-def decide_fate(scope: RemovalScope, item_path: Sequence[str], share_path: Sequence[str]) -> ShareFate:
-    """Return what happens to one of a person's shares when they're removed from an item.
+def decide_fate(item_path: Sequence[str], share_path: Sequence[str]) -> ShareFate:
+    """Return what happens to one of a person's shares when they're removed from an item and everything in it.
 
-    Each path has the IDs of an entry's ancestors, followed by its own. `item_path` is empty for EVERYTHING.
+    Each path has the IDs of an entry's ancestors, followed by its own. An empty `item_path` means the whole drive.
     """
-    if scope is RemovalScope.EVERYTHING or share_path[-1] == item_path[-1]:
+    if not item_path or item_path[-1] in share_path:
         return ShareFate.REMOVED
-    if item_path[-1] in share_path:
-        return ShareFate.REMOVED if scope is RemovalScope.INSIDE else ShareFate.KEPT_INSIDE
     return ShareFate.KEPT_ABOVE if share_path[-1] in item_path else ShareFate.UNRELATED

@@ -12,7 +12,8 @@ from msgspec.structs import replace
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core import field_errors
-from cloudgrpc.core.accounts.access_keys import FIRST_USE_TIMEOUT_US
+from cloudgrpc.core.accounts.access_keys import FIRST_USE_TIMEOUT_US, LinkFate
+from cloudgrpc.core.accounts.notifications import KeyLinksSuspended
 from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.errors import (
@@ -23,7 +24,7 @@ from cloudgrpc.errors import (
     NoServiceAccount,
     TooManyAccessKeys,
 )
-from cloudgrpc.meta.accounts import accounts, users
+from cloudgrpc.meta.accounts import accounts, notifications, users
 from cloudgrpc.meta.accounts.models import AccessKey, Account
 from cloudgrpc.meta.backups import revocations
 from cloudgrpc.meta.db import now, rows
@@ -168,8 +169,8 @@ def list_all(user: str) -> list[ListedKey]:
     return [_to_listed_key(account, key) for key in _list_keys(account.account_id)]
 
 
-def revoke(user: str, name: str, *, with_links: bool = False, **cause: Unpack[events.EventCause]) -> None:
-    """Revoke the key with this ID or name, and optionally disable the links it created.
+def revoke(user: str, name: str, link_fate: LinkFate = LinkFate.SUSPEND, **cause: Unpack[events.EventCause]) -> int:
+    """Revoke the key with this ID or name, and return how many of its links were suspended.
 
     Raises: UserUnknown, AccessKeyUnknown.
     """
@@ -177,18 +178,16 @@ def revoke(user: str, name: str, *, with_links: bool = False, **cause: Unpack[ev
     key = ({key.name: key for key in keys} | {key.key_id: key for key in keys}).get(name.strip())
     if key is None:
         raise AccessKeyUnknown(name=name)
-    _revoke(key, cause)
-    if with_links:
-        links.disable_for_key(key.account_id, key.key_id, **cause)
+    return _revoke(key, link_fate, cause)
 
 
 def revoke_all(account_id: str, **cause: Unpack[events.EventCause]) -> None:
     for key in _list_keys(account_id):
-        _revoke(key, cause)
+        _revoke(key, LinkFate.SUSPEND, cause)
 
 
-def _revoke(key: AccessKey, cause: events.EventCause) -> None:
-    """Delete a key and release the quota reserved by its unfinished uploads."""
+def _revoke(key: AccessKey, link_fate: LinkFate, cause: events.EventCause) -> int:
+    """Delete a key, release the quota reserved by its unfinished uploads, and count the links that were suspended."""
     is_key_upload = (Upload.actor_id == key.account_id) & (Upload.state == "open") & (Upload.key_id == key.key_id)
     # An upload to a shared folder reserves quota in the folder owner's drive, so lock that drive too.
     owners = dict(rows(Upload.select(Upload.upload_id, Upload.account).where(is_key_upload)))
@@ -199,6 +198,12 @@ def _revoke(key: AccessKey, cause: events.EventCause) -> None:
         # Record the revocation so that restoring an earlier backup doesn't bring the key back.
         revocations.record(RevocationKind.ACCESS_KEY, key.key_id)
         events.record(kinds.AccessKeyRevoked(name=key.name, key_id=key.key_id), account_id=key.account_id, **cause)
+    if link_fate is LinkFate.DISABLE:
+        links.disable_for_key(key.account_id, key.key_id, **cause)
+    suspended_count = links.suspend_for_key(key.account_id, key.key_id) if link_fate is LinkFate.SUSPEND else 0
+    if suspended_count:
+        notifications.add(key.account.email, KeyLinksSuspended(device=key.name))
+    return suspended_count
 
 
 def _list_keys(account_id: str) -> list[AccessKey]:

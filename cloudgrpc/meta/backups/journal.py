@@ -59,7 +59,7 @@ KEY_COLUMNS: dict[type[Table], tuple[str, ...]] = {
     TransactionAlias: ("transaction_key",),
     AdminKey: ("name",),
     SignUpChange: ("change_id",),
-    InvitationLimit: ("link_id", "account_id", "email_hash", "kind"),
+    InvitationLimit: ("folder_id", "account_id", "email_hash", "kind"),
     RetiredShare: ("account_id", "folder_id", "share_id"),
 }
 

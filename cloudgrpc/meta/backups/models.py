@@ -183,12 +183,12 @@ class Revocation(Table):
 
 
 class InvitationLimit(Table):
-    """A limit on what one person gets from an invitation link. See `links.invitation_limits`.
+    """A limit on what one person gets from a folder's invitation links. See `links.invitation_limits`.
 
-    It has no foreign keys, because it's replayed even if the restored backup lacks the link or the account.
+    It has no foreign keys, because it's replayed even if the restored backup lacks the folder or the account.
     """
 
-    link_id = TextField()
+    folder_id = TextField()
     # One of these two identifies the person, and the other is "". The hash is for someone who hadn't signed up yet.
     account_id = TextField()
     email_hash = TextField()
@@ -197,7 +197,7 @@ class InvitationLimit(Table):
     recorded_at = BigIntegerField(index=True)
 
     class Meta:
-        primary_key = CompositeKey("link_id", "account_id", "email_hash", "kind")
+        primary_key = CompositeKey("folder_id", "account_id", "email_hash", "kind")
 
 
 class RetiredShare(Table):

@@ -46,6 +46,7 @@ TERMS = {
     "link": (
         *("link_id", "access", "password_hash", "max_downloads", "max_upload_bytes", "until_at", "is_suspended"),
         *("downloads", "uploads", "uploaded_bytes", "hide_position", "is_taken_down", "account_id", "label", "notify"),
+        "is_key_revoked",
     ),
     "album_member": ("member_id",),
     "account": ("account_id", "email", "closes_at", "disabled_at", "disabled_reason", "are_links_suspended"),
@@ -250,6 +251,7 @@ def _tighten_link(restored: Row, later: Row) -> Row | None:
         return None
     state_columns = ("downloads", "uploads", "uploaded_bytes", "is_suspended", "is_taken_down")
     state = {column: later[column] for column in state_columns}
+    state["is_key_revoked"] = restored["is_key_revoked"] or later["is_key_revoked"]
     # The link's folder was transferred, and its new owner may have deleted files that are now back.
     if later["account_id"] != restored["account"]:
         state["is_suspended"] = True
@@ -316,6 +318,8 @@ def _build_filters(selection: AccessSelection, *, is_suspended: bool | None = No
         filters["account"] = Account, condition & (Account.account_id == owner_id) if owner_id else condition
     for kind, table in (("link", Link), ("share", Share)):
         condition = table.created_at <= made_at
+        if table is Link:
+            condition &= ~Link.is_key_revoked
         if is_suspended is not None:
             condition &= table.is_suspended == is_suspended
         filters[kind] = table, condition & (table.account == owner_id) if owner_id else condition

@@ -36,7 +36,7 @@ from cloudgrpc.meta.backups.models import InvitationLimit, ReplayCount, RetiredS
 from cloudgrpc.meta.db import disable_timeouts, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.links import albums, links, takedowns, withdrawals
+from cloudgrpc.meta.links import albums, invitation_limits, links, takedowns, withdrawals
 from cloudgrpc.meta.links.models import AlbumMember, Link, Report, TakenDown
 from cloudgrpc.meta.models import DATABASE
 from cloudgrpc.meta.nodes.models import Certificate
@@ -86,9 +86,10 @@ def replay(records: JournalRecords, *, unseen_after_at: int = 0) -> None:
                 has_changed = is_unseen and kind in RESTRICT_HANDLERS and RESTRICT_HANDLERS[kind](subject, records)
             if has_changed:
                 changed[COUNTED_AS.get(kind, kind).value] += 1
-        for table in (InvitationLimit, RetiredShare):
-            for row in records.rows[table].values():
-                revocations.store(table, **row)
+        for row in records.rows[InvitationLimit].values():
+            invitation_limits.replay(row)
+        for row in records.rows[RetiredShare].values():
+            revocations.store(RetiredShare, **row)
         changed += _restrict_sign_up(replayed_account_ids, records, unseen_after_at)
         _revoke_admin_keys(records)
     except restoring.BAD_DATA_ERRORS as error:
@@ -270,7 +271,10 @@ def _apply_to_link(link_id: str, records: JournalRecords) -> bool:
     # Without the later download count, a link that had reached its limit would allow downloads again.
     downloads = max(link.downloads, later["downloads"]) if options.max_downloads else link.downloads
     Link.update(**asdict(options), downloads=downloads).where(Link.link_id == link_id).execute()
-    return bool(options != links.get_terms(link) or downloads != link.downloads)
+    has_lost_key = later["is_key_revoked"] and not link.is_key_revoked
+    if has_lost_key:
+        Link.update(is_suspended=True, is_key_revoked=True).where(Link.link_id == link_id).execute()
+    return bool(options != links.get_terms(link) or downloads != link.downloads or has_lost_key)
 
 
 def _suspend_link(link_id: str, entry_id: str) -> bool:

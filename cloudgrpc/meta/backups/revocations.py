@@ -21,7 +21,7 @@ from cloudgrpc.meta.accounts.models import Session
 from cloudgrpc.meta.backups.models import InvitationLimit, RetiredShare, Revocation
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.links.models import Link
+from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.models import get_primary_key
 
 # How long revocations are kept. Backups include them, so the newest backup can be used to correct a restore from a much
@@ -85,6 +85,6 @@ def _sweep_retired_shares(before: int) -> ModelDelete:
 
 @prepared.change
 def _sweep_invitation_limits(before: int) -> ModelDelete:
-    # A limit lasts at least as long as its link. PostgreSQL would answer an EXISTS by reading every link.
-    link_count = Link.select(fn.COUNT(Link.link_id)).where(Link.link_id == InvitationLimit.link_id)
-    return InvitationLimit.delete().where(InvitationLimit.recorded_at < before, Value(0) == link_count)
+    # A limit lasts at least as long as its folder. PostgreSQL would answer an EXISTS by reading every entry.
+    folder_count = Entry.select(fn.COUNT(Entry.entry_id)).where(Entry.entry_id == InvitationLimit.folder_id)
+    return InvitationLimit.delete().where(InvitationLimit.recorded_at < before, Value(0) == folder_count)

@@ -20,6 +20,7 @@ from cloudgrpc.meta.files.names import name_columns
 from cloudgrpc.meta.links import access_check
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.photos import captions
+from cloudgrpc.meta.photos.hidden_filter import LOCKED_FOLDER
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.folder_copies import Listing
@@ -297,6 +298,7 @@ def _create_top_entry(
         modified_ns=original.modified_ns,
         mode=original.mode,
         is_hidden=original.is_hidden,
+        is_locked=original.is_locked or bool(original.is_hidden and original.name == LOCKED_FOLDER),
         is_foreign=original.is_foreign or _is_foreign(source, target),
         backup_folder_id=tree.get_backup_folder_id(principal, target.owner_id),
     )

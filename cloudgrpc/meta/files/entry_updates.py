@@ -340,6 +340,7 @@ def _move(update: MoveEntry, batch: _Batch) -> None:
     entry = update.entry
     _record_audience_change(entry.entry_id, entry.parent_id, entry, update.folder)
     batch.record_state(update.principal, entry.entry_id)
+    hidden_filter.keep_locked(entry.entry_id, entry.name)
     # A file keeps its modification time, which records when its content last changed.
     modified_at = batch.moment if entry.is_folder else entry.modified_at
     columns = name_columns(update.name)
@@ -377,6 +378,7 @@ def _restore(update: RestoreEntry, batch: _Batch) -> None:
         for album_id in audiences.find_albums_linked_since(entry.account_id, update.trashed_at):
             albums.remove_subtree(album_id, entry)
     batch.record_state(update.principal, entry.entry_id)
+    hidden_filter.keep_locked(entry.entry_id, entry.name)
     _make_live(entry.entry_id, update.folder.entry_id, update.name, _build_placement(update, former_folder_id))
     if update.is_displaced:
         hidden_filter.keep_hidden(entry.account_id, entry.entry_id, former_folder_id)

@@ -107,6 +107,9 @@ class Entry(Table):
     # Whether the owner has hidden the entry from the timeline. If null, the defaults in `photos.hidden_filter` apply.
     is_hidden = BooleanField(null=True)
 
+    # Whether this is the folder for locked photos, or a copy of it, under another name. See `hidden_filter.is_locked`.
+    is_locked = BooleanField(default=False)
+
     # The next four columns are maintained by triggers. See `files.change_tokens`.
 
     # A numeric ID for apps that can't use string IDs. Always greater than 1, and never reused.

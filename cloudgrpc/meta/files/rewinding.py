@@ -429,7 +429,8 @@ def _apply_step(job: RewindJob, step: RewindStep, limits: DriveLimits) -> None:
     elif tree.is_ancestor_or_self(job.root_id, step.entry_id):
         changes.move(job, step.entry_id, changes.MoveTarget(*step.place), limits, extra_updates=version_updates)
     else:
-        target = trash.RestoreTarget(*step.place, stays_in_albums=True)
+        # The planner has already left out what mustn't be revealed.
+        target = trash.RestoreTarget(*step.place, stays_in_albums=True, reveals=True)
         trash.restore(job, step.entry_id, target, limits, extra_updates=version_updates)
     for update in version_updates:
         versions.record_rewind(update)

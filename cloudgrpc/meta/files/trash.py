@@ -25,6 +25,7 @@ from cloudgrpc.errors import (
     PlaceGone,
     PlacePublished,
     TooDeep,
+    WouldReveal,
 )
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
@@ -118,6 +119,8 @@ class RestoreTarget:
     # Whether the entry stays in albums that were given a link after it was deleted. A rewind checks those albums
     # itself.
     stays_in_albums: bool = False
+    # Whether the user has confirmed that people who have never seen the entry may get access to it.
+    reveals: bool = False
 
 
 @dataclass(frozen=True)
@@ -133,10 +136,15 @@ class TrashRestoreResult:
     displaced: int = 0
     # The number of entries left in the trash.
     failed: int = 0
+    # How many of those were left because restoring them needs `reveals`.
+    withheld: int = 0
 
     def __add__(self, other: TrashRestoreResult) -> TrashRestoreResult:
         return TrashRestoreResult(
-            self.entries + other.entries, self.displaced + other.displaced, self.failed + other.failed
+            self.entries + other.entries,
+            self.displaced + other.displaced,
+            self.failed + other.failed,
+            self.withheld + other.withheld,
         )
 
 
@@ -225,12 +233,12 @@ def restore(
     """Restore an entry from the trash and return its new path. The entry may be inside a deleted folder.
 
     The entry's unexpired shares start working again. Share members can restore what they deleted themselves. If the
-    original folder has been given a link or share since the deletion, the entry only returns there if the owner
-    specifies that folder, or if a member restores it, in which case the owner is notified. The entry is also removed
+    original folder has been given a link or share since the deletion, the owner must specify it. Any restore to people
+    who have never seen the entry needs `target.reveals`, and a member's notifies the owner. The entry is also removed
     from albums that have been given a link since then. For `extra_updates`, see `changes.move`.
 
     Raises: NotInTrash, PlaceGone, PlacePublished, Missing (the target folder), OtherDrive, ReadOnlyShare, NameTaken,
-    TooDeep, PathTooLong.
+    TooDeep, PathTooLong, WouldReveal.
     """
     check_unconfined(principal)
     shared_origin = _find_origin(principal, entry_id)
@@ -247,6 +255,9 @@ def restore(
     height, longest = tree.measure_subtree(entry_id) if entry.kind == "folder" else (0, 0)
     tree.check_path_limits(folder, name, limits, height, longest)
     original_folder_id = entry.trashed_from_id or entry.parent_id or ""
+    has_new_readers = _has_new_readers(folder, original_folder_id, trashed_at)
+    if has_new_readers and not target.reveals:
+        raise WouldReveal(name=entry.name)
     is_displaced = target.folder_id is None and folder.entry_id != original_folder_id
     update = RestoreEntry(principal, entry, folder, name, trashed_at, is_displaced, target.stays_in_albums)
     entry_updates.apply([update, *extra_updates])
@@ -260,7 +271,7 @@ def restore(
         change=FolderHistoryChange("restored", folder.path_entries_to(entry_id, name)),
     )
     if not folder.is_own:
-        editor_restores.notify_if_published(principal, entry_id, original_folder_id, trashed_at)
+        editor_restores.notify_if_published(principal, entry_id, has_new_readers=has_new_readers)
 
     # Apps restore entries in any order. If an entry couldn't return to its folder, record that, so it can be moved
     # there if the folder is restored soon afterwards.
@@ -291,6 +302,7 @@ def restore_since(
     limits: DriveLimits,
     *,
     key_id: str = "",
+    reveals: bool = False,
 ) -> tuple[TrashRestoreResult, tuple[int, str] | None]:
     """Restore a page of the entries deleted at or after `since`. For `after` and `key_id`, see `list_page`.
 
@@ -303,22 +315,22 @@ def restore_since(
     tree.lock([principal.account_id, *shared_trash.list_owner_ids(principal)])
     listed, last = list_page(principal, after, limit, key_id)
     recent = [trashed for trashed in listed if trashed.trashed_at >= since]
-    restored = 0
-    displaced_count = 0
+    result = TrashRestoreResult()
     for trashed in recent:
-        # Both errors are raised before any change, so the transaction can continue.
-        with suppress(TooDeep, PathTooLong):
-            original = Entry.get_by_id(trashed.entry_id).trashed_from_id, trashed.name
-            restore(principal, trashed.entry_id, RestoreTarget(None, resolves_conflicts=True), limits)
+        original = Entry.get_by_id(trashed.entry_id).trashed_from_id, trashed.name
+        # These errors are raised before any change, so the transaction can continue.
+        try:
+            restore(principal, trashed.entry_id, RestoreTarget(None, resolves_conflicts=True, reveals=reveals), limits)
+        except (TooDeep, PathTooLong, WouldReveal) as error:
+            result += TrashRestoreResult(failed=1, withheld=int(isinstance(error, WouldReveal)))
+        else:
             entry = Entry.get_by_id(trashed.entry_id)
-            restored += 1
-            if (entry.parent_id, entry.name) != original:
-                displaced_count += 1
+            result += TrashRestoreResult(entries=1, displaced=int((entry.parent_id, entry.name) != original))
     next_after = last if last and last[0] >= since else None
     # The device's deletions have now been undone, which may clear its mass change warning.
     if key_id and next_after is None:
         mass_changes.recount(principal.account_id)
-    return TrashRestoreResult(restored, displaced_count, len(recent) - restored), next_after
+    return result, next_after
 
 
 def get_last_trashed_at(principal: Principal, if_match: str = "") -> int:
@@ -484,9 +496,14 @@ def _get_original_folder(principal: Principal, folder_id: str, name: str, trashe
         raise PlaceGone(name=name) from error
 
     # Only check this for the owner. A share member has no private folder in this drive. See `editor_restores`.
-    if folder.is_own and audiences.is_any_newer(audiences.find_for_entries(folder.path_ids), folder_id, trashed_at):
+    if folder.is_own and _has_new_readers(folder, folder_id, trashed_at):
         raise PlacePublished(name=name)
     return folder
+
+
+def _has_new_readers(folder: AccessibleEntry, original_folder_id: str, trashed_at: int) -> bool:
+    """Return whether anyone can open `folder` who couldn't open an entry's original folder when it was deleted."""
+    return audiences.is_any_newer(audiences.find_for_entries(folder.path_ids), original_folder_id, trashed_at)
 
 
 def can_return(principal: Principal, folder_id: str, trashed_at: int) -> bool:
@@ -504,13 +521,12 @@ def _move_followers(principal: Principal, folder_id: str, limits: DriveLimits) -
 
 
 def _move_back(principal: Principal, displaced: DisplacedEntry, limits: DriveLimits) -> None:
-    """Move a displaced entry back into its newly restored folder. If the move is rejected, leave it alone."""
+    """Move a displaced entry back into its newly restored folder. Leave it alone if it can't go there safely."""
     # These calls raise before they change anything.
     with suppress(CloudError):
-        folder = _get_original_folder(principal, displaced.folder_id, displaced.name, displaced.trashed_at)
-        changes.move(principal, displaced.entry_id, changes.MoveTarget(displaced.folder_id, displaced.name), limits)
-        if not folder.is_own:
-            editor_restores.notify_if_published(principal, displaced.entry_id, folder.entry_id, displaced.trashed_at)
+        folder = tree.resolve_folder(principal, displaced.folder_id)
+        if not _has_new_readers(folder, folder.entry_id, displaced.trashed_at):
+            changes.move(principal, displaced.entry_id, changes.MoveTarget(folder.entry_id, displaced.name), limits)
 
 
 def _choose_name(entry: Entry, folder: AccessibleEntry, target: RestoreTarget) -> str:

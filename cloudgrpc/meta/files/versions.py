@@ -14,7 +14,7 @@ from cloudgrpc.core.files import retention, saves
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.core.files.folder_history import FolderHistoryChange
 from cloudgrpc.core.files.retention import StoredVersion
-from cloudgrpc.errors import Missing, VersionNewest, VersionUnknown
+from cloudgrpc.errors import Missing, VersionNewest, VersionUnknown, WouldReveal
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.accounts.models import Account
@@ -132,13 +132,15 @@ def list_page(
     return contents, contents[-1].version if len(versions) > limit else None
 
 
-def restore(principal: Principal, file_id: str, number: int, expected_version: int | None, keep: int) -> int:
+def restore(
+    principal: Principal, file_id: str, number: int, expected_version: int | None, keep: int, *, reveals: bool = False
+) -> int:
     """Add a new version with the content of a previous version, and return the new version's number.
 
     If the newest version already has that content, return its number without changing anything. This lets a client
-    safely retry after a lost response. The owner is notified if an editor restores an unpublished version.
+    safely retry after a lost response. An unpublished version needs `reveals`, and an editor's notifies the owner.
 
-    Raises: Missing, VersionUnknown, ReadOnlyShare, VersionMoved, QuotaExceeded.
+    Raises: Missing, VersionUnknown, ReadOnlyShare, VersionMoved, WouldReveal, QuotaExceeded.
     """
     file = _lock_file(principal, file_id).check_writable()
     check_version(file.version_id, file.name, expected_version)
@@ -147,12 +149,15 @@ def restore(principal: Principal, file_id: str, number: int, expected_version: i
     is_same = _has_same_content(newest, version, sealing.get_wrapped_key(file.owner_id), principal)
     if is_same and not damage.is_more_available(version.version_id, newest.version_id):
         return int(newest.number)
+    is_unpublished = number in _find_unpublished_numbers(file)
+    if is_unpublished and not reveals:
+        raise WouldReveal(name=file.name)
     # A file is limited to `keep` versions, so the new one may push out old ones. The quota check takes the freed bytes
     # into account.
     freed = get_bytes_freed_by_next(file.owner_id, file.entry_id, principal, keep)
     quota.add_items(file.owner_id, item_limits.NEW_VERSION, replaces_version=freed > 0, actor_id=principal.account_id)
     is_overdrawn = quota.charge(principal, file.owner_id, file.name, version.size_bytes, freed, file_id=file.entry_id)
-    if not file.is_own and number in _find_unpublished_numbers(file):
+    if is_unpublished and not file.is_own:
         editor_restores.notify_owner(principal, file)
     new_number = add(principal, file.owner_id, file.entry_id, version.version_id, version.wrapped_key)
     restored = kinds.VersionRestored(path=file.owner_path, file_id=file.entry_id, restored=number, version=new_number)

@@ -27,6 +27,7 @@ class Step(StrEnum):
     ERASE_ACCOUNT = "erase_account"
     FREE_STORAGE = "free_storage"
     MOVE_FOLLOWERS = "move_followers"
+    SUSPEND_KEY_LINKS = "suspend_key_links"
     UPDATE_AUTHOR = "update_author"
 
 
@@ -35,7 +36,7 @@ def add(step: Step, *arguments: str | int) -> None:
     queue.add(jobs.CONTINUATION, json.dumps([step, *arguments], ensure_ascii=False))
 
 
-def run(subject: str, functions: Mapping[Step, Callable[..., None]]) -> None:
+def run(subject: str, functions: Mapping[Step, Callable[..., object]]) -> None:
     """Run the step that a job's subject names, and remove the job."""
     queue.remove(jobs.CONTINUATION, subject)
     step, *arguments = json.loads(subject)

@@ -1,6 +1,8 @@
-"""Stop a folder's existing invitation links from giving back the access that its owner took from someone.
+"""Stop invitation links from giving back the access that a folder's owner took from someone.
 
-A limit names an account, so it survives a change of email address. It's replayed with the revocations after a restore.
+A limit covers all present and future links to its folder and to the folders inside it. If a person has several on a
+link's path, the newest one counts. Limits are never undone by deleting them, so a restore can replay them in any order.
+They name an account, so they survive a change of email address.
 """
 
 from __future__ import annotations
@@ -17,32 +19,66 @@ from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.links.models import Link
+from cloudgrpc.meta.sharing.models import Share
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.tree import Principal
+    from collections.abc import Collection, Sequence
+
+    from cloudgrpc.meta.backups.journal import Row
 
 
 class LimitKind(StrEnum):
     REMOVED = "removed"
     VIEW_ONLY = "view_only"
+    # The owner has since added the person as an editor.
+    LIFTED = "lifted"
 
 
-def add(owner_id: str, folder_ids: set[str] | None, email: str, kind: LimitKind) -> None:
-    """Limit a person's use of the links to these folders and to those inside them. None means all the owner's links."""
-    tree.lock([owner_id])
-    query = Link.select(Link.link_id, Link.entry)
-    links = rows(query.where(Link.account == owner_id, Link.access.in_(list(INVITATION_PERMISSIONS))))
+def add(owner_id: str, folder_ids: Collection[str], email: str, kind: LimitKind) -> None:
+    """Limit what a person gets from the invitation links to these folders and to those inside them."""
+    if not folder_ids:
+        return
+    is_invitation = (Link.account == owner_id) & Link.access.in_(list(INVITATION_PERMISSIONS))
+    linked_ids = [entry_id for (entry_id,) in rows(Link.select(Link.entry).distinct().where(is_invitation))]
     ancestry = Ancestry()
-    ancestry.load(entry_id for _, entry_id in links)
-    account_id = Account.select(Account.account_id).where(Account.email == email).scalar() or ""
+    ancestry.load([*folder_ids, *linked_ids])
+    # A folder inside that has a link gets its own limit, which it keeps if it's moved out.
+    limited_ids = set(folder_ids)
+    limited_ids |= {each for each in linked_ids if not limited_ids.isdisjoint(ancestry.list_ids_to_root(each))}
+
+    account_id = _find_account_id(email)
+    related_ids = {above_id for each in limited_ids for above_id in ancestry.list_ids_to_root(each)}
+    # The new limit must be the newest, even if the clock was set back.
+    recorded_at = max([now(), *(at + 1 for at, _ in _list_limits(sorted(related_ids), account_id, email))])
     person = {"account_id": account_id, "email_hash": "" if account_id else hash_email(email)}
-    for link_id, entry_id in links:
-        if folder_ids is None or not folder_ids.isdisjoint(ancestry.list_ids_to_root(entry_id)):
-            revocations.store(InvitationLimit, link_id=link_id, kind=kind.value, recorded_at=now(), **person)
+    for folder_id in sorted(limited_ids):
+        revocations.store(InvitationLimit, folder_id=folder_id, kind=kind.value, recorded_at=recorded_at, **person)
 
 
-def applies(principal: Principal, link_id: str, kind: LimitKind) -> bool:
-    is_account = InvitationLimit.account_id == principal.account_id
-    is_address = InvitationLimit.email_hash == hash_email(principal.email)
-    limits = InvitationLimit.select().where(InvitationLimit.link_id == link_id, InvitationLimit.kind == kind.value)
-    return limits.where(is_account | is_address).exists()
+def find(path_ids: Sequence[str], email: str) -> LimitKind | None:
+    """Return a person's limit for the folder at the end of a path, or None if they have none."""
+    # Maintenance replaces an expired share with a limit. Reading them in this order always finds one of the two.
+    if Share.select().where(Share.entry.in_(path_ids), Share.email == email, Share.until_at <= now()).exists():
+        return LimitKind.REMOVED
+    _, kind = max(_list_limits(path_ids, _find_account_id(email), email), default=(0, LimitKind.LIFTED))
+    return None if kind == LimitKind.LIFTED else LimitKind(kind)
+
+
+def replay(limit: Row) -> None:
+    """Store a limit from a journal or a later backup. One from an old journal may name a link instead of its folder."""
+    folder_id = Link.select(Link.entry).where(Link.link_id == limit["folder_id"]).scalar() or limit["folder_id"]
+    revocations.store(InvitationLimit, **{**limit, "folder_id": folder_id})
+
+
+def _find_account_id(email: str) -> str:
+    return str(Account.select(Account.account_id).where(Account.email == email).scalar() or "")
+
+
+def _list_limits(folder_ids: Sequence[str], account_id: str, email: str) -> list[tuple[int, str]]:
+    """Return the time and kind of each of a person's limits on these folders."""
+    is_person = InvitationLimit.email_hash == hash_email(email)
+    if account_id:
+        is_person |= InvitationLimit.account_id == account_id
+    query = InvitationLimit.select(InvitationLimit.recorded_at, InvitationLimit.kind).where(is_person)
+    batches = tree.split_batches(folder_ids)
+    return [limit for batch in batches for limit in rows(query.where(InvitationLimit.folder_id.in_(batch)))]

@@ -93,14 +93,14 @@ def _build_invitation(principal: Principal, link: Link) -> FolderInvitation:
         current = tree.resolve_entry(principal, link.entry_id).permission
     except Missing:
         current = ""
-    is_removed = invitation_limits.applies(principal, link.link_id, LimitKind.REMOVED)
-    if is_removed and not current:
+    path_ids = [entry_id for entry_id, _ in tree.get_path_entries(link.entry_id)]
+    limit = invitation_limits.find(path_ids, principal.email)
+    if limit is LimitKind.REMOVED and not current:
         raise RemovedFromFolder
     share = _find_share(principal, link)
     # A share has no link ID once the owner has set its permission.
     is_viewer_by_choice = share is not None and share.permission == "read" and not share.link_id
-    is_limited = is_removed or invitation_limits.applies(principal, link.link_id, LimitKind.VIEW_ONLY)
-    is_view_only = current != "write" and (is_viewer_by_choice or is_limited)
+    is_view_only = current != "write" and (is_viewer_by_choice or limit is not None)
     offered = "read" if is_view_only else INVITATION_PERMISSIONS[link.access]
     is_member = current in {"own", "write", offered}
     return FolderInvitation(link.entry_id, link.entry.name, link.account.email, offered, is_member)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import asdict, dataclass, fields, replace
+from dataclasses import asdict, dataclass, fields
 from typing import TYPE_CHECKING, Any, Unpack
 
 from peewee import JOIN, ColumnBase, Expression, ModelSelect
@@ -10,7 +10,7 @@ from peewee import JOIN, ColumnBase, Expression, ModelSelect
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.core.backups.revocations import RevocationKind, intersect_link_options
-from cloudgrpc.core.files.link_policy import LinkOptions
+from cloudgrpc.core.files.link_policy import LinkOptions, apply_overrides
 from cloudgrpc.core.paging import count_fitting
 from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.errors import InvalidField, LinksSuspended, LinkUnknown, TooManyLinks
@@ -116,9 +116,9 @@ def create(
         album_id = albums.get_owned(principal, target.album_id).album_id
     elif entry.is_top:
         raise InvalidField(field="file_id", reason="is the root folder; share files or folders inside it instead")
-    options = _merge_and_check_terms(
-        policy.defaults(now()), overrides, policy, is_folder=entry.is_folder and not album_id, is_album=bool(album_id)
-    )
+    defaults = policy.defaults(now())
+    options = apply_overrides(defaults, overrides, is_new=True)
+    _check_terms(defaults, options, policy, is_folder=entry.is_folder and not album_id, is_album=bool(album_id))
     limit = quota.get_item_limit(principal.account_id, item_limits.LINKS)
     if Link.select().where(Link.account == principal.account_id).count() >= limit:
         raise TooManyLinks(most=limit)
@@ -151,9 +151,8 @@ def change(principal: Principal, link_id: str, overrides: TermOverrides, policy:
     """
     tree.lock([principal.account_id])
     link = _get_owned(principal, link_id)
-    options = _merge_and_check_terms(
-        link.terms, overrides, policy, is_folder=link.is_folder, is_album=bool(link.album_id)
-    )
+    options = apply_overrides(link.terms, overrides, is_new=False)
+    _check_terms(link.terms, options, policy, is_folder=link.is_folder, is_album=bool(link.album_id))
     if options.is_invitation != link.terms.is_invitation:
         raise InvalidField(
             field="access", reason="can't change a public link to an invitation link, or the other way round"
@@ -163,7 +162,9 @@ def change(principal: Principal, link_id: str, overrides: TermOverrides, policy:
     only_restricts = link.state != "suspended" and intersect_link_options(link.terms, options) == options
     if link.path and not only_restricts:
         tree.resolve_entry(principal, link.entry_id).check_not_transferring()
-    Link.update(**asdict(options), is_suspended=False).where(Link.link_id == link.link_id).execute()
+    Link.update(**asdict(options), is_suspended=False, is_key_revoked=False).where(
+        Link.link_id == link.link_id
+    ).execute()
     # Record a revocation so that restoring a backup doesn't bring back the old terms.
     revocations.record(RevocationKind.LINK, link.link_id)
     # An expired or upload-only link wasn't showing anything. `reopened_at` lets rewinds and restores treat its visitors
@@ -189,6 +190,19 @@ def disable_for_key(account_id: str, key_id: str, **cause: Unpack[events.EventCa
 def continue_ending_key_links(account_id: str, key_id: str, operator: str) -> None:
     tree.lock([account_id])
     disable_for_key(account_id, key_id, operator=operator)
+
+
+def suspend_for_key(account_id: str, key_id: str) -> int:
+    """Suspend the links that were created with a revoked access key, and return how many there are in all."""
+    tree.lock([account_id])
+    pending = Link.select(Link.link_id).where(Link.account == account_id, Link.key_id == key_id, ~Link.is_key_revoked)
+    count = int(pending.count())
+    for link in list(pending.limit(ITEMS_PER_STEP)):
+        Link.update(is_suspended=True, is_key_revoked=True).where(Link.link_id == link.link_id).execute()
+        revocations.record(RevocationKind.LINK, link.link_id)
+    if count > ITEMS_PER_STEP:
+        continuations.add(Step.SUSPEND_KEY_LINKS, account_id, key_id)
+    return count
 
 
 def delete_album(principal: Principal, album_id: str, if_match: str = "") -> bool:
@@ -255,7 +269,8 @@ def get_state(link: Any, owner: Any, moment: int, *, is_live: bool) -> str:
 
     If there are several reasons why the link doesn't work, the first one wins. "blocked" means that the owner's account
     is closed or disabled. "taken_down" is an admin's decision about this link, and "all_suspended" about all of the
-    account's links. "suspended" is set after a backup is restored. `is_live` means that the entry hasn't been deleted.
+    account's links. "suspended" is set after a backup is restored or the link's access key is revoked. `is_live` means
+    that the entry hasn't been deleted.
     """
     if owner.closes_at is not None or owner.disabled_at is not None:
         return "blocked"
@@ -270,14 +285,12 @@ def get_state(link: Any, owner: Any, moment: int, *, is_live: bool) -> str:
     return "used_up" if link.access != "drop" and 0 < link.max_downloads <= link.downloads else "active"
 
 
-def _merge_and_check_terms(
-    before: LinkOptions, overrides: TermOverrides, policy: LinkPolicy, *, is_folder: bool, is_album: bool
-) -> LinkOptions:
-    options = replace(before, **overrides)
+def _check_terms(
+    before: LinkOptions, options: LinkOptions, policy: LinkPolicy, *, is_folder: bool, is_album: bool
+) -> None:
     options.check(is_folder=is_folder, is_album=is_album)
     if options.until_at != before.until_at:
         policy.check_expiry(options.until_at, now())
-    return options
 
 
 def _get_owned(principal: Principal, link_id: str) -> ListedLink:

@@ -88,8 +88,10 @@ class Link(Table):
     uploads = BigIntegerField(default=0)
     # Deleting the uploaded files doesn't reduce this total.
     uploaded_bytes = BigIntegerField(default=0)
-    # Set when an admin suspends links after a restore. A suspended link grants no access.
+    # A suspended link grants no access until it's resumed.
     is_suspended = BooleanField(default=False)
+    # Whether it's suspended because its key was revoked, and not because of a restore. Only the owner can resume it.
+    is_key_revoked = BooleanField(default=False)
     # If set, the link shows only the album's members, and `entry` is the owner's root folder.
     album = ForeignKeyField(Album, null=True, on_delete="CASCADE")
     # Whether to strip the location from pictures and videos that visitors download.

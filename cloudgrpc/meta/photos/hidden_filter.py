@@ -64,7 +64,19 @@ def list_locked_folder_ids(owner_ids: Collection[str]) -> set[str]:
 def _select_locked_folders(owner_ids: Collection[str]) -> ModelSelect[Entry]:
     top = Entry.alias("locked_top")
     marked = top.select(top.entry_id).where(top.account.in_(list(owner_ids)), top.kind == "folder", top.is_hidden)
-    return marked.where(top.name == LOCKED_FOLDER)
+    return marked.where(is_locked(top))
+
+
+def is_locked(entry: Any) -> Any:
+    """Return a condition that is true if `Entry`, or an alias of it, is for locked photos whenever it's hidden."""
+    has_name = (entry.kind == "folder") & (entry.name == LOCKED_FOLDER)
+    return entry.is_locked | (has_name & fn.COALESCE(entry.is_hidden, False))
+
+
+def keep_locked(entry_id: str, name: str) -> None:
+    """Keep the folder for locked photos unsearchable. Call this before an entry called `name` is moved or restored."""
+    if name == LOCKED_FOLDER:
+        Entry.update(is_locked=True).where(Entry.entry_id == entry_id, is_locked(Entry)).execute()
 
 
 def keep_hidden(owner_id: str, entry_id: str, former_folder_id: str) -> None:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from peewee import ModelSelect, fn
 
-from cloudgrpc.core.sharing.audience import PEOPLE, Grant, GrantKind, ReaderCounts, count_readers, subtract
+from cloudgrpc.core.sharing.audience import PUBLIC_LINKS, Grant, GrantKind, ReaderCounts, count_readers, subtract
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.files import authors, trash, tree
@@ -24,7 +24,7 @@ from cloudgrpc.meta.links.models import AlbumMember
 from cloudgrpc.meta.sharing import readers, shared_trash
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Collection, Iterable, Sequence
 
     from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
 
@@ -103,12 +103,13 @@ def report_album(principal: Principal, album_id: str) -> AccessReport:
     return AccessReport(_describe(principal, links, MAX_LISTED), _describe(principal, inside), has_file_request)
 
 
-def report_links(principal: Principal, paths: Sequence[Sequence[str]], *, with_inside: bool) -> Audience:
-    """Count the links that reach some of the user's own entries, and list the invitation links among them."""
-    entry_readers = readers.find(principal.account_id, paths, with_inside=with_inside)
-    links = [grant for grant in [*entry_readers.grants, *entry_readers.inside] if grant.kind not in PEOPLE]
-    invitations = [grant for grant in links if grant.kind is GrantKind.INVITATION_LINK]
-    return Audience(count_readers(links), _describe(principal, invitations, MAX_LISTED).listed)
+def report_links(principal: Principal, paths: Sequence[Sequence[str]], open_ids: Collection[str]) -> Audience:
+    """Count the public links that reach some of the user's own entries, and list the invitation links to `open_ids`."""
+    entry_readers = readers.find(principal.account_id, paths, with_inside=True)
+    grants = [*entry_readers.grants, *entry_readers.inside]
+    public = [grant for grant in grants if grant.kind in PUBLIC_LINKS]
+    invitations = [grant for grant in grants if grant.kind is GrantKind.INVITATION_LINK and grant.entry_id in open_ids]
+    return Audience(count_readers([*public, *invitations]), _describe(principal, invitations, MAX_LISTED).listed)
 
 
 def count_others(principal: Principal, entry: AccessibleEntry) -> ReaderCounts:

@@ -36,14 +36,8 @@ def map_blocked(email: str) -> dict[str, str]:
     return dict(rows(query.where(Contact.email == email, Contact.consent == BLOCKED)))
 
 
-def block(email: str, owner_email: str) -> None:
-    _keep_former_address_listed(email, owner_email)
-    set_consent(email, owner_email, BLOCKED)
-
-
 def unblock(email: str, owner_email: str) -> bool:
     """Remove the blocks that have this typed or current address, and return whether there were any."""
-    _keep_former_address_listed(email, owner_email)
     blocked = [current for current, typed in map_blocked(email).items() if owner_email in {current, typed}]
     for current in blocked:
         set_consent(email, current, WAITING)
@@ -86,12 +80,12 @@ def change_email(old_email: str, new_email: str) -> None:
     # Other people's responses move too, but an existing block on the new address stays in place.
     query = Contact.select(Contact.email, Contact.consent, typed_addresses.select_blocked_address())
     responses_to_account = rows(query.where(Contact.other_email == old_email))
-    Contact.delete().where(Contact.other_email == old_email).execute()
+    # A block also stays on the address that it shows, and covers whoever has that next.
+    is_shown_block = (Contact.consent == BLOCKED) & (typed_addresses.select_blocked_address() == old_email)
+    Contact.delete().where(Contact.other_email == old_email, ~is_shown_block).execute()
     for recipient_email, response, typed_email in responses_to_account:
         if get_consent(recipient_email, new_email) != BLOCKED:
             set_consent(recipient_email, new_email, response, typed_email=typed_email if response == BLOCKED else None)
-        elif response == BLOCKED:
-            _keep_listed(recipient_email, typed_email)
 
     # The new address may have pending shares, so apply the account's responses to them.
     own_responses = Contact.select(Contact.other_email, Contact.consent, Contact.typed_email)
@@ -107,18 +101,6 @@ def delete_for_account(email: str) -> None:
     is_own_response = Contact.email == email
     accepts_account = (Contact.other_email == email) & (Contact.consent == ACCEPTED)
     Contact.delete().where(is_own_response | accepts_account).execute()
-
-
-def _keep_former_address_listed(email: str, owner_email: str) -> None:
-    """Call this before changing the block on an account's current address."""
-    if typed_email := Contact.select(Contact.typed_email).where(_is_contact(email, owner_email)).scalar():
-        _keep_listed(email, typed_email)
-
-
-def _keep_listed(email: str, typed_email: str) -> None:
-    """Block a former address itself. If it left the block list, that would confirm a guess at the new one."""
-    if get_consent(email, typed_email) == WAITING:
-        set_consent(email, typed_email, BLOCKED)
 
 
 def _is_contact(email: str, owner_email: str) -> Expression:

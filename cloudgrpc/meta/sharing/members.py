@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from peewee import SQL
 
 from cloudgrpc.core.sharing.consent import ACCEPTED
-from cloudgrpc.core.sharing.removal import RemovalScope, ShareFate, decide_fate
+from cloudgrpc.core.sharing.removal import ShareFate, decide_fate
 from cloudgrpc.errors import ShareUnknown
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import now, rows
@@ -46,11 +46,9 @@ class Member:
 class RemovalPlan:
     """The shares that removing a person deletes, and the ways in that remain. Each list is sorted by path."""
 
-    email: str
     removed: list[OutgoingShare]
     kept_above: list[OutgoingShare]
-    kept_inside: list[OutgoingShare]
-    # The links to the items, to the folders above them and to anything inside them.
+    # The links that the person can still use.
     links: Audience
     # Shares of permanently deleted items whose rows still exist. They're revoked too, as a restore could return them.
     purged_ids: list[str]
@@ -79,42 +77,51 @@ def list_page(principal: Principal, after: str, limit: int) -> tuple[list[Member
 
 
 def find_owned_share(principal: Principal, share_id: str) -> tuple[str, str] | None:
-    """Return the entry ID and the recipient's address of a share, or None unless the person owns it."""
-    query = Share.select(Share.entry, typed_addresses.select_share_address()).where(
+    """Return the entry ID and the recipient's current address of a share, or None unless the person owns it."""
+    query = Share.select(Share.entry, Share.email).where(
         Share.share_id == share_id, Share.account == principal.account_id
     )
     return next(((entry_id, email) for entry_id, email in rows(query)), None)
 
 
-def plan_removal(principal: Principal, email: str, entry_id: str, scope: RemovalScope) -> RemovalPlan:
+def plan_removal(principal: Principal, email: str, entry_id: str, *, is_current: bool = False) -> RemovalPlan:
     """Return what removing someone from one of the person's entries, or with no entry from everything, would do.
+
+    The removal covers an account, whichever of its addresses each share shows. `email` means its present holder and
+    anyone whose share still shows it. With `is_current`, it only means the holder, and the owner may not know it.
 
     Raises: ShareUnknown if it wouldn't remove anything.
     """
-    what = f"A share of {entry_id} with {email}" if entry_id else f"A share with {email}"
+    what = f"A share of {entry_id}" if entry_id else "A share"
+    emails = {email}
+    if not is_current:
+        what += f" with {email}"
+        is_shown = (Share.account == principal.account_id) & (typed_addresses.select_share_address() == email)
+        emails |= {current for (current,) in rows(Share.select(Share.email).distinct().where(is_shown))}
     if (
         entry_id
         and not Entry.select().where(Entry.entry_id == entry_id, Entry.account == principal.account_id).exists()
     ):
         raise ShareUnknown(what=what)
     ancestry = Ancestry()
-    shares = sharing.list_shared_with(principal, email, ancestry)
+    shares = sharing.list_shared_with(principal, emails, ancestry)
     paths = _load_paths(ancestry, [*(share.entry_id for share in shares), *filter(None, [entry_id])])
     by_fate = defaultdict(list)
     purged_ids = []
     for share in sorted(shares, key=lambda share: (not share.path, share.path)):
-        fate = decide_fate(scope, paths.get(entry_id, ()), paths[share.entry_id])
+        fate = decide_fate(paths.get(entry_id, ()), paths[share.entry_id])
         if not ancestry.is_erased(share.entry_id):
             by_fate[fate].append(share)
         elif fate is ShareFate.REMOVED:
             purged_ids.append(share.share_id)
-    removed, kept_inside = by_fate[ShareFate.REMOVED], by_fate[ShareFate.KEPT_INSIDE]
+    removed = by_fate[ShareFate.REMOVED]
     if not removed:
         raise ShareUnknown(what=what)
-    affected_ids = {*filter(None, [entry_id]), *(share.entry_id for share in removed + kept_inside)}
-    has_folder = scope is RemovalScope.INSIDE or any(share.is_folder for share in removed)
-    links = access_reports.report_links(principal, [paths[each] for each in affected_ids], with_inside=has_folder)
-    return RemovalPlan(email, removed, by_fate[ShareFate.KEPT_ABOVE], kept_inside, links, purged_ids)
+    affected_ids = {*filter(None, [entry_id]), *(share.entry_id for share in removed)}
+    # The invitation links to anything else will reject the person.
+    above_ids = set(paths.get(entry_id, ())[:-1])
+    links = access_reports.report_links(principal, [paths[each] for each in affected_ids], above_ids)
+    return RemovalPlan(removed, by_fate[ShareFate.KEPT_ABOVE], links, purged_ids)
 
 
 def _load_paths(ancestry: Ancestry, entry_ids: Sequence[str]) -> dict[str, list[str]]:

@@ -9,7 +9,7 @@ from cloudgrpc.core.files.temporary_names import is_temporary
 from cloudgrpc.core.sharing.audience import subtract
 from cloudgrpc.meta.accounts import notification_lists
 from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.sharing import readers
+from cloudgrpc.meta.sharing import readers, typed_addresses
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
@@ -25,5 +25,6 @@ def notify_owner(principal: Principal, source: AccessibleEntry, target_id: str) 
     target = tree.resolve_entry(principal, target_id)
     if target.owner_id == source.owner_id and not subtract(readers.list_grants(source), readers.list_grants(target)):
         return
+    member = typed_addresses.get_member_address(source.owner_id, principal.email)
     # This only goes to the owner's list, without an email.
-    notification_lists.add(source.owner_email, MovedOutOfShare(member=principal.email, path=source.owner_path))
+    notification_lists.add(source.owner_email, MovedOutOfShare(member=member, path=source.owner_path))

@@ -17,6 +17,7 @@ from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.models import Entry
+from cloudgrpc.meta.sharing import typed_addresses
 from cloudgrpc.meta.sharing.models import FolderTransfer
 
 if TYPE_CHECKING:
@@ -83,7 +84,8 @@ def report_if_recreated(parent: AccessibleEntry, name: str, folder_id: str) -> N
         return
     if new_owner := Account.get_or_none(Account.account_id == transfer.new_owner_id, Account.root_id != ""):
         path = tree.get_owner_path(folder_id)
-        notification = OwnFolderTransferred(name=name, owner=new_owner.email, unsynced_path=path)
+        owner_email = typed_addresses.hide_if_blocked(new_owner.email, parent.owner_email)
+        notification = OwnFolderTransferred(name=name, owner=owner_email, unsynced_path=path)
         notifications.add(parent.owner_email, notification)
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
@@ -37,7 +38,7 @@ from cloudgrpc.meta.sharing import contacts, folder_offers, share_names, share_t
 from cloudgrpc.meta.sharing.models import Share, is_unexpired
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Collection, Sequence
 
     from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
     from cloudgrpc.meta.sharing.share_tombstones import ShareTombstone
@@ -158,9 +159,8 @@ def create_or_update(
 
     Raises: TooManyShares, FolderTransferRunning unless the change only restricts access.
     """
-    typed_email = email
     if not link_id:
-        email = _find_recipient(entry, typed_email)
+        _end_former_holders_share(principal, entry, email)
     folder_offers.end_lapsed_for(entry.owner_id, email)
     condition = (Share.entry == entry.entry_id) & (Share.email == email)
     for expired in fetch_records(_ShareRow, _select_shares().where(condition & (Share.until_at <= now()))):
@@ -168,6 +168,8 @@ def create_or_update(
     existing = Share.get_or_none(condition)
     if existing is None or not _only_restricts(existing, terms):
         entry.check_not_transferring()
+    if entry.is_folder and not link_id:
+        _update_invitation_limit(entry, email, existing, terms)
     share_id: str = existing.share_id if existing else new_id()
     if existing is None:
         _check_share_limit(entry)
@@ -188,7 +190,7 @@ def create_or_update(
         # later, so that they never count as a visitor.
         if existing.link_id:
             Share.update(link_id=link_id).where(Share.share_id == share_id).execute()
-        if existing.typed_email and email == typed_email:
+        if existing.typed_email and not link_id:
             # The owner has learnt the new address.
             Share.update(typed_email=None).where(Share.share_id == share_id).execute()
         if Terms(existing.permission, existing.until_at) == terms and not existing.is_suspended:
@@ -197,9 +199,6 @@ def create_or_update(
         change.where(Share.share_id == share_id).execute()
         # Record a revocation so that restoring a backup doesn't bring back the old terms.
         revocations.record(RevocationKind.SHARE, share_id)
-        if (existing.permission, terms.permission) == ("write", "read") and not link_id:
-            # Otherwise they could leave, and join again as an editor.
-            invitation_limits.add(entry.owner_id, {entry.entry_id}, email, LimitKind.VIEW_ONLY)
     # An accepted share reaches the recipient's sync apps, so it needs a tombstone when it ends.
     share_tombstones.watch((Share.share_id == share_id) & (Share.consent == ACCEPTED))
     # By sharing with someone directly, the owner also accepts that person's shares, unless the owner has blocked them.
@@ -208,7 +207,7 @@ def create_or_update(
     event = (kinds.ShareChanged if existing else kinds.EntryShared)(
         path=entry.path,
         entry_id=entry.entry_id,
-        email=typed_email,
+        email=email,
         permission=terms.permission,
         until=format_rfc3339(terms.until_at),
         link_id=link_id,
@@ -235,11 +234,11 @@ def unshare(principal: Principal, share_id: str) -> str:
 
 
 def unshare_with(principal: Principal, entry_id: str, email: str) -> None:
-    """Stop sharing one of the person's own entries with `email`. Raises: ShareUnknown."""
+    """Stop sharing one of the person's own entries with whoever has the address `email`. Raises: ShareUnknown."""
     tree.lock([principal.account_id])
-    condition = (Share.entry == entry_id) & _is_shown_as(email) & (Share.account == principal.account_id)
+    condition = (Share.entry == entry_id) & (Share.email == email) & (Share.account == principal.account_id)
     if not _delete_shares(principal, condition):
-        raise ShareUnknown(what=f"A share of {entry_id} with {email}")
+        raise ShareUnknown(what=f"A share of {entry_id}")
 
 
 def unshare_many(principal: Principal, share_ids: Sequence[str]) -> None:
@@ -280,7 +279,7 @@ def respond(principal: Principal, owner_email: str, verb: str) -> str | None:
         )
     if verb == "block":
         share_tombstones.remove(principal.email, owner_email)
-        contacts.block(principal.email, owner_email)
+        contacts.set_consent(principal.email, owner_email, BLOCKED)
         if owner_id:
             # If this were left to maintenance, the event could name an address that the recipient has changed to.
             folder_offers.end_lapsed_for(owner_id, principal.email)
@@ -383,9 +382,9 @@ def list_owned(
     ], _next_cursor(share_rows, limit, count)
 
 
-def list_shared_with(principal: Principal, email: str, ancestry: Ancestry) -> list[OutgoingShare]:
-    """Return all of the person's shares with one recipient, even of purged entries, and load them into `ancestry`."""
-    query = _select_shares().where(_is_shown_as(email), Share.account == principal.account_id, _is_active())
+def list_shared_with(principal: Principal, emails: Collection[str], ancestry: Ancestry) -> list[OutgoingShare]:
+    """Return the person's shares with these current addresses, even of purged entries, and load them in `ancestry`."""
+    query = _select_shares().where(Share.email.in_(list(emails)), Share.account == principal.account_id, _is_active())
     share_rows = fetch_records(_ShareRow, query)
     ancestry.load(row.entry_id for row in share_rows)
     return [_to_outgoing_share(row, ancestry) for row in share_rows]
@@ -405,12 +404,23 @@ def _get_shareable_entry(principal: Principal, entry_id: str, terms: Terms) -> A
     return entry
 
 
-def _find_recipient(entry: AccessibleEntry, typed_email: str) -> str:
-    """Return the current address of the person that the entry's owner means by `typed_email`."""
-    shares = Share.select(Share.email).where(Share.entry == entry.entry_id, _is_active())
-    if shares.where(Share.email == typed_email).exists():
-        return typed_email
-    return str(shares.where(_is_shown_as(typed_email)).scalar() or typed_email)
+def _end_former_holders_share(principal: Principal, entry: AccessibleEntry, email: str) -> None:
+    """End an unaccepted share that still shows an address, though its recipient has moved to another one.
+
+    An address means whoever has it now. The owner sees one share for it, so the former holder mustn't keep another.
+    """
+    is_left_behind = (Share.entry == entry.entry_id) & _is_shown_as(email) & (Share.email != email)
+    for row in fetch_records(_ShareRow, _select_shares().where(is_left_behind & _is_active())):
+        _delete_share(principal, row)
+
+
+def _update_invitation_limit(folder: AccessibleEntry, email: str, existing: Share | None, terms: Terms) -> None:
+    """Let a person who is being added by address use invitation links again, but only for that permission."""
+    # A former editor needs a limit too. Otherwise they could leave, and join again as an editor.
+    is_demoted = existing is not None and (existing.permission, terms.permission) == ("write", "read")
+    if is_demoted or invitation_limits.find(folder.path_ids, email):
+        kind = LimitKind.LIFTED if terms.permission == "write" else LimitKind.VIEW_ONLY
+        invitation_limits.add(folder.owner_id, [folder.entry_id], email, kind)
 
 
 def _only_restricts(share: Share, terms: Terms) -> bool:
@@ -542,20 +552,34 @@ def _to_received_share(row: _ShareRow) -> IncomingShare:
 def _delete_shares(principal: Principal, which: Any) -> bool:
     """Delete the unexpired shares that match `which`, and return whether there were any.
 
-    `principal` is the owner or the recipient. Each deletion is recorded as a revocation, so that restoring a backup
-    doesn't bring the share back.
+    `principal` is the owner or the recipient. A recipient who leaves may use an invitation link again, unless that
+    would rid them of an expiry date.
     """
     share_rows = fetch_records(_ShareRow, _select_shares().where(which & _is_active()))
-    deleted = [row for row in share_rows if Share.delete().where(Share.share_id == row.share_id).execute()]
-    for row in deleted:
-        revocations.record(RevocationKind.SHARE, row.share_id)
-        event = kinds.SharingStopped(
-            path=tree.get_owner_path(row.entry_id), entry_id=row.entry_id, email=row.shown_email
-        )
-        # A recipient who declines or blocks mustn't reveal their new address as the event's author.
-        author = None if principal.account_id == row.account_id else row.shown_email
-        record(event, principal, row.account_id, f"shared:{row.owner_email}/{row.share_name}", by=author)
+    deleted = [row for row in share_rows if _delete_share(principal, row)]
+    _bar_rejoining([row for row in deleted if principal.account_id == row.account_id or row.until_at is not None])
     return bool(deleted)
+
+
+def _delete_share(principal: Principal, row: _ShareRow) -> bool:
+    """Delete a share, and return whether it still existed. A revocation stops a restore from bringing it back."""
+    if not Share.delete().where(Share.share_id == row.share_id).execute():
+        return False
+    revocations.record(RevocationKind.SHARE, row.share_id)
+    event = kinds.SharingStopped(path=tree.get_owner_path(row.entry_id), entry_id=row.entry_id, email=row.shown_email)
+    # A recipient who declines or blocks mustn't reveal their new address as the event's author.
+    author = None if principal.account_id == row.account_id else row.shown_email
+    record(event, principal, row.account_id, f"shared:{row.owner_email}/{row.share_name}", by=author)
+    return True
+
+
+def _bar_rejoining(ended: Sequence[_ShareRow]) -> None:
+    folder_ids = defaultdict(list)
+    for row in ended:
+        if row.kind == "folder":
+            folder_ids[row.account_id, row.email].append(row.entry_id)
+    for (owner_id, email), ids in folder_ids.items():
+        invitation_limits.add(owner_id, ids, email, LimitKind.REMOVED)
 
 
 def _check_share_limit(entry: AccessibleEntry) -> None:
@@ -573,6 +597,7 @@ def _expire(row: _ShareRow) -> bool:
     """Delete an expired share. Return False if it has been removed or extended in the meantime."""
     if not Share.delete().where((Share.share_id == row.share_id) & (Share.until_at <= confirmed_now())).execute():
         return False
+    _bar_rejoining([row])
     expired = kinds.ShareExpired(path=tree.get_owner_path(row.entry_id), entry_id=row.entry_id, email=row.shown_email)
     events.record(expired, account_id=row.account_id, by="")
     return True

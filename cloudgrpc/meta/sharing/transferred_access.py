@@ -24,7 +24,7 @@ from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.links import links, reports, takedowns, withdrawals
 from cloudgrpc.meta.links.models import AlbumMember, Link
 from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.sharing import contacts, share_names, share_tombstones
+from cloudgrpc.meta.sharing import contacts, share_names, share_tombstones, typed_addresses
 from cloudgrpc.meta.sharing.models import Share
 
 if TYPE_CHECKING:
@@ -147,7 +147,8 @@ def _notify_members_above(plan: FolderTransferPlan) -> None:
     kept_emails = {share.email for share in plan.kept_shares if share.entry_id == proposal.folder.entry_id}
     members = {grant.reader for grant in plan.left_grants if grant.kind is GrantKind.MEMBER and grant.state == "active"}
     for email in sorted(members - kept_emails)[:MAX_NOTIFIED_ABOVE]:
-        notifications.add(email, FolderLeftShare(name=proposal.folder.name, owner=proposal.recipient.email))
+        new_owner = typed_addresses.hide_if_blocked(proposal.recipient.email, email)
+        notifications.add(email, FolderLeftShare(name=proposal.folder.name, owner=new_owner))
 
 
 def _find_copy_id(original: Entry, folder_ids: Mapping[str, str]) -> str:

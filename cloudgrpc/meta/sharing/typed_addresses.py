@@ -2,7 +2,8 @@
 
 Shares and blocks follow an account to its new address. But the owner of a share that hasn't been accepted goes on
 seeing the address that they typed, and so does someone who blocked the account. That address also selects the share or
-block when they change or remove it. After a block, a former member's changes don't show their new address either.
+block when they remove it, but sharing with it means whoever has it now. After a block, a former member's changes and
+other people's notifications don't show the new address either.
 """
 
 from __future__ import annotations
@@ -27,6 +28,18 @@ def select_blocked_address() -> ColumnBase:
 def get_share_address(share: Share) -> str:
     """Return what `select_share_address` selects, for a share that is already loaded."""
     return share.email if share.consent == ACCEPTED else share.typed_email or share.email
+
+
+def get_member_address(owner_id: str, email: str) -> str:
+    """Return the address under which an owner knows the recipient of their shares who now has `email`."""
+    address = select_share_address()
+    shares = Share.select(address).where(Share.account == owner_id, Share.email == email)
+    return str(shares.where(address != email).scalar() or email)
+
+
+def hide_if_blocked(email: str, reader_email: str) -> str:
+    """Return an address for use in a notification to someone else, or "" if there's a block between the two."""
+    return "" if select_blocked_owners(email).where(Account.email == reader_email).exists() else email
 
 
 def remember_for_shares(email: str) -> None:

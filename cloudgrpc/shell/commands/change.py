@@ -18,6 +18,8 @@ if TYPE_CHECKING:
 
 PERMANENT_HELP = "delete permanently and free up storage now; this can't be undone"
 
+ACCESS_CHANGE_HELP = "don't ask before changing who has access; a script needs this to give anyone access"
+
 
 def _build_mkdir_parser() -> CommandParser:
     parser = CommandParser(
@@ -55,6 +57,7 @@ def _build_mv_parser() -> CommandParser:
     )
     _add_sources_and_target(parser)
     add_if_version(parser, "move the file only if its latest version is N")
+    parser.add_argument("--yes", action="store_true", help=ACCESS_CHANGE_HELP)
     return parser
 
 
@@ -79,6 +82,7 @@ def _build_cp_parser() -> CommandParser:
         "--replace", action="store_true", help="if a file with that name exists, save the copy as its latest version"
     )
     add_if_version(parser, "with --replace: replace the file only if its latest version is N")
+    parser.add_argument("--yes", action="store_true", help=ACCESS_CHANGE_HELP)
     return parser
 
 
@@ -129,15 +133,16 @@ def _add_sources_and_target(parser: CommandParser) -> None:
 
 
 def add_yes(parser: CommandParser) -> None:
-    parser.add_argument("--yes", action="store_true", help="skip the confirmation prompt (always skipped in scripts)")
+    parser.add_argument(
+        "--yes",
+        action="store_true",
+        help="skip the confirmation prompt (without a terminal, the command fails instead of asking)",
+    )
 
 
 class ChangeCommands:
-    def __init__(
-        self, session: Callable[[], Session], places: Callable[[], Places], is_prompting: Callable[[], bool]
-    ) -> None:
+    def __init__(self, session: Callable[[], Session], places: Callable[[], Places]) -> None:
         """`session` and `places` look up the signed-in user on each call, and raise SessionEnded if there's none."""
-        self._is_prompting = is_prompting
         self._session = session
         self._places = places
 
@@ -154,10 +159,11 @@ class ChangeCommands:
         self._file_operations().make_folders(args.paths, args.parents)
 
     def _mv(self, args: argparse.Namespace) -> None:
-        self._file_operations().move(args.sources, args.target, args.if_version)
+        self._file_operations(is_confirmed=args.yes).move(args.sources, args.target, args.if_version)
 
     def _cp(self, args: argparse.Namespace) -> None:
-        self._file_operations().copy(args.sources, args.target, args.recursive, args.replace, args.if_version)
+        operations = self._file_operations(is_confirmed=args.yes)
+        operations.copy(args.sources, args.target, args.recursive, args.replace, args.if_version)
 
     def _rm(self, args: argparse.Namespace) -> None:
         removal = EntryRemover(self._session(), self._places())
@@ -166,5 +172,5 @@ class ChangeCommands:
     def _delete(self, args: argparse.Namespace) -> None:
         EntryRemover(self._session(), self._places()).delete(args.path, args.permanent)
 
-    def _file_operations(self) -> ShellFileOperations:
-        return ShellFileOperations(self._session(), self._places(), is_prompting=self._is_prompting())
+    def _file_operations(self, *, is_confirmed: bool = False) -> ShellFileOperations:
+        return ShellFileOperations(self._session(), self._places(), is_confirmed=is_confirmed)

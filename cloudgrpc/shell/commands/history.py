@@ -28,6 +28,11 @@ TRASH_ITEM_HELP = "the item's name, original path, ID or ID prefix"
 KEPT_HELP = "use items that backup keys deleted or replaced in the last 7 days, instead of items in the trash"
 
 
+def _add_reveal(parser: CommandParser) -> None:
+    help_text = "restore even if a link or share would show it to people who have never seen it"
+    parser.add_argument("--reveal", "--yes", action="store_true", help=help_text)
+
+
 def _build_restore_parser() -> CommandParser:
     parser = CommandParser(
         "restore",
@@ -59,7 +64,7 @@ def _build_restore_parser() -> CommandParser:
         action="store_true",
         help="if the name is taken, add a number; if the folder no longer exists, use the root folder",
     )
-    parser.add_argument("--yes", action="store_true", help="don't ask before restoring to someone else's shared folder")
+    _add_reveal(parser)
     return parser
 
 
@@ -180,7 +185,7 @@ class HistoryCommands:
         )
         parser.usage = (
             "versions PATH [--json]"
-            "\n       versions restore PATH N [--if-version N] [--yes]"
+            "\n       versions restore PATH N [--if-version N] [--reveal]"
             "\n       versions rm PATH N [N ...]"
             "\n       versions rm PATH --older [--yes]"
         )
@@ -199,7 +204,7 @@ class HistoryCommands:
         REMOTE.apply_to(restore.add_argument("path", metavar="PATH", help="a file"))
         restore.add_argument("number", metavar="N", type=parse_version_number, help="version number")
         add_if_version(restore, "restore only if the file's latest version is N")
-        add_yes(restore)
+        _add_reveal(restore)
         remove = actions.add(
             "rm",
             self._remove_versions,
@@ -239,7 +244,7 @@ class HistoryCommands:
                 reason="--since restores items to their original locations, so it can't be used with --to or --as"
             )
         places = self._places()
-        restorer = TrashRestorer(self._session(), places, kept=args.kept, is_confirmed=args.yes)
+        restorer = TrashRestorer(self._session(), places, kept=args.kept, reveal=args.reveal)
         if args.since is not None:
             restorer.restore_since(args.since)
             return
@@ -266,7 +271,7 @@ class HistoryCommands:
 
     def _restore_version(self, args: argparse.Namespace) -> None:
         ShellVersions(self._session(), self._places()).restore(
-            args.path, args.number, args.if_version, is_confirmed=args.yes
+            args.path, args.number, args.if_version, reveal=args.reveal
         )
 
     def _remove_versions(self, args: argparse.Namespace) -> None:

@@ -40,13 +40,13 @@ class KeyCommands:
         revoke = actions.add(
             "end",
             self._revoke,
-            "Revoke an access key. It will stop working everywhere immediately.",
+            "Revoke an access key immediately, and suspend the public links that it created.",
             "keys end nightly",
         )
         revoke.add_argument("name", metavar="NAME", help="key name or ID")
-        revoke.add_argument(
-            "--with-links", action="store_true", help="also disable the public links created with this key"
-        )
+        links = revoke.add_mutually_exclusive_group()
+        links.add_argument("--keep-links", action="store_true", help="leave the key's public links working")
+        links.add_argument("--with-links", action="store_true", help="disable the key's public links permanently")
         return [Command("Manage access keys for apps.", parser, run_action)]
 
     def _list(self, args: argparse.Namespace) -> None:
@@ -60,5 +60,9 @@ class KeyCommands:
         key_text.print_added(account.add_key(session, key_text.parse_options(args, session.now)), is_json=args.json)
 
     def _revoke(self, args: argparse.Namespace) -> None:
-        account.revoke_key(self._session(), args.name, with_links=args.with_links)
+        count = account.revoke_key(self._session(), args.name, with_links=args.with_links, keep_links=args.keep_links)
         print(f"Access key {render.printable(args.name)} revoked.")
+        if count:
+            print(
+                f"Suspended {render.count(count, 'public link')} that it created. To resume one, run: links change ID"
+            )

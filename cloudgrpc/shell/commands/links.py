@@ -23,8 +23,6 @@ if TYPE_CHECKING:
 
 LINK_HELP = "the link's ID (shown by the links command) or URL, or the path of a file or folder that has only one link"
 MAX_DOWNLOADS = 1_000_000_000
-DOWNLOAD_ACCESS = {"read", "upload"}
-INVITATION_ACCESS = {"join_read", "join_write"}
 
 
 def _build_link_parser() -> CommandParser:
@@ -73,17 +71,14 @@ def _add_options(parser: CommandParser) -> None:
     parser.add_argument(
         "--hide-position",
         action=argparse.BooleanOptionalAction,
-        help="hide location data in photos and videos (default for new links: yes in a terminal, no in scripts)",
+        help="hide location data in photos and videos (default: yes)",
     )
     parser.add_argument("--name", metavar="TEXT", help="a name for the link (not shown to visitors)")
     parser.add_argument("--json", action="store_true", help="print as JSON")
 
 
 class LinkCommands:
-    def __init__(
-        self, session: Callable[[], Session], places: Callable[[], Places], is_prompting: Callable[[], bool]
-    ) -> None:
-        self._is_prompting = is_prompting
+    def __init__(self, session: Callable[[], Session], places: Callable[[], Places]) -> None:
         self._session = session
         self._places = places
 
@@ -118,27 +113,11 @@ class LinkCommands:
 
     def _create(self, args: argparse.Namespace) -> None:
         place = self._places().find(args.path)
-        options = self._build_options(args)
-        if self._should_default_location(args) and (args.access or "read") in DOWNLOAD_ACCESS:
-            options.hide_position = True
-        self._links().create(place, options, is_json=args.json)
+        self._links().create(place, self._build_options(args), is_json=args.json)
 
     def _change(self, args: argparse.Namespace) -> None:
         links = self._links()
-        link = links.find(args.link)
-        options = self._build_options(args)
-        if self._should_default_location(args):
-            if args.access in DOWNLOAD_ACCESS and link.access not in DOWNLOAD_ACCESS:
-                options.hide_position = True
-            elif args.access in INVITATION_ACCESS:
-                # An invitation shares the original files, so it can't hide locations.
-                options.hide_position = False
-        links.change(link, options, is_json=args.json)
-
-    def _should_default_location(self, args: argparse.Namespace) -> bool:
-        """Return whether a person at a terminal left the choice to us. A script's links serve the original files."""
-        is_at_terminal = self._is_prompting() or (sys.stdin.isatty() and sys.stdout.isatty())
-        return args.hide_position is None and is_at_terminal
+        links.change(links.find(args.link), self._build_options(args), is_json=args.json)
 
     def _disable(self, args: argparse.Namespace) -> None:
         links = self._links()

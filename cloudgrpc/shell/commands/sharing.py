@@ -55,12 +55,13 @@ def _build_unshare_parser() -> CommandParser:
     parser = CommandParser(
         "unshare",
         """
-        Stop sharing an item with someone, or remove an item that's shared with you.
-        Specify the item by its path or token. Copies that someone has already made can't be taken back.
+        Stop sharing an item and everything in it with someone, or remove an item that's
+        shared with you. Specify the item by its path or token. Its invitation links will
+        reject them until you share it with them again. Copies that they've already made
+        can't be taken back.
         """,
         """
         unshare bob@example.org /photos/2026
-        unshare -r bob@example.org /clients
         unshare --all bob@example.org
         unshare shared:alice@example.org/trip
         unshare 8c0e5f2d4b1a49d3a1f0c2b3d4e5f607
@@ -71,7 +72,9 @@ def _build_unshare_parser() -> CommandParser:
         parser.add_argument("path", metavar="PATH", nargs="?", help="file or folder to stop sharing with WHO")
     )
     scope = parser.add_mutually_exclusive_group()
-    scope.add_argument("-r", "--recursive", action="store_true", help="also remove WHO from everything inside PATH")
+    scope.add_argument(
+        "-r", "--recursive", action="store_true", help="remove WHO from everything inside PATH (default)"
+    )
     scope.add_argument("--all", action="store_true", help="remove WHO from everything you've shared")
     return parser
 
@@ -82,12 +85,14 @@ def _build_shares_parser() -> CommandParser:
         "List what you've shared, who has access and when it expires.",
         """
         shares
-        shares /photos/2026          only for this folder
+        shares /photos/2026          everyone who can open this folder
         shares --json                with tokens
         """,
     )
     REMOTE.apply_to(
-        parser.add_argument("path", metavar="PATH", nargs="?", help="show only the shares for this file or folder")
+        parser.add_argument(
+            "path", metavar="PATH", nargs="?", help="show the shares and links that give access to this item"
+        )
     )
     parser.add_argument("--json", action="store_true", help="print as JSON")
     return parser
@@ -165,15 +170,13 @@ class SharingCommands:
 
     def _unshare(self, args: argparse.Namespace) -> None:
         if args.all and args.path is not None:
-            raise UsageWrong(reason="--all doesn't take a path; to remove someone from one folder, use --recursive")
-        if args.recursive and args.path is None:
-            raise UsageWrong(reason="--recursive needs an email address and a folder")
+            raise UsageWrong(reason="--all doesn't take a path; to remove someone from one folder, leave it out")
         if args.all:
             self._sharing().unshare_everything(args.who)
         elif args.path is None:
             self._sharing().end(args.who)
         else:
-            self._sharing().unshare(args.who, args.path, recursive=args.recursive)
+            self._sharing().unshare(args.who, args.path)
 
     def _shares(self, args: argparse.Namespace) -> None:
         if args.json:

@@ -1,59 +1,51 @@
-"""Say who would gain or lose access through `mv`, `cp` or `restore`."""
+"""Confirm a `mv` or `cp` that would give someone access."""
 
 from __future__ import annotations
 
+import sys
 from itertools import islice
 from typing import TYPE_CHECKING
 
-from cloudgrpc.errors import CloudError
+from cloudgrpc.core.accounts.access_keys import is_access_key
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.terminal import render
+from cloudgrpc.shell.files import confirmation
+from cloudgrpc.shell.files.audience import list_readers
+from cloudgrpc.terminal import terminal
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterator, Sequence
 
     from cloudgrpc.client.places import RemotePlace
     from cloudgrpc.client.session import Session
 
-MAX_NAMES = 5
 MAX_IDS_PER_REQUEST = 5000
 
 
-def describe(session: Session, action: str, sources: Sequence[RemotePlace], folder: RemotePlace) -> list[str]:
-    """Return lines that say whose access would change if the sources were moved or copied into the folder."""
-    entry_ids = [source.entry_id for source in sources if not source.is_shared_list]
-    return describe_ids(session, action, entry_ids, folder.entry_id)
+def confirm(session: Session, action: str, sources: Sequence[RemotePlace], folder: RemotePlace) -> bool:
+    """Say whose access a move or copy into the folder would change, and return whether to go ahead.
 
-
-def describe_ids(session: Session, action: str, entry_ids: Sequence[str], folder_id: str) -> list[str]:
-    """Return lines that say whose access an action on these entries would change.
-
-    There are none if the gateway can't tell, because the user has signed in with an access key.
+    Raises: UsageWrong in a script, if anyone would gain access.
     """
-    lines: list[str] = []
-    remaining_ids = iter(entry_ids)
+    # An access key can't see who has access.
+    if is_access_key(session.token):
+        return True
+    # `mv` is rejected between drives, so there's nothing to confirm.
+    previews = [change for change in _preview(session, action, sources, folder) if not change.changes_owner]
+    gains = [f"Gains access: {who}" for change in previews if (who := list_readers(change.gained))]
+    losses = [f"Loses access: {who}" for change in previews if (who := list_readers(change.lost))]
+    for line in dict.fromkeys([*gains, *losses]):
+        print(line, file=sys.stderr)
+    if gains:
+        confirmation.require_terminal()
+    return not ((gains or losses) and terminal.can_ask()) or terminal.confirm_change("Change who has access?")
+
+
+def _preview(
+    session: Session, action: str, sources: Sequence[RemotePlace], folder: RemotePlace
+) -> Iterator[pb.PreviewAccessChangeResponse]:
+    remaining_ids = (source.entry_id for source in sources if source.entry_id and not source.is_shared_list)
     while batch := list(islice(remaining_ids, MAX_IDS_PER_REQUEST)):
         request = pb.PreviewAccessChangeRequest(
-            session_token=session.token, action=action, file_ids=batch, target_folder_id=folder_id
+            session_token=session.token, action=action, file_ids=batch, target_folder_id=folder.entry_id
         )
-        try:
-            change = session.call(session.gateway.sharing.PreviewAccessChange, request)
-        except CloudError:
-            # If the error also applies to the command itself, the command will report it.
-            continue
-        # `mv` is rejected between drives, so there's nothing to confirm.
-        if not change.changes_owner:
-            audiences = {"Gains access": change.gained, "Loses access": change.lost}
-            lines += [f"{label}: {who}" for label, audience in audiences.items() if (who := _list_readers(audience))]
-    return list(dict.fromkeys(lines))
-
-
-def _list_readers(audience: pb.Audience) -> str:
-    phrases = list(dict.fromkeys(grant.email for grant in audience.grants if grant.email))[:MAX_NAMES]
-    if other_count := audience.people - len(phrases):
-        phrases.append("1 other person" if other_count == 1 else f"{other_count} other people")
-    if audience.public_links:
-        phrases.append("anyone with a public link")
-    if audience.invitation_links:
-        phrases.append("anyone with an invitation link")
-    return render.printable(", ".join(phrases))
+        yield session.call(session.gateway.sharing.PreviewAccessChange, request)

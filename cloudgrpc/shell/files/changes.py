@@ -12,7 +12,7 @@ from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import Missing, NameTaken, UsageWrong
 from cloudgrpc.shell.files import access_changes
 from cloudgrpc.shell.files.bulk_operations import BulkOperation
-from cloudgrpc.terminal import render, terminal
+from cloudgrpc.terminal import render
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -26,8 +26,9 @@ if TYPE_CHECKING:
 class ShellFileOperations:
     """Creates, moves and copies the signed-in user's files and folders."""
 
-    def __init__(self, session: Session, places: Places, *, is_prompting: bool) -> None:
-        self._is_prompting = is_prompting
+    def __init__(self, session: Session, places: Places, *, is_confirmed: bool = False) -> None:
+        """With `is_confirmed`, don't ask before changing who has access."""
+        self._is_confirmed = is_confirmed
         self._session = session
         self._places = places
 
@@ -97,20 +98,12 @@ class ShellFileOperations:
                 self._resolve_target(to, sources[0]) if is_single else MoveOrCopyTarget(self._places.folder(to), "")
             )
             check_if_version(if_version, sources)
-            if not self._confirm_access_change(action, sources, target.folder):
+            if not (self._is_confirmed or access_changes.confirm(self._session, action, sources, target.folder)):
                 return
         for source in sources:
             with operation.attempt():
                 change(source, target)
         operation.finish("moved" if action == "move" else "copied")
-
-    def _confirm_access_change(self, action: str, sources: Sequence[RemotePlace], folder: RemotePlace) -> bool:
-        """At a terminal, say whose access will change. Only ask at the prompt, because scripts can't answer."""
-        lines = access_changes.describe(self._session, action, sources, folder) if terminal.can_hint() else []
-        for line in lines:
-            print(line)
-        should_ask = lines and self._is_prompting and terminal.can_ask()
-        return not should_ask or terminal.confirm_change("Change who has access?")
 
     def _resolve_target(self, path: str, source: RemotePlace) -> MoveOrCopyTarget:
         """Return the target for a single item. If `path` isn't an existing folder, it's the item's new name."""

@@ -1,4 +1,7 @@
-"""Confirm a permanent deletion, showing how much it will destroy, and delete only what the user was shown."""
+"""Confirm a command that destroys or reveals something. A script can't answer, so it fails unless it has confirmed.
+
+A permanent deletion shows how much it will destroy, and deletes only what the user was shown.
+"""
 
 from __future__ import annotations
 
@@ -7,7 +10,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from cloudgrpc.client import losses
 from cloudgrpc.core.units import format_size
-from cloudgrpc.errors import PreconditionFailed
+from cloudgrpc.errors import PreconditionFailed, UsageWrong, WouldReveal
 from cloudgrpc.terminal import render, terminal
 
 if TYPE_CHECKING:
@@ -22,12 +25,31 @@ T = TypeVar("T")
 NOT_SHOWN = "not-shown"
 
 
+def require_terminal() -> None:
+    """Call this before asking for a confirmation that --yes would give. Raises: UsageWrong in a script."""
+    if not terminal.can_ask():
+        raise UsageWrong(reason="can't ask for confirmation without a terminal; add --yes")
+
+
+def restore_if_confirmed(restore: Callable[[bool], T], *, reveal: bool) -> T | None:
+    """Call `restore` with `reveal`. If the gateway wants a confirmation, ask for it, and return None without one.
+
+    Raises: WouldReveal in a script.
+    """
+    try:
+        return restore(reveal)
+    except WouldReveal as error:
+        if not terminal.can_ask():
+            raise
+        return restore(True) if terminal.confirm_change(f"{error} Restore it?") else None
+
+
 def needs_confirmation(paths: Sequence[str]) -> bool:
-    """Return whether to ask before deleting these paths. Single files and scripts don't need confirmation.
+    """Return whether to ask before deleting these paths. A single file doesn't need confirmation.
 
     Folder paths must end with a slash.
     """
-    return (len(paths) > 1 or any(path.endswith("/") for path in paths)) and terminal.can_ask()
+    return len(paths) > 1 or any(path.endswith("/") for path in paths)
 
 
 def confirm_entries(session: Session, paths: Mapping[str, str]) -> dict[str, str] | None:
@@ -43,6 +65,7 @@ def confirm_entries(session: Session, paths: Mapping[str, str]) -> dict[str, str
 
 def confirm_delete(paths: Sequence[str], counted: Sequence[pb.Loss]) -> bool:
     """Ask whether to delete these paths, showing the total loss. Folder paths must end with a slash."""
+    require_terminal()
     folder_count = sum(path.endswith("/") for path in paths)
     what = paths[0] if len(paths) == 1 else _format_files_and_folders(len(paths) - folder_count, folder_count)
     amounts = [format_size(sum(loss.bytes for loss in counted))]
@@ -69,8 +92,10 @@ def delete_if_confirmed(preview: Callable[[], pb.Loss], delete: Callable[[str], 
             kept = f"{render.count(loss.kept_items, 'item')} that backup keys deleted or replaced"
             in_trash = f"{items} {where} ({format_size(loss.bytes)}), and " if items else ""
             question = f"Permanently delete {in_trash}{kept}? This can't be undone."
-        if (items or loss.kept_items) and not terminal.confirm(question):
-            return None
+        if items or loss.kept_items:
+            require_terminal()
+            if not terminal.confirm(question):
+                return None
         with suppress(PreconditionFailed):
             return delete(loss.change_token)
         print("Something changed while you were deciding, so nothing has been deleted yet.")

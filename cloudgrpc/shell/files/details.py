@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from functools import cached_property
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.shared_by_me import shared_by_me
 from cloudgrpc.core.accounts.access_keys import is_access_key
-from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.core.units import format_size
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.shell.files import audience
 from cloudgrpc.shell.files.entries import format_mode_cell, format_modified_cell, to_json
 from cloudgrpc.terminal import render
 
@@ -17,9 +16,9 @@ if TYPE_CHECKING:
 
     from cloudgrpc.client.places import Places, RemotePlace
     from cloudgrpc.client.session import Session
-    from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 LABEL_WIDTH = 13
+AUDIENCE_COUNTS = ("people", "public_links", "invitation_links")
 PERMISSION_LABELS = {"own": "do everything", "write": "edit", "read": "view"}
 
 
@@ -36,22 +35,27 @@ class EntryDetailsPrinter:
         shared_with  a list of {"email", "permission", "shared_at", "until", "through"}. `until` is null if the share
                      never expires. `through` is the path of the shared folder that contains this item, or null if the
                      item itself is shared. The list is null for access keys, which can't see shares.
+        audience     the numbers of other "people", "public_links" and "invitation_links" that can open the item, even
+                     if it isn't the user's own; null for access keys
         """
         detailed = self._places.with_details(place)
+        item = self._find_audience(detailed)
+        counts = item.report.audience
         shares = [
             {
                 "email": share.shared_with_email,
                 "permission": share.permission,
                 "shared_at": share.shared_at,
                 "until": share.until or None,
-                "through": through or None,
+                "through": None if share.file_id == detailed.entry_id else share.path,
             }
-            for share, through in self._get_shares(detailed)
+            for share in item.shares
         ]
         return {
             **to_json(detailed),
             "owner": detailed.owner_email or None,
             "shared_with": None if self._is_key else shares,
+            "audience": None if self._is_key else {name: getattr(counts, name) for name in AUDIENCE_COUNTS},
         }
 
     def show(self, place: RemotePlace) -> None:
@@ -62,7 +66,7 @@ class EntryDetailsPrinter:
         """Yield the label and value of each line that `stat` prints.
 
         "Modified" is the file's original modification time, if known. In that case, "Uploaded" shows when the file
-        reached the drive. `through` is the parent folder that a share is inherited from.
+        reached the drive.
         """
         yield "Path", place.path
         if place.file:
@@ -88,36 +92,23 @@ class EntryDetailsPrinter:
         # This is the account's permission. An access key may be more restricted.
         if not self._is_key:
             yield "You can", PERMISSION_LABELS.get(place.permission, place.permission)
-        for share, through in self._get_shares(place):
+        yield from (("Shared with", line) for line in self._describe_readers(place))
+
+    def _describe_readers(self, place: RemotePlace) -> Iterator[str]:
+        item = self._find_audience(place)
+        for share in item.shares:
             access = f"can {PERMISSION_LABELS.get(share.permission, share.permission)}"
             expiry = f", until {render.local_time(share.until)}" if share.until else ""
-            origin = f", inherited from {through}" if through else ""
-            yield "Shared with", f"{share.shared_with_email} {access}{expiry}{origin}"
+            origin = "" if share.file_id == place.entry_id else f", inherited from {share.path}"
+            yield f"{share.shared_with_email} {access}{expiry}{origin}"
+        yield from map(audience.describe_link, item.links)
+        if not audience.is_fully_listed(item):
+            yield audience.list_readers(item.report.audience)
 
-    def _get_shares(self, place: RemotePlace) -> list[tuple[pb.ShareEntry, str]]:
-        """Return the shares that give other users access to a file or folder.
-
-        Direct shares come first, followed by those inherited from parent folders, nearest first. Each share is paired
-        with the path of the shared folder, or with "" for a direct share.
-        """
-        if self._is_key or place.permission != "own" or not place.entry_id:
-            return []
-        direct = [(share, "") for share in self._all_shares if share.file_id == place.entry_id]
-
-        # The nearest parent folder has the longest path.
-        parent_shares = [share for share in self._all_shares if _is_on_ancestor(share, place.path)]
-        parent_shares.sort(key=lambda share: len(share.path), reverse=True)
-        inherited = [(share, share.path) for share in parent_shares]
-        return direct + inherited
-
-    @cached_property
-    def _all_shares(self) -> list[pb.ShareEntry]:
-        return list(shared_by_me(self._session))
-
-
-def _is_on_ancestor(share: pb.ShareEntry, path: str) -> bool:
-    """Return whether the share is on an ancestor of `path`. Shares on folders in the trash have no path."""
-    return bool(share.path) and name_key(path).startswith(f"{name_key(share.path)}/")
+    def _find_audience(self, place: RemotePlace) -> audience.ItemAudience:
+        if self._is_key or not place.entry_id or place.is_shared_list:
+            return audience.ItemAudience(pb.GetAudienceResponse(), [], [])
+        return audience.find(self._session, place)
 
 
 def _iter_file_lines(file: pb.FileEntry) -> Iterator[tuple[str, str]]:

@@ -33,10 +33,10 @@ class ShellLinks:
                 f"Access for anyone with the link: {link_text.describe_access(link)}",
                 f"To disable it, run: links end {link.link_id[:SHORT_ID_LENGTH]}",
             )
-        self._report_withheld(link, options)
+        self._report_withheld(link)
 
-    def _report_withheld(self, link: pb.LinkInfo, options: pb.LinkOptions) -> None:
-        if not options.hide_position or link.access == "drop":
+    def _report_withheld(self, link: pb.LinkInfo) -> None:
+        if not link.hide_position or link.access == "drop":
             return
         # Ignore errors, because the link already exists.
         with suppress(CloudError):
@@ -56,7 +56,8 @@ class ShellLinks:
             raise UsageWrong(reason="specify an option to change, such as --until 7d")
         changed = sharing.change_link(self._session, link.link_id, options)
         _print(changed, _format_link(changed), is_json=is_json)
-        self._report_withheld(changed, options)
+        if options.hide_position or not link.hide_position:
+            self._report_withheld(changed)
 
     def end(self, link: pb.LinkInfo, *, is_json: bool) -> None:
         sharing.disable_link(self._session, link.link_id)

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.client import history
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import PreconditionFailed, RewindIncomplete
+from cloudgrpc.shell.files.confirmation import require_terminal
 from cloudgrpc.terminal import render, terminal
 
 if TYPE_CHECKING:
@@ -30,7 +31,7 @@ SKIPPED_HEADINGS = {
 def rewind(session: Session, preview: pb.PreviewRewindResponse, *, is_dry_run: bool, is_confirmed: bool) -> None:
     """Print a preview, then run the rewind.
 
-    Only interactive users are asked to confirm. They're asked again if the preview has become outdated.
+    Without `is_confirmed`, the user is asked first, and again if the preview has become outdated.
 
     Raises: RewindIncomplete after doing the rest, if something couldn't be restored. Skipped items don't count.
     """
@@ -45,13 +46,7 @@ def rewind(session: Session, preview: pb.PreviewRewindResponse, *, is_dry_run: b
 
 
 def _rewind_once(session: Session, preview: pb.PreviewRewindResponse, *, is_dry_run: bool, is_confirmed: bool) -> None:
-    for action, heading in (CHANGE_HEADINGS | SKIPPED_HEADINGS).items():
-        if preview.counts.get(action):
-            _print_changes(preview, action, heading)
-    for path in preview.received_paths:
-        print(f"You received {render.printable(path)} after that time, so it will go back to how it arrived.")
-    if preview.reaches_others:
-        print("People who have access through a link or share will see some of these changes.")
+    _print_preview(preview)
 
     moment = render.local_time(preview.moment)
     if not any(change.action in CHANGE_HEADINGS for change in preview.changes):
@@ -61,11 +56,14 @@ def _rewind_once(session: Session, preview: pb.PreviewRewindResponse, *, is_dry_
         return
     if is_dry_run:
         return
-    must_ask = terminal.can_ask() and not is_confirmed
-    if must_ask and not terminal.confirm_change(f"Rewind to {moment}?"):
-        return
+    if not is_confirmed:
+        require_terminal()
+        if not terminal.confirm_change(f"Rewind to {moment}?"):
+            return
 
-    failed_count = history.rewind(session, preview, _print_progress, if_match=preview.change_token if must_ask else "")
+    failed_count = history.rewind(
+        session, preview, _print_progress, if_match="" if is_confirmed else preview.change_token
+    )
     if failed_count:
         print(
             f"Couldn't make {render.count(failed_count, 'change')} because your storage is full, a name is already in "
@@ -73,6 +71,16 @@ def _rewind_once(session: Session, preview: pb.PreviewRewindResponse, *, is_dry_
         )
     print(f"Rewound to {moment}. To undo this, run: rewind --undo")
     _check_complete(preview, failed_count)
+
+
+def _print_preview(preview: pb.PreviewRewindResponse) -> None:
+    for action, heading in (CHANGE_HEADINGS | SKIPPED_HEADINGS).items():
+        if preview.counts.get(action):
+            _print_changes(preview, action, heading)
+    for path in preview.received_paths:
+        print(f"You received {render.printable(path)} after that time, so it will go back to how it arrived.")
+    if preview.reaches_others:
+        print("People who have access through a link or share will see some of these changes.")
 
 
 def _check_complete(preview: pb.PreviewRewindResponse, failed_count: int) -> None:

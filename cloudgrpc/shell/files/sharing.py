@@ -11,7 +11,8 @@ from cloudgrpc.client.shared_by_me import shared_by_me
 from cloudgrpc.client.shared_with_me import shared_with_me
 from cloudgrpc.core.accounts.sign_in_links import is_user_name
 from cloudgrpc.core.units import format_size
-from cloudgrpc.errors import InvalidField, Missing, ShareUnknown, UsageWrong
+from cloudgrpc.errors import InvalidField, Missing, OwnerOnly, ShareUnknown, UsageWrong
+from cloudgrpc.shell.files import audience
 from cloudgrpc.shell.files.changes import format_path
 from cloudgrpc.terminal import render, terminal, typed_text
 from cloudgrpc.text.collation import path_key, sort_key
@@ -112,12 +113,12 @@ class ShellShares:
             return
         render.print_table(["Kept until", "Path"], rows)
 
-    def unshare(self, who: str, path: str, *, recursive: bool = False) -> None:
+    def unshare(self, who: str, path: str) -> None:
         """Stop sharing one of the user's own files or folders with `who`, and say what access they keep."""
         _check_recipient(who, path)
         place = self._places.find(path)
-        removal = sharing.unshare(self._session, place, who, recursive=recursive)
-        contents = " and everything in it" if recursive and place.is_folder else ""
+        removal = sharing.unshare(self._session, place, who)
+        contents = " and everything in it" if place.is_folder and removal.removed_count > 1 else ""
         print(f"Stopped sharing {format_path(place)}{contents} with {render.printable(who)}")
         _print_remaining_access(removal)
 
@@ -152,18 +153,33 @@ class ShellShares:
         print(f"{format_path(place)} is no longer shared with you.")
 
     def print_outgoing(self, path: str | None) -> None:
-        shares = sorted(
-            self._iter_outgoing(path), key=lambda share: (path_key(share.path), sort_key(share.shared_with_email))
-        )
-        if not shares:
-            print("You aren't sharing anything." if path is None else "You aren't sharing this item.")
+        if path is None:
+            _print_shares(list(shared_by_me(self._session)), if_empty="You aren't sharing anything.")
             return
-        render.print_table(
-            ["Shared with", "Access", "Expires", "Path"], [_format_outgoing_row(share) for share in shares]
-        )
+        item = audience.find(self._session, self._places.find(path))
+        lines = [f"Open to {audience.describe_link(link)}" for link in item.links]
+        if not audience.is_fully_listed(item):
+            lines.append(f"Open to {audience.list_readers(item.report.audience)}")
+        if inside := audience.list_readers(item.report.inside):
+            lines.append(f"Items inside it are shared with {inside}")
+        _print_shares(item.shares, if_empty="" if lines else "No one else can open this item.")
+        for line in lines:
+            print(render.printable(line))
 
     def print_outgoing_json(self, path: str | None) -> None:
-        render.print_json_list(_outgoing_to_json(share) for share in self._iter_outgoing(path))
+        if path is None:
+            render.print_json_list(map(_outgoing_to_json, shared_by_me(self._session)))
+            return
+        place = self._places.find(path)
+        if place.permission != "own":
+            raise OwnerOnly(name=sharing.require_shareable(place).name)
+        item = audience.find(self._session, place)
+        # A script that removes every listed token mustn't remove people from the folders above.
+        shares = [
+            _outgoing_to_json(share) | ({} if share.file_id == place.entry_id else {"token": None})
+            for share in item.shares
+        ]
+        render.print_json_list([*shares, *map(_link_to_json, item.links)])
 
     def print_incoming(self) -> None:
         shares = list(self._iter_incoming())
@@ -202,16 +218,19 @@ class ShellShares:
             for share in sharing.list_ended_shares(self._session)
         }
 
-    def _iter_outgoing(self, path: str | None) -> Iterator[pb.ShareEntry]:
-        return shared_by_me(
-            self._session, "" if path is None else sharing.require_shareable(self._places.find(path)).entry_id
-        )
-
     def _iter_incoming(self) -> Iterator[tuple[str, pb.SharedFileEntry]]:
         """Yield `(path, entry)` for each item shared with the user, with the path as they would type it."""
         for owner, shares in sorted(shared_with_me(self._session).items(), key=lambda pair: sort_key(pair[0])):
             for share in sorted(shares.values(), key=lambda share: (not share.entry.is_folder, sort_key(share.name))):
                 yield f"{SHARED}{owner}/{share.name}", share.entry
+
+
+def _print_shares(shares: list[pb.ShareEntry], if_empty: str) -> None:
+    ordered = sorted(shares, key=lambda share: (path_key(share.path), sort_key(share.shared_with_email)))
+    if ordered:
+        render.print_table(["Shared with", "Access", "Expires", "Path"], list(map(_format_outgoing_row, ordered)))
+    elif if_empty:
+        print(if_empty)
 
 
 def _print_remaining_access(removal: pb.UnshareFileResponse) -> None:
@@ -220,11 +239,9 @@ def _print_remaining_access(removal: pb.UnshareFileResponse) -> None:
         return
     for sentence in sharing.describe_remaining_access(removal):
         print(render.printable(sentence))
-    removed = removal.removed[0]
-    outermost = (removal.kept_above or removal.removed)[0]
-    if (removal.kept_above or removal.kept_inside) and outermost.path:
-        arguments = " ".join(map(terminal.shell_quote, [removed.shared_with_email, outermost.path]))
-        terminal.print_hint(f"To remove that access too, run: unshare --recursive {arguments}")
+    if removal.kept_above and (outermost := removal.kept_above[0]).path:
+        arguments = " ".join(map(terminal.shell_quote, [outermost.shared_with_email, outermost.path]))
+        terminal.print_hint(f"To remove that access too, run: unshare {arguments}")
     if removal.links.grants or removal.links.public_links:
         terminal.print_hint("To disable a link, run: links end ID")
     terminal.print_hint("Copies that they've already made can't be taken back.")
@@ -272,12 +289,13 @@ def _outgoing_to_json(share: pb.ShareEntry) -> dict[str, object]:
     path        the path in the user's drive; null while the item is in the trash
     kind        "file" or "folder"
     id          the ID of the file or folder
-    token       identifies the share
+    token       identifies the share; with PATH, null for a share of a folder above it
     with        the email address of the user who has access
     permission  "read" or "write"
     shared_at
     until       when the share expires; null for never
     is_suspended  whether an admin suspended the share after a restore
+    link_id     null; see `_link_to_json`
     """
     return {
         "path": share.path or None,
@@ -289,6 +307,18 @@ def _outgoing_to_json(share: pb.ShareEntry) -> dict[str, object]:
         "shared_at": share.shared_at,
         "until": share.until or None,
         "is_suspended": share.is_suspended,
+        "link_id": None,
+    }
+
+
+def _link_to_json(link: pb.AccessGrant) -> dict[str, object]:
+    """Return a link that gives access to PATH, with the keys of `_outgoing_to_json`. `links --json` has the rest."""
+    return dict.fromkeys(("path", "token", "with", "shared_at", "until")) | {
+        "kind": _kind(link.is_folder),
+        "id": link.file_id,
+        "permission": "write" if link.can_write else "read",
+        "is_suspended": link.state == "suspended",
+        "link_id": link.link_id,
     }
 
 

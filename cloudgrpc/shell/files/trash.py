@@ -59,13 +59,13 @@ class ShellTrash:
         )
 
     def empty(self, is_confirmed: bool) -> None:
-        """Empty the user's own trash. At a terminal, ask for confirmation first unless `is_confirmed` is set.
+        """Empty the user's own trash. Ask for confirmation first unless `is_confirmed` is set.
 
         Entries with an `owner_email` were deleted from someone else's shared folder, so they stay in the trash.
         """
         empty = partial(history.empty_trash, self._session)
         has_kept_items = self._has_kept_items()
-        if is_confirmed or not terminal.can_ask():
+        if is_confirmed:
             emptied: pb.EmptyTrashResponse | None = empty()
         else:
             preview = partial(losses.preview_trash, self._session)

@@ -7,14 +7,13 @@ different target.
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from datetime import datetime
-from itertools import takewhile
+from functools import partial
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client import history
-from cloudgrpc.errors import NameTaken, PathTooLong, PlaceGone, QuotaExceeded, UsageWrong
-from cloudgrpc.shell.files import access_changes
+from cloudgrpc.errors import NameTaken, PathTooLong, PlaceGone, QuotaExceeded, UsageWrong, WouldReveal
 from cloudgrpc.shell.files.bulk_operations import BulkOperation
+from cloudgrpc.shell.files.confirmation import restore_if_confirmed
 from cloudgrpc.shell.files.trash import ShellTrash, format_entry_path, format_item_count
 from cloudgrpc.terminal import dates, render, terminal
 
@@ -41,14 +40,13 @@ class RestoreOptions:
 
 
 class TrashRestorer:
-    def __init__(self, session: Session, places: Places, *, kept: bool = False, is_confirmed: bool = False) -> None:
+    def __init__(self, session: Session, places: Places, *, kept: bool = False, reveal: bool = False) -> None:
         """With `kept`, restore what backup keys have deleted or replaced.
 
-        At a terminal, ask before restoring to someone else's folder gives anyone access, unless `is_confirmed` is set.
+        With `reveal`, don't ask before showing an item to people who have never seen it.
         """
         self._kept = kept
-        # A script that captures the output would hide who the question is about.
-        self._should_ask = not is_confirmed and terminal.can_ask() and terminal.can_hint()
+        self._reveal = reveal
         self._session = session
         self._places = places
 
@@ -58,19 +56,18 @@ class TrashRestorer:
             raise UsageWrong(reason="--as only works with a single item")
         operation = BulkOperation()
         entries = ShellTrash(self._session, self._places, kept=self._kept).resolve(words, operation)
-        if self._should_ask and not self._confirm_access(entries, options.folder):
-            return
         for entry in entries:
             with operation.attempt():
                 self._restore(entry, options)
         operation.finish("restored")
 
     def restore_since(self, when: str) -> None:
-        """Restore everything deleted since a time such as 2h. Raises: UsageWrong, PathTooLong, QuotaExceeded."""
+        """Restore everything deleted since a time such as 2h.
+
+        Raises: UsageWrong, WouldReveal, PathTooLong, QuotaExceeded.
+        """
         since = dates.start(when, self._session.now())
-        if self._should_ask and not self._confirm_access(self._list_deleted_since(since), folder=None):
-            return
-        result = history.restore_since(self._session, since, kept=self._kept)
+        result = history.restore_since(self._session, since, kept=self._kept, reveal=self._reveal)
         if not result.restored and not result.failed:
             items = "kept items" if self._kept else "items in the trash"
             print(f"There are no {items} deleted since {render.local_time(since)}.")
@@ -80,6 +77,11 @@ class TrashRestorer:
             print(
                 f"Restored {result.displaced:,} of them with a numbered name or to the root folder. For details, run: "
                 "history"
+            )
+        if result.withheld:
+            raise WouldReveal.with_message(
+                f"Didn't restore {format_item_count(result.withheld)} that a link or share would show for the first "
+                "time."
             )
         if result.failed and self._kept:
             raise QuotaExceeded.with_message(
@@ -92,38 +94,29 @@ class TrashRestorer:
                 "long."
             )
 
-    def _list_deleted_since(self, since: str) -> list[pb.TrashEntry]:
-        start = datetime.fromisoformat(since)
-        newest_first = ShellTrash(self._session, self._places, kept=self._kept).entries()
-        return list(takewhile(lambda entry: datetime.fromisoformat(entry.deleted_at) >= start, newest_first))
-
-    def _confirm_access(self, entries: Sequence[pb.TrashEntry], folder: RemotePlace | None) -> bool:
-        """Ask if anyone would get access to the items from other drives. The gateway protects the user's own."""
-        entry_ids = [entry.file_id for entry in entries if entry.owner_email]
-        lines = access_changes.describe_ids(self._session, "restore", entry_ids, folder.entry_id if folder else "")
-        for line in lines:
-            print(line)
-        return not lines or terminal.confirm_change("Change who has access?")
-
     def _restore(self, entry: pb.TrashEntry, options: RestoreOptions) -> None:
         """Restore an item, asking for a different target after each conflict until the user gives up.
 
-        Raises: NameTaken or PlaceGone in a script.
+        Raises: NameTaken, PlaceGone or WouldReveal in a script.
         """
         while True:
             try:
-                path = history.restore(
-                    self._session, entry.file_id, options.folder, options.name, options.ignores_warnings
-                )
+                path = restore_if_confirmed(partial(self._send, entry, options), reveal=self._reveal)
             except (NameTaken, PlaceGone) as error:
                 new_options = self._ask_for_target(entry, options, error)
             else:
-                _print_restored(entry, path)
+                if path is not None:
+                    _print_restored(entry, path)
                 return
             if new_options is None:
                 print(f"Left {format_entry_path(entry)} in the trash.")
                 return
             options = new_options
+
+    def _send(self, entry: pb.TrashEntry, options: RestoreOptions, reveal: bool) -> str:
+        return history.restore(
+            self._session, entry.file_id, options.folder, options.name, options.ignores_warnings, reveal=reveal
+        )
 
     def _ask_for_target(
         self, entry: pb.TrashEntry, options: RestoreOptions, error: CloudError

@@ -9,7 +9,7 @@ from cloudgrpc.client import history, losses
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.shell.files.bulk_operations import BulkOperation
-from cloudgrpc.shell.files.confirmation import delete_if_confirmed
+from cloudgrpc.shell.files.confirmation import delete_if_confirmed, restore_if_confirmed
 from cloudgrpc.terminal import render, terminal
 
 if TYPE_CHECKING:
@@ -38,18 +38,15 @@ class ShellVersions:
             _version_to_json(version) for version in history.list_versions(self._session, self._find_file(path))
         )
 
-    def restore(self, path_or_id: str, number: int, if_version: int | None, *, is_confirmed: bool) -> None:
-        """Restore a version. At a terminal, ask first if a link or share would expose it for the first time."""
+    def restore(self, path_or_id: str, number: int, if_version: int | None, *, reveal: bool) -> None:
         file = self._find_file(path_or_id)
         path = render.printable(file.path)
-        if not is_confirmed and terminal.can_ask() and self._is_unpublished(file, number):
-            question = (
-                f"People who can access {path} through a link or share will see version {number} for the first time. "
-                "Restore it?"
-            )
-            if not terminal.confirm_change(question):
-                return
-        newest = history.restore_version(self._session, file, number, if_version)
+        newest = restore_if_confirmed(
+            lambda reveals: history.restore_version(self._session, file, number, if_version, reveal=reveals),
+            reveal=reveal,
+        )
+        if newest is None:
+            return
         if file.file is not None and file.file.version == newest:
             print(f"{path} is already identical to version {number}.")
         else:
@@ -70,7 +67,7 @@ class ShellVersions:
         place = self._places.find(path)
         scope = f"{'in' if place.is_folder else 'of'} {render.printable(place.path)}"
         delete = partial(history.delete_previous_versions, self._session, place)
-        if is_confirmed or not terminal.can_ask():
+        if is_confirmed:
             deleted: pb.DeleteOlderVersionsResponse | None = delete()
         else:
             preview = partial(losses.preview_previous_versions, self._session, place)
@@ -83,11 +80,6 @@ class ShellVersions:
             print(f"Permanently deleted {count} {scope} and freed {format_size(deleted.bytes)}.")
         else:
             print(f"There are no previous versions {scope}.")
-
-    def _is_unpublished(self, file: RemotePlace, number: int) -> bool:
-        return any(
-            entry.version == number and entry.is_unpublished for entry in history.list_versions(self._session, file)
-        )
 
     def _find_file(self, path: str) -> RemotePlace:
         place = self._places.find(path)

@@ -181,10 +181,8 @@ def restore_version(history: ModelHistory) -> None:
     history.skip_unless(version.content != file.content)
     history.say(f"{file.owner} restores version {version.number} of {history.model.path(file)}")
 
-    def send() -> int:
-        return history.call(file.owner, "RestoreVersion", file_id=file.entry_id, version=version.number).version
-
-    add_version(history, file, version.content, send)
+    request = {"file_id": file.entry_id, "version": version.number, "reveal": True}
+    add_version(history, file, version.content, lambda: history.call(file.owner, "RestoreVersion", **request).version)
     history.check()
 
 
@@ -205,7 +203,8 @@ def restore_editable_version(history: ModelHistory, editor: str, file: Entry) ->
     editor_restores.read_notifications(history, file.owner)
 
     def send() -> int:
-        return history.call(editor, "RestoreVersion", file_id=file.entry_id, version=version.number).version
+        request = {"file_id": file.entry_id, "version": version.number, "reveal": listed[version.number].is_unpublished}
+        return history.call(editor, "RestoreVersion", **request).version
 
     add_version(history, file, version.content, send, is_by_member=True)
     editor_restores.check(history, file.owner, was_warned=listed[version.number].is_unpublished)

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from grpc import StatusCode
+
 from drive_model import routes
 from drive_model.drive import InvariantViolation, timestamp
 from drive_model.history import step
@@ -11,6 +13,8 @@ from drive_model.invariants import require
 from drive_model.model import DAY_S, NEVER, GrantKind
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from drive_model.history import ModelHistory
     from drive_model.model import ClusterModel, Entry
 
@@ -38,16 +42,28 @@ def share_entry(history: ModelHistory, entry: Entry, member: str, permission: st
 def invite(history: ModelHistory) -> None:
     entry, member = _pick_unshared(history)
     owner = entry.owner
-    history.skip_unless(entry.is_folder and not history.model.accounts[owner].are_links_suspended)
-    history.skip_unless(history.model.suspect.isdisjoint(item.content for item in history.model.subtree(entry)))
+    history.skip_unless(entry.is_folder and can_invite_to(history, entry))
     # An invitation doesn't create a share for someone who already has access through a parent folder.
     history.skip_unless(not any(map(history.model.is_open, history.model.shares_covering(entry, member))))
     history.say(f"{member} joins {owner}'s {history.model.path(entry)} by an invitation link")
     invitation = history.users[owner].link(entry.entry_id, access="join_read")
-    history.users[member].join(invitation.url)
+    # Someone who has lost a share may be barred. `scripts.unshare_in_script` checks that they are.
+    has_had_share = any((grant.owner, grant.reader) == (owner, member) for grant in history.model.grants)
+    rejections = [StatusCode.NOT_FOUND] if has_had_share else []
+    if not history.attempt(lambda: history.users[member].join(invitation.url), *rejections):
+        history.users[owner].end_link(invitation.link_id)
+        history.check()
+        return
     history.add_grant(GrantKind.INVITATION, entry, member, invitation_url=invitation.url)
     history.check()
     _require_readable(history, entry, member)
+
+
+def can_invite_to(history: ModelHistory, entry: Entry) -> bool:
+    """Return whether a link to an entry is sure to be accepted."""
+    model = history.model
+    has_suspect_file = not model.suspect.isdisjoint(item.content for item in model.subtree(entry))
+    return not (has_suspect_file or model.accounts[entry.owner].are_links_suspended)
 
 
 @step(1.5)
@@ -60,10 +76,7 @@ def unshare(history: ModelHistory) -> None:
     ]
     grant = history.pick([candidate for candidate in shares if candidate.ends_at_s > model.now_s])
     history.skip_unless(model.is_live(model.entries[grant.entry_id]))
-    history.say(f"{grant.owner} ends {grant}")
-    history.users[grant.owner].unshare(file_id=grant.entry_id, email=model.accounts[grant.reader].email)
-    grant.is_ended = True
-    history.check()
+    remove_member(history, grant.owner, grant.reader, model.entries[grant.entry_id])
 
 
 @step(0.5)
@@ -79,8 +92,13 @@ def remove_from_everything(history: ModelHistory) -> None:
     remove_member(history, owner, history.pick_other_user(owner), folder=None)
 
 
-def remove_member(history: ModelHistory, owner: str, member: str, folder: Entry | None) -> None:
-    """Remove someone from a folder and whatever is in it or was deleted from it, or with no folder from everything."""
+def remove_member(
+    history: ModelHistory, owner: str, member: str, folder: Entry | None, remove: Callable[[], object] | None = None
+) -> None:
+    """Remove someone from an entry and whatever is in it or was deleted from it, or with no entry from everything.
+
+    `remove` makes the request through another client.
+    """
     model = history.model
     shares = [grant for grant in model.grants if (grant.owner, grant.reader) == (owner, member) and not grant.is_ended]
     current = [grant for grant in shares if grant.ends_at_s > model.now_s and not grant.is_lost]
@@ -88,10 +106,12 @@ def remove_member(history: ModelHistory, owner: str, member: str, folder: Entry 
     covered = [grant for grant in existing if folder is None or _is_from(model, grant.entry_id, folder)]
     history.skip_unless(covered)
     history.say(f"{owner} removes {member} from {model.path(folder) if folder else 'everything'}")
-    request = {"file_id": folder.entry_id, "scope": "inside"} if folder else {"scope": "everything"}
+    request = {"file_id": folder.entry_id} if folder else {"scope": "everything"}
     email = model.accounts[member].email
     preview = history.users[owner].unshare(email=email, preview=True, **request)
-    removal = history.users[owner].unshare(email=email, **request)
+    if remove:
+        remove()
+    removal = preview if remove else history.users[owner].unshare(email=email, **request)
     require(preview.removed == removal.removed, 4, "other shares were removed than the preview listed")
 
     removed_ids = {share.file_id for share in removal.removed}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from drive_model import editor_restores
+from drive_model import editor_restores, shell_scripts
 from drive_model.adoption import adopt_tree
 from drive_model.history import step
 from drive_model.invariants import require
@@ -98,7 +98,7 @@ def _restore_as_editor(history: ModelHistory, editor: str, entry: Entry) -> None
     gained = history.users[editor].preview_access("restore", entry.entry_id).gained
     require(not gained.grants, 2, f"the preview shows {editor} who has access: {gained}")
     editor_restores.read_notifications(history, entry.owner)
-    history.call(editor, "RestoreFile", file_id=entry.entry_id, make_room=True)
+    shell_scripts.restore(history, editor, "restore", entry.entry_id, "--anyway")
     record_restored_in_place(history, entry)
     was_warned = any([gained.people, gained.public_links, gained.invitation_links])
     editor_restores.check(history, entry.owner, was_warned=was_warned)
@@ -120,10 +120,12 @@ def restore_to_folder(history: ModelHistory) -> None:
     name = history.pick_unused_name(owner, folder_id, entry.ending)
     path = f"{history.model.folder_path(folder_id)}/{name}"
     history.say(f"{owner} restores {entry.name} from the trash to the chosen place {path}")
-    history.call(owner, "RestoreFile", file_id=entry.entry_id, target_folder_id=folder_id, new_name=name)
+    is_confirmed = shell_scripts.restore(
+        history, owner, "restore", entry.entry_id, "--to", folder_id or "/", "--as", name
+    )
     _record_restored(history, entry)
     require(history.model.path(entry) == path, 1, f"it is at {history.model.path(entry)} instead")
-    history.check()
+    history.check(is_giving=is_confirmed)
 
 
 def _record_displaced(history: ModelHistory, entry: Entry, former_folder: Entry | None) -> None:

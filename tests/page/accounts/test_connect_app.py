@@ -46,19 +46,21 @@ def test_sync_app_can_be_allowed_after_sign_in_and_signed_out(visit, user):
     tab.sees("Go back to the app and sign in again.")
 
 
-@pytest.mark.parametrize("ends_links", [True, False])
-def test_signing_out_device_offers_to_disable_its_links(visit, user, ends_links):
+@pytest.mark.parametrize("keeps_links", [True, False])
+def test_signing_out_device_suspends_its_links_unless_they_are_kept(visit, user, keeps_links):
     own, app = user.link(user.mkdir("papers")), SyncAppClient(user, for_device=True)
     tab = visit(user, "/account")
     device = tab.page.locator(".devices li", has_text=app.key_name)
     device.wait_for()
     app.ocs("POST", SHARES, path="/papers", shareType=3)
     device.get_by_role("button").click()
-    tab.page.get_by_label("Disable links created by the device (1)").set_checked(ends_links)
+    keep = tab.page.get_by_label("Keep the links working (1)")
+    if keeps_links:
+        keep.check()
     tab.press("Continue")
     expect(device).to_have_count(0)
-    left = [link.link_id for link in user.links()]
-    assert (own.link_id in left, len(left)) == (True, 1 if ends_links else 2)
+    states = [(link.link_id == own.link_id, link.state) for link in user.links()]
+    assert states == [(False, "active" if keeps_links else "suspended"), (True, "active")]
 
 
 def test_phone_signs_in_with_qr_code(visit, user):

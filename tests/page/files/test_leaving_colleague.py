@@ -65,7 +65,6 @@ def test_owner_removes_colleague_from_a_folder_and_then_from_everything(visit, p
     expect(top_dialog(tab)).to_contain_text("Clients/Mbarga")
     tab.sees(COPIES)
     review(tab, "remove-from-folder")
-    tab.sees("Existing invitation links won't let this account back in.")
     confirm(tab, "Remove")
     tab.sees("Access removed")
     assert shared_paths(awa, ben) == ["/Factures", "/Factures/2026", "/Projets"]
@@ -337,4 +336,5 @@ def test_removal_from_everything_does_not_warn_about_the_parent_link_that_it_bar
     tab.press("By person", "link")
     open_shared_row(tab, "Ben Etoa")
     tab.press("Remove from everything")
-    tab.sees("Existing invitation links won't let this account back in.")
+    tab.sees(COPIES)
+    expect(top_dialog(tab).locator(".effects")).not_to_contain_text("Office")

@@ -57,12 +57,12 @@ def test_share_panel_suggests_known_people_and_removal_bars_rejoining(visit, idl
     expect(panel_row(tab, tab.say("Invitation link")).get_by_role("button")).to_be_focused()
 
     choose_for(tab, "Boris Etoa", "Remove…")
-    tab.touch(panel_row(tab, "Mbarga").get_by_role("button", name=tab.say("Keep access")))
+    expect(panel_row(tab, "Mbarga")).to_be_visible()
     review("remove")
     tab.press("Remove")
     expect(panel_row(tab, "Boris Etoa").filter(has_text=tab.say("Access removed"))).to_be_focused()
     review("removed")
-    assert [share.filename for share in boris.shared_with_me()] == ["Mbarga"]
+    assert boris.shared_with_me() == []
     visit(boris, invitation.url, *how).sees("You can't join with this link")
 
 

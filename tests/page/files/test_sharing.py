@@ -98,7 +98,7 @@ def test_owner_resumes_suspended_shares_and_duplicate_names_are_distinguished(vi
     idle_cluster.change(f"UPDATE share SET is_suspended = TRUE WHERE share_id = '{token}'")
     idle_cluster.change(f"UPDATE link SET is_suspended = TRUE WHERE link_id = '{link.link_id}'")
     alice = visit(user, "/shared?by=me", *how)
-    suspended = alice.page.locator("main li", has_text=alice.say("suspended after a server restore"))
+    suspended = alice.page.locator("main li", has_text=alice.say("suspended"))
     expect(suspended).to_be_visible()
     alice.assert_accessible()
     for subject in (alice.say("Public link"), bob.email):

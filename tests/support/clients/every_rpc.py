@@ -562,7 +562,7 @@ RPCS: dict[str, RpcCase] = {
         lambda p: pb.ListVersionsRequest(session_token=p.token, file_id=p.file_id)
     ),
     "HistoryService/RestoreVersion": _owner_rpc(
-        lambda p: pb.RestoreVersionRequest(session_token=p.token, file_id=p.file_id, version=1)
+        lambda p: pb.RestoreVersionRequest(session_token=p.token, file_id=p.file_id, version=1, reveal=True)
     ),
     "HistoryService/DeleteVersion": _owner_rpc(
         lambda p: pb.DeleteVersionRequest(session_token=p.token, file_id=p.file_id, version=1)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.accounts.access_keys import AccessKeyOptions, check_key_name
+from cloudgrpc.core.accounts.access_keys import AccessKeyOptions, LinkFate, check_key_name
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.core.units import format_rfc3339, parse_timestamp_us
@@ -44,8 +44,8 @@ class AccessKeyRpcs:
         )
 
     async def EndAccessKey(self, request: pb.EndAccessKeyRequest, caller: Caller) -> pb.EndAccessKeyResponse:
-        await self._access_keys.end(caller.account_id, request.key_id, with_links=request.with_links)
-        return pb.EndAccessKeyResponse(success=True)
+        count = await self._access_keys.end(caller.account_id, request.key_id, link_fate=_parse_link_fate(request))
+        return pb.EndAccessKeyResponse(success=True, suspended_links=count)
 
     async def GetDeviceRequest(
         self, request: pb.GetDeviceRequestRequest, _caller: Caller
@@ -80,6 +80,14 @@ def parse_key_options(options: pb.AccessKeyOptions) -> AccessKeyOptions:
     return AccessKeyOptions(
         check_key_name(options.name), folder, options.read_only, until_at, options.for_backups, options.for_device
     )
+
+
+def _parse_link_fate(request: pb.EndAccessKeyRequest) -> LinkFate:
+    if request.with_links and request.keep_links:
+        raise InvalidField(field="keep_links", reason="can't be combined with with_links")
+    if request.with_links:
+        return LinkFate.DISABLE
+    return LinkFate.KEEP if request.keep_links else LinkFate.SUSPEND
 
 
 def _serialize_device_backup(backup: DeviceBackupStatus) -> pb.DeviceBackup:

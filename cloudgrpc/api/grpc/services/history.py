@@ -54,15 +54,21 @@ class HistoryService(NotificationRpcs):
         folder_id = (
             serializers.parse_folder_id(request.target_folder_id) if request.HasField("target_folder_id") else None
         )
-        target = RestoreTarget(folder_id, request.new_name, request.make_room)
+        target = RestoreTarget(folder_id, request.new_name, request.make_room, reveals=request.reveal)
         path = await self._trash.restore(caller, serializers.parse_file_id(request.file_id), target)
         return pb.RestoreFileResponse(success=True, message=f"Restored to {path}.", path=path)
 
     async def RestoreSince(self, request: pb.RestoreSinceRequest, caller: Caller) -> pb.RestoreSinceResponse:
         since = parse_timestamp_us(request.since, "since")
-        result = await self._trash.restore_since(caller, since, request.key_id, kept_only=request.kept_only)
+        result = await self._trash.restore_since(
+            caller, since, request.key_id, kept_only=request.kept_only, reveals=request.reveal
+        )
         return pb.RestoreSinceResponse(
-            success=True, restored=result.entries, displaced=result.displaced, failed=result.failed
+            success=True,
+            restored=result.entries,
+            displaced=result.displaced,
+            failed=result.failed,
+            withheld=result.withheld,
         )
 
     async def PreviewRewind(self, request: pb.PreviewRewindRequest, caller: Caller) -> pb.PreviewRewindResponse:
@@ -146,7 +152,11 @@ class HistoryService(NotificationRpcs):
 
     async def RestoreVersion(self, request: pb.RestoreVersionRequest, caller: Caller) -> pb.RestoreVersionResponse:
         version = await self._versions.restore(
-            caller, serializers.parse_file_id(request.file_id), request.version, serializers.expected_version(request)
+            caller,
+            serializers.parse_file_id(request.file_id),
+            request.version,
+            serializers.expected_version(request),
+            reveals=request.reveal,
         )
         return pb.RestoreVersionResponse(
             success=True,

@@ -9,7 +9,7 @@ from cloudgrpc.api.grpc.services.albums import AlbumRpcs
 from cloudgrpc.api.grpc.services.audiences import AudienceRpcs, serialize_audience
 from cloudgrpc.api.grpc.services.folder_transfers import FolderTransferRpcs
 from cloudgrpc.api.grpc.services.links import LinkRpcs
-from cloudgrpc.core.sharing.removal import RemovalScope
+from cloudgrpc.core.sharing.removal import EVERYTHING
 from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.errors import InvalidField
 from cloudgrpc.meta.sharing.access_reports import MAX_EXAMPLES
@@ -73,16 +73,10 @@ class SharingService(LinkRpcs, AlbumRpcs, AudienceRpcs, FolderTransferRpcs):
 
     async def UnshareFile(self, request: pb.UnshareFileRequest, caller: Caller) -> pb.UnshareFileResponse:
         token = serializers.parse_share_token(request.share_token) if request.share_token else ""
-        needs_entry = not token and request.scope != RemovalScope.EVERYTHING
+        needs_entry = not token and request.scope != EVERYTHING
         entry_id = serializers.parse_file_id(request.file_id) if request.file_id or needs_entry else ""
         plan = await self._sharing.unshare(
-            caller,
-            token,
-            entry_id,
-            request.shared_with_email,
-            request.scope,
-            is_preview=request.preview,
-            bar_rejoining=request.bar_rejoining,
+            caller, token, entry_id, request.shared_with_email, request.scope, is_preview=request.preview
         )
         message = "Nothing was changed." if request.preview else "Sharing stopped."
         if plan is None:
@@ -93,8 +87,6 @@ class SharingService(LinkRpcs, AlbumRpcs, AudienceRpcs, FolderTransferRpcs):
             removed=map(_serialize_share_entry, plan.removed[:MAX_EXAMPLES]),
             removed_count=len(plan.removed),
             kept_above=map(_serialize_share_entry, plan.kept_above),
-            kept_inside=map(_serialize_share_entry, plan.kept_inside[:MAX_EXAMPLES]),
-            kept_inside_count=len(plan.kept_inside),
             links=serialize_audience(plan.links),
         )
 

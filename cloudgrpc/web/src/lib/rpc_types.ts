@@ -361,10 +361,12 @@ export interface ListAccessKeysResponse {
 export interface EndAccessKeyRequest {
   keyId?: string;
   withLinks?: boolean;
+  keepLinks?: boolean;
 }
 
 export interface EndAccessKeyResponse {
   success?: boolean;
+  suspendedLinks?: number;
 }
 
 export interface GetDeviceRequestRequest {
@@ -1108,6 +1110,7 @@ export interface RestoreFileRequest {
   targetFolderId?: string;
   newName?: string;
   makeRoom?: boolean;
+  reveal?: boolean;
 }
 
 export interface RestoreFileResponse {
@@ -1120,6 +1123,7 @@ export interface RestoreSinceRequest {
   since?: string;
   keyId?: string;
   keptOnly?: boolean;
+  reveal?: boolean;
 }
 
 export interface RestoreSinceResponse {
@@ -1127,6 +1131,7 @@ export interface RestoreSinceResponse {
   restored?: number;
   displaced?: number;
   failed?: number;
+  withheld?: number;
 }
 
 export interface EmptyTrashRequest {
@@ -1253,6 +1258,7 @@ export interface RestoreVersionRequest {
   fileId?: string;
   version?: number;
   expectedVersion?: number;
+  reveal?: boolean;
 }
 
 export interface RestoreVersionResponse {

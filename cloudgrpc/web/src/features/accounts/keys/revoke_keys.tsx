@@ -1,4 +1,4 @@
-/** Revokes access keys, and offers to disable the public links they created. */
+/** Revokes access keys, which suspends the public links they created unless the user keeps them. */
 import { call } from "../../../lib/api.ts";
 import { t } from "../../../lib/language.ts";
 import type { AccessKeyInfo } from "../../../lib/rpc_types.ts";
@@ -16,9 +16,9 @@ export async function revokeKeys(keys: AccessKeyInfo[]): Promise<boolean> {
   const { keys: all = [] } = keys.length ? await call("AuthService/ListAccessKeys", {}) : {};
   const present = all.filter(({ keyId }) => keys.some((key) => key.keyId === keyId));
   const count = present.reduce((sum, key) => sum + (key.linkCount ?? 0), 0);
-  const withLinks = count ? await askAboutLinks(count) : false;
-  if (withLinks === undefined) return false;
-  for (const { keyId } of present) await call("AuthService/EndAccessKey", { keyId, withLinks });
+  const keepLinks = count ? await askAboutLinks(count) : false;
+  if (keepLinks === undefined) return false;
+  for (const { keyId } of present) await call("AuthService/EndAccessKey", { keyId, keepLinks });
   return true;
 }
 
@@ -26,13 +26,13 @@ function askAboutLinks(n: number): Promise<boolean | undefined> {
   return openDialog<boolean>((close) => (
     <form onSubmit={submitHandler(({ links }) => close(!!links))}>
       <header>
-        <h2>{t("Also disable public links?")}</h2>
+        <h2>{t("Suspend public links?")}</h2>
       </header>
       <div class="body">
-        <p>{t("If the device is lost or isn't yours, the links it created could expose your files.")}</p>
+        <p>{t("The links that this device created will stop working. You can turn them back on under Shared.")}</p>
         <label class="check">
-          <input type="checkbox" name="links" defaultChecked />
-          {t("Disable links created by the device ({n})", { n })}
+          <input type="checkbox" name="links" />
+          {t("Keep the links working ({n})", { n })}
         </label>
       </div>
       <footer>

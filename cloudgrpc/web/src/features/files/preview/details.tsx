@@ -91,9 +91,9 @@ function Versions({ entry, viewed, back, changed }: Props): JSX.Element {
     navigate(entryUrl(entry, back) + (version ? `&version=${version}` : ""), { replace: true });
     scrollTo(0, 0);
   };
-  const change = (method: "RestoreVersion" | "DeleteVersion", version: number, words: string, ifMatch?: string) =>
+  const change = (method: "RestoreVersion" | "DeleteVersion", version: number, words: string, terms: object) =>
     work.run(async () => {
-      toast(await call(`HistoryService/${method}`, { fileId, version, ifMatch }).then(() => words, errorText));
+      toast(await call(`HistoryService/${method}`, { fileId, version, ...terms }).then(() => words, errorText));
       if (address.value.parts[0] === fileId) view();
       Promise.allSettled([refresh(), changed(), loaded.reload(), refreshStorage()]);
     });
@@ -104,7 +104,7 @@ function Versions({ entry, viewed, back, changed }: Props): JSX.Element {
       button: t("Restore and show"),
     };
     if (isUnpublished && !await confirmAction(question)) return;
-    change("RestoreVersion", n, t("Version {n} restored.", { n }));
+    change("RestoreVersion", n, t("Version {n} restored.", { n }), { reveal: isUnpublished });
   };
   const remove = async (n: number) => {
     const { fileSize, changeToken } = loaded.data?.versions?.find(({ version }) => version === n) ?? {};
@@ -113,7 +113,8 @@ function Versions({ entry, viewed, back, changed }: Props): JSX.Element {
       text: lossText([{ versions: 1, bytes: fileSize }]),
       button: t("Delete permanently"),
     };
-    if (await confirmAction(question)) change("DeleteVersion", n, t("Version {n} deleted.", { n }), changeToken);
+    if (!await confirmAction(question)) return;
+    change("DeleteVersion", n, t("Version {n} deleted.", { n }), { ifMatch: changeToken });
   };
   return (
     <Shown of={loaded}>

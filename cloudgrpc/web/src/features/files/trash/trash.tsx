@@ -326,7 +326,7 @@ async function restore(entries: TrashedEntry[]): Promise<unknown> {
   let displaced = 0;
   const isInRoot = (path: string) => path.lastIndexOf("/") === 0;
   const one = async ({ fileId, path: formerPath = "" }: TrashedEntry) => {
-    const { path = "" } = await call("HistoryService/RestoreFile", { fileId, makeRoom: true });
+    const { path = "" } = await call("HistoryService/RestoreFile", { fileId, makeRoom: true, reveal: true });
     folder = path.split("/").at(-2) || t("Files");
     if (isInRoot(path) && !isInRoot(formerPath)) displaced++;
   };

@@ -171,7 +171,7 @@ async function stopSharing({ name, links, shares }: OutgoingItem): Promise<void>
   const text = [
     shares.length && t(plural("{n} person will be removed.", "{n} people will be removed."), { n: shares.length }),
     links.length && t(plural("{n} link will stop working.", "{n} links will stop working."), { n: links.length }),
-    t("Anything shared separately, such as a parent folder, will stay shared."),
+    t("Access through a parent folder, or other people's shares inside it, won't change."),
   ].filter(Boolean).join(" ");
   if (!await confirmAction({ title: t("Stop sharing “{name}”?", { name }), text, button: t("Stop sharing") })) return;
   // Disable the links first, so that no one can rejoin in between.

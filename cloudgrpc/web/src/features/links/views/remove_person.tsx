@@ -1,21 +1,18 @@
 /** Remove a person from one item or from everything, after one question that says what they'll keep. */
-import type { ComponentChildren, JSX } from "preact";
-import { useState } from "preact/hooks";
-import { call, isError, type Requests, type Responses } from "../../../lib/api.ts";
+import type { JSX } from "preact";
+import { call, type Requests } from "../../../lib/api.ts";
 import { withoutMarks } from "../../../lib/direction_marks.ts";
 import { formatList } from "../../../lib/format.ts";
 import { plural, t } from "../../../lib/language.ts";
 import { useLoaded } from "../../../lib/loading.ts";
-import type { AccessGrant, ShareEntry } from "../../../lib/rpc_types.ts";
+import type { ShareEntry } from "../../../lib/rpc_types.ts";
 import { useAsyncAction } from "../../../ui/forms.ts";
 import { PERSON_ADD } from "../../../ui/later_icons.ts";
 import { Shown } from "../../../ui/loading_states.tsx";
-import { fetchAudience } from "../links.ts";
 import { showView, View } from "../panel/navigation.tsx";
 import { Button, Effect, FileTile, Row } from "../panel/rows.tsx";
 import { getSharedName } from "./summary.ts";
 
-type Removal = Responses["SharingService/UnshareFile"];
 type RemovalRequest = Requests["SharingService/UnshareFile"];
 
 export interface RemovalOutcome {
@@ -36,20 +33,6 @@ export function removeFromEverything(email: string, who: string): Promise<Remova
   ));
 }
 
-function unshare(request: RemovalRequest): Promise<Removal> {
-  return call("SharingService/UnshareFile", { ...request, barRejoining: true });
-}
-
-/** Also find the invitation links to the folders above, which only a removal from everything bars. */
-async function previewRemoval(request: RemovalRequest): Promise<Removal & { invitationsAbove: AccessGrant[] }> {
-  const preview = await unshare({ ...request, preview: true });
-  const fileIds = preview.removed?.flatMap(({ fileId = "", path }) => path ? fileId : []) ?? [];
-  const mayRejoin = request.scope !== "everything" && preview.links?.invitationLinks && fileIds.length;
-  const report = mayRejoin ? await fetchAudience({ fileIds }) : {};
-  const isAbove = ({ kind, fileId = "" }: AccessGrant) => kind === "invitation_link" && !fileIds.includes(fileId);
-  return { ...preview, invitationsAbove: report.audience?.grants?.filter(isAbove) ?? [] };
-}
-
 interface Props {
   who: string;
   request: RemovalRequest;
@@ -58,44 +41,17 @@ interface Props {
 
 function RemovalQuestion({ who, request, close }: Props): JSX.Element {
   const work = useAsyncAction();
-  const preview = useLoaded(() => previewRemoval(request));
-  const [kept, setKept] = useState<ShareEntry[]>([]);
-  const { removed = [], removedCount = 0, keptInside: inside = [], keptInsideCount = 0, keptAbove = [] } =
-    preview.data ?? {};
-  const unlistedCount = removedCount + keptInsideCount - removed.length - inside.length;
+  const preview = useLoaded(() => call("SharingService/UnshareFile", { ...request, preview: true }));
+  const { removed = [], removedCount = 0, keptAbove = [] } = preview.data ?? {};
+  const unlistedCount = removedCount - removed.length;
   const remove = async () => {
-    const singly = kept.length ? inside.filter((share) => !kept.includes(share)) : [];
-    for (const { shareToken } of singly) {
-      // An earlier attempt may have removed it already.
-      await unshare({ shareToken }).catch((error) => isError(error, "share_unknown") || Promise.reject(error));
-    }
-    const removal = await unshare({ scope: kept.length ? "" : "inside", ...request });
+    const removal = await call("SharingService/UnshareFile", request);
     close({
-      text: removal.keptAbove || removal.keptInside
+      text: removal.keptAbove
         ? t("You removed one share, but {who} still has access through another.", { who })
         : t("You removed {who}.", { who }),
-      canUndo: removal.removedCount === 1 && !singly.length,
+      canUndo: removal.removedCount === 1,
     });
-  };
-  const renderInside = (share: ShareEntry) => {
-    const isKept = kept.includes(share);
-    return (
-      <ShareRow key={share.shareToken} entry={share} status={t(isKept ? "They'll keep access" : "Shared separately")}>
-        {!unlistedCount && (
-          <Button
-            look="plain action"
-            run={() =>
-              setKept(
-                isKept
-                  ? kept.filter((other) => other !== share)
-                  : [...kept, share],
-              )}
-          >
-            {t(isKept ? "Remove too" : "Keep access")}
-          </Button>
-        )}
-      </ShareRow>
-    );
   };
   const footer = (
     <>
@@ -108,17 +64,10 @@ function RemovalQuestion({ who, request, close }: Props): JSX.Element {
   return (
     <View title={t("Remove access?")} subtitle={who} error={work.error} footer={footer}>
       <Shown of={preview}>
-        {({ links: { invitationLinks, publicLinks: n = 0 } = {}, invitationsAbove }) => (
+        {({ links: { grants: invitationsAbove = [], publicLinks: n = 0 } = {} }) => (
           <>
             <ul>
-              {removed.map((share) => (
-                <ShareRow
-                  key={share.shareToken}
-                  entry={share}
-                  status={share.isFolder && !kept.length && t("And everything in it")}
-                />
-              ))}
-              {inside.map(renderInside)}
+              {removed.map((share) => <ShareRow key={share.shareToken} entry={share} />)}
               {unlistedCount > 0 && (
                 <li class="hint">{t(plural("{n} more item", "{n} more items"), { n: unlistedCount })}</li>
               )}
@@ -131,13 +80,11 @@ function RemovalQuestion({ who, request, close }: Props): JSX.Element {
                   })}
                 </Effect>
               )}
-              {!!invitationLinks && (
+              {invitationsAbove.length > 0 && (
                 <Effect icon={PERSON_ADD}>
-                  {invitationsAbove.length
-                    ? t("If they have an invitation link to {folders}, they can join again.", {
-                      folders: quoteNames(invitationsAbove.map(({ filename = "" }) => filename)),
-                    })
-                    : t("Existing invitation links won't let this account back in.")}
+                  {t("If they have an invitation link to {folders}, they can join again.", {
+                    folders: quoteNames(invitationsAbove.map(({ filename = "" }) => filename)),
+                  })}
                 </Effect>
               )}
               {n > 0 && (
@@ -154,11 +101,10 @@ function RemovalQuestion({ who, request, close }: Props): JSX.Element {
   );
 }
 
-function ShareRow(
-  { entry, ...rest }: { entry: ShareEntry; status?: string | false; children?: ComponentChildren },
-): JSX.Element {
+function ShareRow({ entry }: { entry: ShareEntry }): JSX.Element {
   const name = entry.path ? entry.path.slice(1) : t("an item in the trash");
-  return <Row picture={<FileTile name={name} isFolder={entry.isFolder} />} title={name} {...rest} />;
+  const status = entry.isFolder && t("And everything in it");
+  return <Row picture={<FileTile name={name} isFolder={entry.isFolder} />} title={name} status={status} />;
 }
 
 function quoteNames(names: string[]): string {

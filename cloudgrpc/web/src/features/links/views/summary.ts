@@ -8,7 +8,7 @@ const STATE_LABELS: Record<string, Message> = {
   expired: msg("expired"),
   used_up: msg("limit reached"),
   trashed: msg("in the trash"),
-  suspended: msg("suspended after a server restore"),
+  suspended: msg("suspended"),
   taken_down: msg("disabled by an admin"),
   all_suspended: msg("disabled by an admin"),
 };

@@ -1,0 +1,68 @@
+"""Say who can open a file or folder, for `shares` and `stat`. The gateway decides who that is."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from cloudgrpc.client import sharing
+from cloudgrpc.client.shared_by_me import shared_by_me
+from cloudgrpc.core.sharing.audience import GrantKind
+from cloudgrpc.terminal import render
+
+if TYPE_CHECKING:
+    from cloudgrpc.client.places import RemotePlace
+    from cloudgrpc.client.session import Session
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+MAX_NAMES = 5
+
+
+@dataclass(frozen=True)
+class ItemAudience:
+    """Who else can open an item. Someone who doesn't own it only gets the counts in `report`."""
+
+    report: pb.GetAudienceResponse
+    # The shares of the item, followed by those of the folders above it, nearest first.
+    shares: list[pb.ShareEntry]
+    links: list[pb.AccessGrant]
+
+
+def find(session: Session, place: RemotePlace) -> ItemAudience:
+    report = sharing.get_audience(session, place)
+    grants = report.audience.grants
+    shared_ids = {grant.file_id for grant in grants if grant.kind in {GrantKind.MEMBER, GrantKind.INVITED}}
+    # A grant doesn't have its share's token or dates.
+    shares = [share for entry_id in sorted(shared_ids) for share in shared_by_me(session, entry_id)]
+    shares.sort(key=lambda share: len(share.path), reverse=True)
+    return ItemAudience(report, shares, [grant for grant in grants if grant.link_id])
+
+
+def describe_link(link: pb.AccessGrant) -> str:
+    if link.kind == GrantKind.ALBUM_LINK:
+        target = f"the album {link.album_name}" if link.album_name else "a selection of files"
+    else:
+        target = link.filename
+    kind = "invitation" if link.kind == GrantKind.INVITATION_LINK else "public"
+    state = "" if link.state == "active" else ", not working at the moment"
+    return f"anyone with the {kind} link to {target} (ID {link.link_id[:8]}{state})"
+
+
+def list_readers(audience: pb.Audience) -> str:
+    """Return a short list of an audience's readers, or "" if it has none."""
+    phrases = list(dict.fromkeys(grant.email for grant in audience.grants if grant.email))[:MAX_NAMES]
+    if other_count := audience.people - len(phrases):
+        phrases.append("1 other person" if other_count == 1 else f"{other_count} other people")
+    if audience.public_links:
+        phrases.append("anyone with a public link")
+    if audience.invitation_links:
+        phrases.append("anyone with an invitation link")
+    return render.printable(", ".join(phrases))
+
+
+def is_fully_listed(item: ItemAudience) -> bool:
+    """Return whether `shares` and `links` account for every reader."""
+    counts = item.report.audience
+    people = {share.shared_with_email for share in item.shares}
+    link_ids = {link.link_id for link in item.links}
+    return len(people) >= counts.people and len(link_ids) >= counts.public_links + counts.invitation_links
