@@ -6,7 +6,6 @@ import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from drive_model.invariants import require
 from support.clients.shell_user import ShellUser
 
 if TYPE_CHECKING:
@@ -23,11 +22,10 @@ def run_ignoring_failure(history: ModelHistory, name: str, *words: str) -> str:
 
 
 def attempt(history: ModelHistory, name: str, *words: str, flag: str) -> bool:
-    """Run a command, and return whether it went ahead. It may only fail by asking for `flag`."""
+    """Run a command, and return False if it asked for `flag`. The caller's checks notice any other failure."""
     output = run_ignoring_failure(history, name, *words)
-    is_refused = "error" in output.lower()
+    is_refused = f"add {flag}" in output.lower()
     if is_refused:
-        require(f"add {flag}" in output.lower(), 1, f"the command failed: {output}")
         history.append_to_log(f" (refused without {flag})")
     return not is_refused
 

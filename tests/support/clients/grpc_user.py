@@ -174,10 +174,13 @@ class GrpcUser:
         self.cluster.auth.EndAccessKey(pb.EndAccessKeyRequest(session_token=self.token, key_id=name), timeout=CALL_S)
 
     def link(self, entry_id: str, **options: Any) -> pb.LinkInfo:
+        """Create a link. It serves the originals by default, because most tests' photos aren't real ones."""
+        options.setdefault("hide_position", False)
         request = pb.CreateLinkRequest(session_token=self.token, file_id=entry_id, options=pb.LinkOptions(**options))
         return self.cluster.sharing.CreateLink(request, timeout=CALL_S).link
 
     def link_several(self, *entry_ids: str, album_id: str = "", **options: Any) -> pb.LinkInfo:
+        options.setdefault("hide_position", False)
         request = pb.CreateLinkRequest(
             session_token=self.token, file_ids=entry_ids, album_id=album_id, options=pb.LinkOptions(**options)
         )
