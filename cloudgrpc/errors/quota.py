@@ -33,7 +33,7 @@ class QuotaExceeded(Limit):
             "[{is_held:if} Replacing or deleting files won't free up space right now. The trash and previous versions "
             "are temporarily protected because a device changed many files or your drive was rewound.]"
         ),
-        "[{is_protected:if} Someone else saved the current version, so it won't be deleted to make room.]",
+        "[{is_protected:if} The current version is kept when you replace a file, so you need room for both.]",
         (
             "[ The trash is using {trash} and previous versions are using {versions}.][ Unfinished uploads are using "
             "{uploads}.]"

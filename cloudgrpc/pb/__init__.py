@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 6c739958036f96c9e87b0cd0b5ff9e6bd3cc6498661898ee4605d9b83b981a13
+# sha256 of the proto: 1c991416d8bc99a81478d6861ac04fba7573ddcc8c7d8b70df8dbae7418f6e99

@@ -5461,7 +5461,9 @@ class RestoreSinceRequest(_message.Message):
     key_id: _builtins.str
     """only restore items deleted by the device in this MassDeletion; "" for all"""
     kept_only: _builtins.bool
-    """restore kept items instead of the trash (see ListTrashRequest); can't be combined with key_id"""
+    """Restore kept items instead of the trash (see ListTrashRequest). A file that a backup key has replaced returns to the
+    version it had at `since`, or to the first one replaced if the file is newer. Can't be combined with key_id.
+    """
     reveal: _builtins.bool
     """see RestoreFileRequest"""
     def __init__(
@@ -5498,7 +5500,8 @@ class RestoreSinceResponse(_message.Message):
     failed: _builtins.int
     """number of items left in the trash because their paths would be too deep or too long;"""
     withheld: _builtins.int
-    """also kept items that there is no room for, and withheld items
+    """also kept items that there is no room for, files whose version can't be restored, and
+    withheld items
     number of items left in the trash because restoring them needs reveal
     """
     def __init__(

@@ -127,7 +127,7 @@ def test_copy_over_existing_file_adds_new_version(database: Meta, alice: Caller)
     copied = copy(database, alice, source, CopyTarget("", "target", replace=True, expected_version=2), keep=2)
     assert copied == EntryCopyResult(target, 1, 0, 10)
     history, _ = database.read(versions.list_page, alice, target, None, 9)
-    assert [(item.version, item.size_bytes) for item in history] == [(3, 10), (2, 6)]
+    assert [(item.version, item.size_bytes) for item in history] == [(3, 10), (2, 6), (1, 5)]
     assert database.used(alice.account_id) == (26, 0)
     database.check_consistency(alice)
 

@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import random
 from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING
 
 import pytest
@@ -31,10 +32,54 @@ def create_owner(database: Meta, *, is_on: bool = False) -> Caller:
     return ada
 
 
-@WITH_AND_WITHOUT_AUTO_FREE
-def test_file_over_half_the_quota_can_be_overwritten_and_survives_failed_save(database: Meta, is_on: bool) -> None:
-    ada = create_owner(database, is_on=is_on)
+@pytest.mark.parametrize("way", ["upload", "truncate first", "copy", "version restore"])
+def test_overwrite_never_evicts_the_version_that_it_replaces(database: Meta, way: str) -> None:
+    ada = create_owner(database)
+    sizes = {"truncate first": [60, 0], "version restore": [30, 60]}.get(way, [60])
+    for size_bytes in sizes:
+        file_id = database.put(ada, "film", *filter(None, [size_bytes]))
+    if way == "copy":
+        source_id = database.put(ada, "source", 30)
+        save = partial(
+            database.run, copying.copy, ada, source_id, copying.CopyTarget("", "film", replace=True), LIMITS, KEEP
+        )
+    elif way == "version restore":
+        database.sql("UPDATE account SET quota_bytes = 85")
+        database.sql("UPDATE version SET digest = version_id")
+        save = partial(database.run, versions.restore, ada, file_id, 1, None, KEEP)
+    else:
+        save = partial(database.begin, ada, "film", 50)
+    with pytest.raises(QuotaExceeded, match=r"needs [35]0 B, but only (40|10|0) B.*room for both"):
+        save()
+    assert version_sizes(database, ada, file_id) == sizes
+
+
+def test_overwrite_is_rejected_if_automatic_freeing_is_turned_off_while_it_is_sent(database: Meta) -> None:
+    ada = create_owner(database, is_on=True)
+    database.put(ada, "film", 60)
+    upload_id = database.begin(ada, "film", 50)
+    database.send(upload_id, 0, 50)
+    database.run(auto_free.set_enabled, ada, is_on=False)
+    with pytest.raises(QuotaExceeded):
+        database.commit(upload_id)
+
+
+def test_backup_key_evicts_earlier_versions_if_the_replaced_one_is_not_enough(database: Meta) -> None:
+    ada = create_owner(database)
+    for size_bytes in (70, 10):
+        file_id = database.put(ada, "film", size_bytes)
+    database.put(add_backup_key(database, ada), "film", 50)
+    assert (version_sizes(database, ada, file_id), database.used(ada.account_id)) == ([50], (50, 0))
+
+
+@pytest.mark.parametrize("has_backup_key", [False, True], ids=["auto_free", "backup_key"])
+def test_file_over_half_the_quota_can_be_overwritten_and_survives_failed_save(
+    database: Meta, has_backup_key: bool
+) -> None:
+    ada = create_owner(database, is_on=not has_backup_key)
     file_id = database.put(ada, "film", 60)
+    if has_backup_key:
+        ada = add_backup_key(database, ada)
     failing = database.begin(ada, "film", 70)
     database.send(failing, 0, 35)
     database.run(uploads.abort, failing)
@@ -50,9 +95,9 @@ def test_overwrite_evicts_only_necessary_versions_of_replaced_file(database: Met
     ada = create_owner(database)
     database.run(changes.trash, ada, database.put(ada, "old", 10))
     file_id = database.put(ada, "plan", 1)
-    database.put(ada, "plan", 60)
-    database.put(ada, "plan", 50)
-    assert version_sizes(database, ada, file_id) == [1, 50]
+    for size_bytes in (60, 2, 50):
+        database.put(ada, "plan", size_bytes)
+    assert version_sizes(database, ada, file_id) == [1, 2, 50]
     assert len(database.read(trash.list_page, ada, None, 9)[0]) == database.events("versions.ended") == 1
 
 
@@ -81,15 +126,16 @@ def test_overwrite_evicts_several_versions_if_one_is_not_enough(database: Meta) 
     assert version_sizes(database, ada, file_id) == [32, 60]
 
 
-def test_copying_over_file_evicts_its_version(database: Meta) -> None:
+def test_copying_over_file_evicts_its_earlier_version(database: Meta) -> None:
     ada = create_owner(database)
     source_id, file_id = database.put(ada, "a", 40), database.put(ada, "b", 50)
+    database.put(ada, "b", 5)
     database.run(copying.copy, ada, source_id, copying.CopyTarget("", "b", replace=True), LIMITS, KEEP)
-    assert (version_sizes(database, ada, file_id), database.used(ada.account_id)) == ([40], (80, 0))
+    assert (version_sizes(database, ada, file_id), database.used(ada.account_id)) == ([5, 40], (85, 0))
 
 
 def test_files_in_full_drive_can_be_replaced_in_one_batch(database: Meta) -> None:
-    ada = create_owner(database)
+    ada = create_owner(database, is_on=True)
     for name in "ab":
         database.put(ada, name, 50)
     begun = [database.begin(ada, name, 50) for name in "ab"]
@@ -103,13 +149,14 @@ def test_files_in_full_drive_can_be_replaced_in_one_batch(database: Meta) -> Non
 
 def test_save_in_drive_over_quota_evicts_no_version(database: Meta) -> None:
     ada = create_owner(database)
-    file_id, _ = database.put(ada, "a", 10), database.put(ada, "b", 80)
+    file_id, _ = database.put(ada, "a", 10), database.put(ada, "b", 79)
+    database.put(ada, "a", 1)
     upload_id = database.begin(ada, "a", 20)
     database.send(upload_id, 0, 20)
     database.sql(f"UPDATE account SET quota_bytes = 50 WHERE account_id = '{ada.account_id}'")
     with pytest.raises(QuotaExceeded):
         database.commit(upload_id)
-    assert version_sizes(database, ada, file_id) == [10]
+    assert version_sizes(database, ada, file_id) == [10, 1]
 
 
 @WITH_AND_WITHOUT_AUTO_FREE
@@ -149,7 +196,7 @@ def test_overwrite_never_evicts_someone_elses_latest_version(
 ) -> None:
     ada, folder, file_id = create_edited_file(database, bob, is_on=is_on)
     writer = add_backup_key(database, ada) if has_backup_key else ada
-    with pytest.raises(QuotaExceeded, match="Someone else saved the current version"):
+    with pytest.raises(QuotaExceeded, match="room for both"):
         database.begin(writer, "plan", 55, parent_id=folder)
     upload_id = database.begin(writer, "plan", 45, parent_id=folder)
     database.send(upload_id, 0, 45)
@@ -158,9 +205,8 @@ def test_overwrite_never_evicts_someone_elses_latest_version(
     database.check_consistency(ada)
 
 
-@WITH_AND_WITHOUT_AUTO_FREE
-def test_upload_is_rejected_if_someone_else_saves_while_it_is_sent(database: Meta, bob: Caller, is_on: bool) -> None:
-    ada, folder, file_id = create_edited_file(database, bob, is_on=is_on)
+def test_upload_is_rejected_if_someone_else_saves_while_it_is_sent(database: Meta, bob: Caller) -> None:
+    ada, folder, file_id = create_edited_file(database, bob, is_on=True)
     database.run(versions.delete, ada, file_id, 1)
     database.put(ada, "plan", 1, parent_id=folder)
     by_bob = database.begin(bob, "plan", 45, parent_id=folder)

@@ -10,10 +10,12 @@ import pytest
 
 from cloudgrpc import Drive
 from cloudgrpc.errors import Exit
+from support.clients.admin_cli import admin
 from support.clients.dav_client import DavClient
 from support.clients.file_transfers import CHUNK, content, count_versions, limit_quota, new_user
 from support.clients.shell_user import ShellUser
 from support.faults.backdating import execute
+from support.faults.wrong_clock import wait_for_clock_checks
 
 
 @pytest.fixture
@@ -78,12 +80,13 @@ def test_trash_rm_and_empty_trash_erase_kept_items(shell, drive):
 
 def test_client_is_told_when_an_overwrite_deletes_versions(ada, shell):
     limit_quota(ada, 100)
-    ada.upload("a", bytes(60))
-    assert ada.upload("a", bytes(70)).dropped_versions == 1
-    assert DavClient(ada)("PUT", "/a", 204, "b" * 70).headers["X-Dropped-Versions"] == "1"
-    shell.write("local/a", b"c" * 71)
+    for size in (40, 41):
+        ada.upload("a", bytes(size))
+    assert ada.upload("a", bytes(42)).dropped_versions == 1
+    assert DavClient(ada)("PUT", "/a", 204, "b" * 43).headers["X-Dropped-Versions"] == "1"
+    shell.write("local/a", b"c" * 44)
     assert "1 previous version of" in shell.shell("sync", "local", "drive:/")
-    assert count_versions(ada, "a") == 1
+    assert count_versions(ada, "a") == 2
 
 
 def test_kept_items_yield_to_the_pool_and_never_outlast_the_trash(make_cluster):
@@ -96,6 +99,15 @@ def test_kept_items_yield_to_the_pool_and_never_outlast_the_trash(make_cluster):
     kept = "SELECT name FROM entry WHERE kept_bytes IS NOT NULL"
     bob.upload("film", content(CHUNK * 7 // 4))
     cluster.wait(lambda: cluster.rows(kept) == [("new",)])
+
+    # After a mistyped limit, erasing the rest wouldn't make enough room.
+    for node in ("node1", "node2"):
+        admin(cluster, "node", "limit", node, "1MB", "--yes")
+    cluster.wait(lambda: not cluster.rows(f"SELECT 1 FROM node WHERE capacity_bytes > {CHUNK}"))
+    wait_for_clock_checks(cluster, 3)
+    cluster.run_round("reclaiming")
+    assert cluster.rows(kept) == [("new",)]
+
     execute(cluster, f"UPDATE entry SET kept_at = kept_at - {2 * 86_400_000_000}")
     cluster.run_round("old trash")
     assert cluster.rows(kept) == []

@@ -7,6 +7,7 @@ import pytest
 from backups.test_revocations_meta import make_link, moderate_link
 from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.errors import AccessKeyConfined, Missing, NotInTrash, PlacePublished, PreconditionFailed, QuotaExceeded
 from cloudgrpc.meta.accounts import closed_accounts, exports
 from cloudgrpc.meta.backups import restore_mode
@@ -31,7 +32,14 @@ from cloudgrpc.meta.links import links
 from cloudgrpc.meta.replication import consistency
 from cloudgrpc.meta.sharing import members, sharing
 from support.metadata import large_folder
-from support.metadata.backup_keys import add_backup_key, free_spare_space, kept_paths, list_kept, version_sizes
+from support.metadata.backup_keys import (
+    add_backup_key,
+    free_spare_space,
+    kept_paths,
+    list_kept,
+    restore_kept_since,
+    version_sizes,
+)
 from support.metadata.meta_database import KEEP, LIMITS
 
 pytestmark = pytest.mark.quick
@@ -81,32 +89,13 @@ def test_kept_folder_is_outside_quota_trash_and_export_until_restored(database, 
     database.check_consistency(ada)
 
 
-@pytest.mark.parametrize("way", ["upload", "copy"])
-def test_restoring_replaced_file_brings_back_all_its_versions(database, ada, key, way):
-    for size in (10, 20):
-        file_id = database.put(ada, "a", size)
-    source_id = database.put(ada, "source", 5)
-    if way == "upload":
-        database.put(key, "a", 5)
-    else:
-        database.run(copying.copy, key, source_id, copying.CopyTarget("", "a", replace=True), LIMITS, KEEP)
-    database.check_consistency(ada)
-    assert (version_sizes(database, ada, file_id), database.used(ada.account_id)) == ([5], (10, 0))
-    (item,) = list_kept(database, ada)
-    assert (item.path, item.size_bytes, item.is_replaced) == ("/a", 20, True)
-
-    assert restore(database, ada, item.entry_id) == "/a"
-    assert (version_sizes(database, ada, file_id), database.used(ada.account_id)) == ([10, 5, 20], (40, 0))
-    database.check_consistency(ada)
-
-
 def test_replaced_file_can_be_restored_under_another_name(database, ada, key):
     for size in (10, 20):
         file_id = database.put(ada, "a", size)
     database.put(key, "a", 5)
     (item,) = list_kept(database, ada)
     assert restore(database, ada, item.entry_id, RestoreTarget(None, "old")) == "/old"
-    assert (version_sizes(database, ada, file_id), version_sizes(database, ada, item.entry_id)) == ([5], [10, 20])
+    assert (version_sizes(database, ada, file_id), version_sizes(database, ada, item.entry_id)) == ([10, 5], [20])
     database.check_consistency(ada)
 
 
@@ -129,8 +118,8 @@ def test_restore_since_undoes_several_replacements_and_a_deletion(database, ada,
         database.put(key, "a", size, parent_id=folder)
     for entry_id in (file_id, folder):
         database.run(changes.trash, key, entry_id)
-    result, _ = database.run(kept_restores.restore_since, ada, 0, None, 25, LIMITS)
-    assert (result.entries, result.displaced, result.failed) == (4, 0, 0)
+    result = restore_kept_since(database, ada, 0)
+    assert (result.entries, result.displaced, result.failed) == (3, 0, 0)
     assert database.read(tree.resolve_file, ada, file_id).path == "/f/a"
     assert version_sizes(database, ada, file_id)[-1] == 10
     database.check_consistency(ada)
@@ -142,7 +131,7 @@ def test_restore_that_does_not_fit_changes_nothing(database, ada, key):
     before = database.digest()
     with pytest.raises(QuotaExceeded):
         restore(database, ada, file_id)
-    assert database.run(kept_restores.restore_since, ada, 0, None, 25, LIMITS)[0].failed == 1
+    assert restore_kept_since(database, ada, 0).failed == 1
     assert database.digest() == before
 
 
@@ -360,13 +349,13 @@ def test_restore_never_exceeds_the_quota_even_with_automatic_freeing(database, a
         restore(database, ada, file_id)
 
 
-def test_restored_copy_hides_versions_from_before_the_file_was_shared(database, ada, key, bob):
+def test_pool_only_counts_on_chunks_that_no_other_version_uses(database, ada, key):
+    for size in (1, 2, 3):
+        file_id = database.put(ada, "extra", size)
+    database.run(versions.prune, ada.account_id, file_id, "/extra", 3, 2)
     folder = database.mkdir(ada, "f")
-    database.run(sharing.share, ada, folder, bob.email, sharing.Terms("read", None))
-    for size in (10, 20):
-        file_id = database.put(ada, "a", size)
-    database.run(changes.move, ada, file_id, MoveTarget(folder, "a"), LIMITS)
-    database.put(key, "a", 5, parent_id=folder)
-    (item,) = list_kept(database, ada)
-    restore(database, ada, item.entry_id, RestoreTarget(None, "old"))
-    assert [version_sizes(database, person, item.entry_id) for person in (ada, bob)] == [[10, 20], [20]]
+    for name, size, copy_folder in (("copied", 10, ""), ("twice", 20, folder)):
+        file_id = database.put(ada, name, size, parent_id=folder)
+        database.run(copying.copy, ada, file_id, copying.CopyTarget(copy_folder, "copy"), LIMITS, KEEP)
+    database.run(changes.trash, key, folder)
+    assert database.read(spare_space.sum_bytes_by_node) == {"pool": 1 + 20 + 2 * TAG_BYTES}

@@ -179,7 +179,8 @@ def overwrite(database: Meta, person: Caller, source_id: str, files: int, keep: 
 
 
 def count_good_versions(database: Meta) -> int:
-    return len(database.rows("SELECT 1 FROM version JOIN entry USING (entry_id) WHERE size_bytes = 100 AND name <> ''"))
+    is_good = "size_bytes = 100 AND name <> '' AND NOT is_extra"
+    return len(database.rows(f"SELECT 1 FROM version JOIN entry USING (entry_id) WHERE {is_good}"))
 
 
 @pytest.mark.lengthy
@@ -199,7 +200,8 @@ def test_mass_overwrite_of_nearly_full_drive_is_rejected_and_keeps_good_versions
     with pytest.raises(QuotaExceeded, match="are temporarily protected because a device changed"):
         database.put(ada, "100-29", 100)
     database.run(mass_changes.dismiss, ada, report.key_id)
-    assert overwrite(database, as_device(ada), junk, 30) == 0
+    # Only automatic freeing takes the version that is being replaced.
+    assert overwrite(database, as_device(ada), junk, 30) == (0 if is_on else 5)
     assert len(emails_after_pause(database)) == 1
     assert database.read(mass_changes.list_open_reports, ada) == []
     database.check_consistency(ada)

@@ -11,6 +11,7 @@ from hypothesis import strategies as st
 from cloudgrpc.core.files.retention import (
     DAY_US,
     KEPT_DAYS,
+    KEPT_HOURS,
     KEPT_WEEKS,
     MONDAY_US,
     StoredVersion,
@@ -40,11 +41,18 @@ def simulate_saves(days: list[float], keep: int = KEEP, by_owner: set[int] | Non
 
 
 def test_burst_of_saves_keeps_yesterdays_last_version() -> None:
-    assert simulate_saves([0.1, 0.9, *[1.5] * 20]) == {21: False, 20: False, 19: False, 1: True}
+    kept = simulate_saves([0.1, 0.9, *(1 + hour / 24 + 0.01 for hour in range(24))])
+    assert sorted(kept) == list(range(1, 26))
+
+
+def test_burst_of_saves_keeps_the_version_that_it_started_from() -> None:
+    assert simulate_saves([0.5] * 13) == {12: False, 11: False, 10: False, 0: True}
+    assert sorted(simulate_saves([0.1, 0.1, 0.1, *[0.5] * 12])) == [0, 2, 3, 12, 13, 14]
 
 
 def test_daily_saves_are_thinned_to_seven_days_and_four_weeks() -> None:
-    assert sorted(simulate_saves(list(range(60)))) == [41, 48, *range(53, 60)]  # 41, 48 and 55 are Sundays
+    busy_day = [59 + hour / 24 + 0.01 for hour in range(24)]
+    assert sorted(simulate_saves([*range(59), *busy_day])) == [41, 48, *range(53, 83)]  # 41, 48 and 55 are Sundays
 
 
 def test_version_limit_of_one_keeps_no_history() -> None:
@@ -58,7 +66,7 @@ def test_first_since_does_not_assume_version_before_gap_was_current(moment: int,
 
 
 def test_owners_newest_version_is_kept_and_not_marked_extra() -> None:
-    assert simulate_saves([0, 0, *[1] * 9], by_owner={0}) == {10: False, 9: False, 8: False, 1: True, 0: False}
+    assert simulate_saves([0, 0, *[1] * 9], by_owner={0}) == {10: False, 9: False, 8: False, 2: True, 1: True, 0: False}
 
 
 def test_burst_of_saves_with_wrong_clock_displaces_only_one_day() -> None:
@@ -71,4 +79,4 @@ def test_burst_of_saves_with_wrong_clock_displaces_only_one_day() -> None:
 def test_newest_versions_are_kept_and_extras_are_bounded_for_any_clock(days: list[float], keep: int) -> None:
     kept = simulate_saves(days, keep)
     assert sorted(number for number, is_extra in kept.items() if not is_extra) == list(range(len(days)))[-keep:]
-    assert sum(kept.values()) <= KEPT_DAYS + KEPT_WEEKS - 2
+    assert sum(kept.values()) <= 2 * KEPT_HOURS + KEPT_DAYS + KEPT_WEEKS - 3

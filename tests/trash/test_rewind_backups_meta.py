@@ -142,7 +142,7 @@ def test_owner_is_emailed_once_when_backup_key_deletes_older_files(database, ali
     assert list_emails() == []
     database.run(changes.trash, app, read_tree(database, alice.root_id)[deleted][0])
     database.run(changes.trash, app, other_id)
-    assert list_emails() == [(f"restic: deleted {deleted}, and possibly other files",)]
+    assert list_emails() == [(f"restic: deleted or replaced {deleted}, and possibly other files",)]
 
 
 def test_rewind_lists_file_that_comes_back_from_the_trash_with_backup_keys_content(database, alice):

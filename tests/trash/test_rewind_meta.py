@@ -414,11 +414,13 @@ def test_folder_rewind_on_full_drive_affects_only_folder_and_lists_lost_files(da
 def test_rewind_restores_extra_version_and_reports_pruned_version_as_lost(database: Meta, alice: Caller) -> None:
     database.put(alice, "extra", 5)
     database.age("version", "created_at", 48 * HOUR)
-    database.put(alice, "pruned", 5)
+    database.put(alice, "first", 5)
+    for size in (4, 5):
+        database.put(alice, "pruned", size)
     before, restore_point = read_tree(database, alice.root_id), database.run(now)
-    for name in ["extra", "pruned"] * 11:
+    for name in ["extra", "first", "pruned"] * 12:
         database.put(alice, name, 1)
-    assert rewind(database, alice, "", restore_point) == {"reverted": ["/extra"], "lost": ["/pruned"]}
+    assert rewind(database, alice, "", restore_point) == {"reverted": ["/extra", "/first"], "lost": ["/pruned"]}
     assert read_tree(database, alice.root_id)["/extra"] == before["/extra"]
     database.check_consistency(alice)
 

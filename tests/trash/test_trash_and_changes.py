@@ -206,9 +206,9 @@ def test_maintenance_deletes_expired_trash_and_surplus_versions_and_frees_chunks
     cluster.pass_time(61)
     cluster.run_round("old trash", "extra versions", "purged trash")
     assert user.storage().used_bytes == 2 + 3
-    assert [item.version for item in list_versions(user, kept)] == [5, 4]
+    assert [item.version for item in list_versions(user, kept)] == [5, 4, 1]
     assert list_trash(user) == []
-    assert cluster.rows("SELECT count(*) FROM version") == [(2,)]
+    assert cluster.rows("SELECT count(*) FROM version") == [(3,)]
     referenced = cluster.rows("SELECT count(*) FROM chunk WHERE unreferenced_at IS NULL")
     assert referenced == cluster.rows("SELECT count(DISTINCT chunk_id) FROM extent")
     assert {"trash.ended", "versions.ended"} <= {item.event_type for item in user.history()}

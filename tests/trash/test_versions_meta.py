@@ -16,7 +16,6 @@ from cloudgrpc.meta.events.models import Event
 from cloudgrpc.meta.files import changes, chunk_lists, copying, files, versions
 from cloudgrpc.meta.files.changes import MoveTarget
 from cloudgrpc.meta.files.copying import CopyTarget
-from cloudgrpc.meta.files.models import Version
 from cloudgrpc.meta.sharing import sharing
 from cloudgrpc.meta.sharing.sharing import Terms
 from cloudgrpc.meta.transfers import upload_commit
@@ -60,6 +59,11 @@ def list_versions(database: Meta, person: Caller, file_id: str, limit: int = 100
 
 def version_sizes(database: Meta, person: Caller, file_id: str) -> dict[int, int]:
     return {content.version: content.size_bytes for content in list_versions(database, person, file_id)}
+
+
+def counted_sizes(database: Meta, file_id: str) -> dict[int, int]:
+    """Like `version_sizes`, but without the extra versions."""
+    return dict(database.rows(f"SELECT number, size_bytes FROM version WHERE entry_id = '{file_id}' AND NOT is_extra"))
 
 
 @pytest.mark.lengthy
@@ -111,9 +115,9 @@ def test_restore_retry_adds_no_extra_version(database: Meta, alice: Caller) -> N
 
 
 def test_restore_of_oldest_version_works_while_it_is_pruned(database: Meta, alice: Caller) -> None:
-    file_id = put(database, alice, "file", 1, 2, 3)
-    assert database.run(versions.restore, alice, file_id, 1, None, 3) == 4
-    assert version_sizes(database, alice, file_id) == {2: 2, 3: 3, 4: 1}
+    file_id = put(database, alice, "file", 9, 1, 2, 3, keep=3)
+    assert database.run(versions.restore, alice, file_id, 2, None, 3) == 5
+    assert counted_sizes(database, file_id) == {3: 2, 4: 3, 5: 1}
     database.check_consistency(alice)
     assert database.read(chunk_lists.list_chunks, database.read(files.find_file, alice, file_id).version_id, -1, 9)
 
@@ -212,27 +216,27 @@ def overwrite_as_guest(database: Meta, alice: Caller, bob: Caller) -> str:
 
 def test_pruning_keeps_owners_newest_version_when_others_write(database: Meta, alice: Caller, bob: Caller) -> None:
     file_id = overwrite_as_guest(database, alice, bob)
-    assert version_sizes(database, alice, file_id) == {2: 2, 4: 4, 5: 5}
+    assert counted_sizes(database, file_id) == {2: 2, 4: 4, 5: 5}
     assert database.run(versions.restore, bob, file_id, 4, None, 2) == 6
-    assert version_sizes(database, alice, file_id) == {2: 2, 5: 5, 6: 4}
+    assert counted_sizes(database, file_id) == {2: 2, 5: 5, 6: 4}
     source = put(database, bob, "source", 7)
     folder = database.mkdir(alice, "folder")
     database.run(changes.move, alice, file_id, MoveTarget(folder), LIMITS)
     database.run(sharing.share, alice, folder, bob.email, Terms("write", None))
     database.run(copying.copy, bob, source, CopyTarget(folder, "file", replace=True), LIMITS, 2)
-    assert version_sizes(database, alice, file_id) == {2: 2, 6: 4, 7: 7}
+    assert counted_sizes(database, file_id) == {2: 2, 6: 4, 7: 7}
     over_limit, _ = database.read(versions.find_over_limit, "", 2, 100)
     assert database.run(versions.prune_over_limit, over_limit, 2) == 0
-    assert version_sizes(database, alice, file_id) == {2: 2, 6: 4, 7: 7}
+    assert counted_sizes(database, file_id) == {2: 2, 6: 4, 7: 7}
     assert put(database, alice, "file", 8, parent_id=file_id, keep=2) == file_id
-    assert version_sizes(database, alice, file_id) == {7: 7, 8: 8}, "a newer one of the owner's takes its place"
+    assert counted_sizes(database, file_id) == {7: 7, 8: 8}, "a newer one of the owner's takes its place"
     database.check_consistency(alice, bob)
 
 
 def test_pruning_previous_versions_records_event(database: Meta, alice: Caller, bob: Caller) -> None:
     folder = database.mkdir(alice, "folder")
-    file_id = put(database, alice, "file", 1, 2, 3, parent_id=folder, keep=2)
-    database.run(versions.restore, alice, file_id, 2, None, 2)
+    file_id = put(database, alice, "file", 9, 1, 2, 3, parent_id=folder, keep=2)
+    database.run(versions.restore, alice, file_id, 3, None, 2)
     source = put(database, alice, "source", 7)
     database.run(copying.copy, alice, source, CopyTarget(folder, "file", replace=True), LIMITS, 2)
     events = database.run(lambda: list(Event.select().where(Event.kind == "versions.ended").order_by(Event.event_id)))
@@ -246,7 +250,7 @@ def test_pruning_previous_versions_records_event(database: Meta, alice: Caller, 
         {"path": "/folder/file", "file_id": file_id, "versions": 1, "bytes": size, "by": ""} for size in (1, 2, 3)
     ]
     overwrite_as_guest(database, bob, alice)
-    assert database.events("versions.ended") == 3 + 2, "of what another's writing ended too"
+    assert database.events("versions.ended") == 3 + 1, "of what another's writing ended too"
 
 
 def test_lowering_version_limit_prunes_previous_versions(database: Meta, alice: Caller, bob: Caller) -> None:
@@ -258,14 +262,14 @@ def test_lowering_version_limit_prunes_previous_versions(database: Meta, alice: 
     over_limit, _ = database.read(versions.find_over_limit, "", 2, 100)
     assert {file_id for file_id, _ in over_limit} == {many, trashed, purged}
     database.run(changes.purge, bob, folder)  # between the search and the pruning
-    assert database.run(versions.prune_over_limit, over_limit, 2) == 4
-    assert version_sizes(database, alice, many) == {3: 3, 4: 4}
-    assert version_sizes(database, alice, few) == {1: 1, 2: 2}
-    assert database.run(Version.select().where(Version.entry == trashed).count) == 2
+    assert database.run(versions.prune_over_limit, over_limit, 2) == 2
+    assert counted_sizes(database, many) == {3: 3, 4: 4}
+    assert counted_sizes(database, few) == {1: 1, 2: 2}
+    assert counted_sizes(database, trashed) == {3: 3, 4: 4}
     assert (database.used(alice.account_id), database.used(bob.account_id)) == ((10, 0), (7, 0))
     assert database.events("versions.ended") == 2
     database.check_consistency(alice, bob)
-    assert database.read(versions.find_over_limit, "", 2, 100) == ([], "")
+    assert database.run(versions.prune_over_limit, over_limit, 2) == 0
 
 
 @pytest.mark.lengthy
@@ -277,8 +281,8 @@ def test_lower_version_limit_reaches_all_files_over_several_runs(
     file_ids = sorted(put(database, alice, name, 1, 2, 3, 4) for name in "abc")
     maintenance = FileVersions(database.database, config.Drive(keep_versions=2))
     asyncio.run(maintenance.prune_excess())
-    assert [len(version_sizes(database, alice, file_id)) for file_id in file_ids] == [2, 4, 4]
+    assert [len(counted_sizes(database, file_id)) for file_id in file_ids] == [2, 4, 4]
     for _ in range(5):  # each file's deleted versions may take up a run too
         asyncio.run(maintenance.prune_excess())
-    assert [len(version_sizes(database, alice, file_id)) for file_id in file_ids] == [2, 2, 2]
+    assert [len(counted_sizes(database, file_id)) for file_id in file_ids] == [2, 2, 2]
     database.check_consistency(alice)

@@ -15,7 +15,7 @@ from cloudgrpc.core.accounts.eviction import get_kept_age_us
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.paging import check_page_size
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.meta.files import kept_items, kept_restores, losses, purging, spare_space, trash
+from cloudgrpc.meta.files import kept_items, kept_overwrites, kept_restores, losses, purging, spare_space, trash
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -109,9 +109,8 @@ class Trash:
         """
         if key_id and kept_only:
             raise InvalidField(field="key_id", reason="can't be combined with kept_only")
-        restore_page = (
-            kept_restores.restore_since if kept_only else partial(trash.restore_since, key_id=key_id, reveals=reveals)
-        )
+        restore_from_trash = partial(trash.restore_since, key_id=key_id, reveals=reveals)
+        restore_page = kept_restores.restore_deleted_since if kept_only else restore_from_trash
         total = trash.TrashRestoreResult()
         after = None
         while True:
@@ -120,7 +119,14 @@ class Trash:
             )
             total += restored
             if after is None:
-                return total
+                break
+        file_ids = await self._db.read(kept_overwrites.list_file_ids, principal, since) if kept_only else []
+        for start in range(0, len(file_ids), RESTORE_BATCH_SIZE):
+            batch = file_ids[start : start + RESTORE_BATCH_SIZE]
+            total += await self._db.run(
+                kept_overwrites.restore, principal, batch, since, self._kept_age_us, self._limits
+            )
+        return total
 
     async def purge(self, principal: Principal, entry_id: str) -> None:
         """Permanently delete one entry from the trash. Raises: NotInTrash."""

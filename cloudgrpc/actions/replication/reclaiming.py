@@ -11,7 +11,12 @@ from typing import TYPE_CHECKING
 from cloudgrpc.actions.nodes.nodes import VIEW_S
 from cloudgrpc.actions.replication.garbage_collection import DELETE_BATCH_SIZE, GarbageCollector
 from cloudgrpc.core.accounts.item_limits import DELETED_CHUNKS
-from cloudgrpc.core.replication.pool import compute_excess_bytes, compute_pool_excess_bytes, compute_unused_limit_bytes
+from cloudgrpc.core.replication.pool import (
+    compute_excess_bytes,
+    compute_pool_excess_bytes,
+    compute_unused_limit_bytes,
+    makes_enough_room,
+)
 from cloudgrpc.errors import DatabaseDamaged
 from cloudgrpc.meta.backups import recent_backups
 from cloudgrpc.meta.files import spare_space
@@ -144,7 +149,10 @@ class SpaceReclaimer:
         return await self._db.read(reclaiming.sum_pending_bytes)
 
     async def _free_spare_space(self) -> None:
-        """Delete kept items and extra versions if the pool would be nearly full even without its unused chunks."""
+        """Delete kept items and extra versions if the pool would be nearly full even without its unused chunks.
+
+        Nothing is deleted unless that can make enough room, which it can't after a mistyped node limit.
+        """
         copies = self._config.cluster.replication_factor
         nodes = self._nodes.find_required_nodes(await self._nodes.view())
         # A node's reported usage still includes what it has just deleted until its next heartbeat.
@@ -158,9 +166,17 @@ class SpaceReclaimer:
             (node.used_bytes - await self._db.read(reclaiming.sum_unused_bytes, node.node_id), node.capacity_bytes)
             for node in nodes
         ]
-        shares = await self._db.read(
-            spare_space.sum_first_to_go, compute_pool_excess_bytes(needed, copies), DELETE_BATCH_SIZE
-        )
+        excess_bytes = compute_pool_excess_bytes(needed, copies)
+        if not excess_bytes:
+            return
+        spare = await self._db.read(spare_space.sum_bytes_by_node)
+        without_spare = [
+            (used_bytes - spare[node.node_id], capacity_bytes)
+            for node, (used_bytes, capacity_bytes) in zip(nodes, needed, strict=True)
+        ]
+        if not makes_enough_room(needed, without_spare, copies):
+            return
+        shares = await self._db.read(spare_space.sum_first_to_go, excess_bytes, DELETE_BATCH_SIZE)
         for owner_id, size_bytes in shares.items():
             await self._db.run(spare_space.free, owner_id, DELETE_BATCH_SIZE, size_bytes)
         if shares:

@@ -26,7 +26,7 @@ MAX_KEPT_US = 7 * DAY_US
 class ContentKind(Enum):
     # What a backup key deleted or replaced.
     KEPT_ITEM = auto()
-    # A daily or weekly version beyond the version limit.
+    # An hourly, daily or weekly version beyond the version limit.
     EXTRA_VERSION = auto()
     # An item in the trash or a previous version, in one list by the time it was deleted or replaced.
     HISTORY = auto()
@@ -65,13 +65,12 @@ class FreeableItem:
 
 @dataclass(frozen=True)
 class FileVersion:
-    """A version that counts towards the quota, and that no hold protects."""
-
     version_id: str
+    number: int
     size_bytes: int
     is_by_owner: bool
-    # The number of versions that the file has after this one.
-    later_count: int
+    # Whether the version counts towards the quota, and no hold protects it.
+    is_freeable: bool
 
 
 def choose(
@@ -91,34 +90,28 @@ def choose(
     return chosen
 
 
-def is_protected(version: FileVersion, *, is_replaced: bool) -> bool:
-    """Return whether a version is someone else's latest work, which the owner's new version must not displace.
+def find_protected(oldest_first: Sequence[FileVersion], kept_number: int, *, may_auto_free: bool) -> FileVersion | None:
+    """Return the version that the owner's next version must not displace, because the new one may be a mistake.
 
-    `is_replaced` is True once the new version has been added to the file.
+    That's the latest one with content: programs empty a file before they write to it. Automatic freeing may take it,
+    unless it's someone else's work. `kept_number` is the highest number among the versions that backup keys replaced.
     """
-    return not version.is_by_owner and version.later_count == int(is_replaced)
-
-
-def sum_replaceable_bytes(versions: Sequence[FileVersion]) -> tuple[int, int]:
-    """Return the bytes that could be freed for a file's next version: (newest version, all versions)."""
-    allowed = [version for version in versions if not is_protected(version, is_replaced=False)]
-    newest_bytes = sum(version.size_bytes for version in allowed if not version.later_count)
-    return newest_bytes, sum(version.size_bytes for version in allowed)
+    latest = next((version for version in reversed(oldest_first) if version.size_bytes), None)
+    if latest is None or latest.number < kept_number or (may_auto_free and latest.is_by_owner):
+        return None
+    return latest
 
 
 def choose_file_versions(oldest_first: Sequence[FileVersion], needed_bytes: int) -> list[FileVersion]:
-    """Return the previous versions to delete because the owner's new version, now the file's newest, didn't fit."""
+    """Choose which of a file's unprotected versions to delete because the owner's new version didn't fit."""
 
-    def take_enough(versions: list[FileVersion]) -> list[FileVersion]:
+    def take_enough(versions: Sequence[FileVersion]) -> Sequence[FileVersion]:
         totals = list(accumulate(version.size_bytes for version in versions))
         return versions[: bisect_left(totals, needed_bytes) + 1]
 
-    allowed = [
-        version for version in oldest_first if version.later_count and not is_protected(version, is_replaced=True)
-    ]
     # Take the oldest versions that are enough, then select again among those, newest first. If a large version has to
     # go anyway, this may spare smaller ones before it.
-    return take_enough(take_enough(allowed)[::-1])
+    return list(take_enough(take_enough(oldest_first)[::-1]))
 
 
 def may_bypass_versions(replaced: StoredVersion) -> bool:

@@ -566,10 +566,10 @@ class ManyFilesOverwritten(Notification):
 
 class OlderFilesDeletedByBackupKey(Notification):
     code = "backup_key_deleted_older_files"
-    words = "{device}: deleted {path}, and possibly other files"
+    words = "{device}: deleted or replaced {path}, and possibly other files"
     page = "/trash"
     follows_account = False
-    subject = "A backup app deleted some of your older files"
+    subject = "A backup app deleted or replaced some of your older files"
     closing = (
         "These files were in your drive before you created the app's access key. If you didn't expect this, revoke "
         "the key. Then open the trash in the web app and select “Deleted by backup apps”. Do this soon, because these "

@@ -1,14 +1,14 @@
 """Decide what fits in an account's quota, and limit the total quota across all accounts.
 
-Every version counts towards the quota, even in the trash, except for the extra daily and weekly versions (see
+Every version counts towards the quota, even in the trash, except for the extra versions (see
 `files.retention`). A change is charged for what it adds, minus the old versions that it evicts. An unfinished upload
 reserves its full size, and gets a credit for the versions that its commit will evict. The credit ends as soon as the
 file loses a version in any other way. The upload then has an "ended credit": space that it must find when it commits.
 
-A new version uploaded by the owner may exceed the quota by the total size of the file's versions, including the one it
-replaces unless that is someone else's. With `auto_free`, any change by the owner may also exceed the quota by the size
-of the trash and all previous versions, unless the drive is already over quota. This overdraft is repaid when the change
-is stored. Until then, it's recorded on the upload as an ended credit. `eviction` decides what is deleted.
+A new version uploaded by the owner may exceed the quota by the size of the file's previous versions. With `auto_free`,
+any change by the owner may also exceed it by the size of the trash, all previous versions and their own version that
+it replaces, unless the drive is already over quota. This overdraft is repaid when the change is stored. Until then,
+it's recorded on the upload as an ended credit. `eviction` decides what is deleted.
 """
 
 from __future__ import annotations

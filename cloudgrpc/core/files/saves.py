@@ -36,7 +36,7 @@ MAX_FRESH_AGE_US = 3_600_000_000
 class ReplacedFile:
     """The old file, which freed its name by being renamed or deleted. `name` is its current name.
 
-    `is_retry` means that the program deleted the file because an upload to it had failed.
+    `is_retry` means that the program deleted the file because an upload to it had failed, or may have.
     """
 
     name: str

@@ -150,6 +150,18 @@ def compute_pool_excess_bytes(nodes: Iterable[tuple[int, int]], copies: int) -> 
     return max(excesses[:copies], default=0)
 
 
+def makes_enough_room(before: Collection[tuple[int, int]], after: Collection[tuple[int, int]], copies: int) -> bool:
+    """Return whether a deletion would stop the pool from being nearly full, or let a full one accept uploads again.
+
+    `before` and `after` list each node's used bytes and capacity.
+    """
+
+    def is_full(nodes: Collection[tuple[int, int]]) -> bool:
+        return sum(capacity - used >= HEADROOM_BYTES for used, capacity in nodes) < min(copies, len(nodes))
+
+    return not compute_pool_excess_bytes(after, copies) or (is_full(before) and not is_full(after))
+
+
 def compute_unused_limit_bytes(quota_bytes: int) -> int:
     """Return how much space an account's deleted and discarded chunks may use when it uploads more.
 

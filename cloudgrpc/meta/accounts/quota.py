@@ -373,21 +373,25 @@ def _abort_blocking_uploads(balance: QuotaBalance, claim: QuotaClaim) -> QuotaBa
 def _can_overdraw(balance: QuotaBalance, claim: QuotaClaim, size_bytes: int, credit_bytes: int = 0) -> bool:
     """Return whether a claim can exceed the quota because older data can be deleted to make up for it.
 
-    That data is the versions of the file being replaced and, with `auto_free`, also the trash and all previous
-    versions. Only the owner can trigger this deletion. `size_bytes` isn't included in the balance yet. `credit_bytes`
-    is already included, and is the space that this claim expected to free by displacing old versions.
+    That data is the file's previous versions and, with `auto_free`, also the version being replaced, the trash and all
+    previous versions. Only the owner can trigger this deletion. `size_bytes` isn't included in the balance yet.
+    `credit_bytes` is already included, and is the space that this claim expected to free by displacing old versions.
     """
     if not claim.is_by_owner:
         return False
-    newest_version_bytes, all_versions_bytes = trash_and_versions.get_replaceable_bytes(claim.file_id)
+    replaceable = _find_replaceable(balance, claim)
     # All open uploads together must fit in the quota. Otherwise uploads to a single file could pile up.
     open_uploads_fit = balance.reserved_bytes + size_bytes <= balance.quota_bytes
-    if open_uploads_fit and balance.can_replace(size_bytes + credit_bytes, all_versions_bytes):
+    if open_uploads_fit and balance.can_replace(size_bytes + credit_bytes, replaceable.total_bytes):
         return True
     # The version being replaced can be deleted too, but `can_free` doesn't count it because it's still current.
     return balance.may_auto_free and trash_and_versions.can_free(
-        claim.owner_id, balance.compute_shortfall_bytes(size_bytes) - newest_version_bytes
+        claim.owner_id, balance.compute_shortfall_bytes(size_bytes) - replaceable.newest_bytes
     )
+
+
+def _find_replaceable(balance: QuotaBalance, claim: QuotaClaim) -> trash_and_versions.ReplaceableVersions:
+    return trash_and_versions.find_replaceable(claim.file_id, is_replaced=False, may_auto_free=balance.may_auto_free)
 
 
 def _build_claim_error(balance: QuotaBalance, claim: QuotaClaim, needed_bytes: int) -> QuotaExceeded:
@@ -433,7 +437,7 @@ def _build_quota_error(
     # replaces a file, whose own versions can be deleted.
     usually_frees_storage = balance.may_auto_free or claim.file_id is not None
     is_held = usually_frees_storage and bool(holds.list_timestamps(owner_id))
-    is_protected = bool(claim.file_id and trash_and_versions.list_protected_ids(claim.file_id, is_replaced=False))
+    is_protected = not claim.credit_bytes and _find_replaceable(balance, claim).protected_id is not None
     return QuotaExceeded(
         name=name,
         needed=needed,

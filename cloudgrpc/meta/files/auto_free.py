@@ -41,12 +41,13 @@ def set_enabled(principal: Principal, *, is_on: bool) -> None:
 def free_file_versions(owner_id: str, file_id: str) -> None:
     """Delete a file's oldest versions if its new version has put a drive without `auto_free` over quota.
 
-    This does nothing if `repay_overdraft` will free storage from the whole drive instead.
+    The version that it replaced stays. This does nothing if `repay_overdraft` will free storage from the whole drive
+    instead.
     """
     balance = quota.get_balance(owner_id)
     if balance.is_repaying or not balance.overdraft_bytes:
         return
-    versions = trash_and_versions.list_freeable_versions(file_id)
+    versions = trash_and_versions.find_replaceable(file_id, is_replaced=True, may_auto_free=False).versions
     if chosen := eviction.choose_file_versions(versions, balance.overdraft_bytes):
         size = changes.delete_versions(owner_id, [version.version_id for version in chosen])
         event = kinds.VersionsDropped(
@@ -68,9 +69,8 @@ def repay_overdraft(principal: Principal, owner_id: str, path: str, replaced_ids
         return
     owed_bytes = balance.overdraft_bytes
     protected_ids = {
-        version_id
+        trash_and_versions.find_replaceable(file_id, is_replaced=True, may_auto_free=True).protected_id
         for file_id in (replaced_ids if owed_bytes else ())
-        for version_id in trash_and_versions.list_protected_ids(file_id, is_replaced=True)
     }
     items = trash_and_versions.find_oldest(owner_id, owed_bytes, ITEMS_PER_STEP, protected_ids)
     is_covered = sum(item.size_bytes for item in items) >= owed_bytes

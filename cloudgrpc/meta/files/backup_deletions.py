@@ -1,6 +1,6 @@
-"""Email the owner the first time that a backup key deletes a file that is older than the key.
+"""Email the owner the first time that a backup key deletes or replaces a file that is older than the key.
 
-A backup app normally only deletes what it has uploaded itself. Its deletions don't count as a mass change, so without
+A backup app normally only changes what it has uploaded itself. Its changes don't count as a mass change, so without
 this, no one would notice a sync to the wrong folder until the files had expired.
 """
 
@@ -19,20 +19,19 @@ from cloudgrpc.meta.files.models import Entry
 if TYPE_CHECKING:
     from peewee import ModelSelect
 
-    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
+    from cloudgrpc.meta.files.tree import Principal
 
 
-def report_if_older_than_key(principal: Principal, entry: AccessibleEntry) -> None:
-    """Check an entry that the user's backup key is about to delete. The caller must have locked the drive."""
+def report_if_older_than_key(principal: Principal, entry_id: str, path: str) -> None:
+    """Check an entry that the user's backup key is deleting or replacing. The caller must have locked the drive."""
     key_id = tree.get_key_id(principal)
     key = _find_unreported_key(key_id)
     if key is None:
         return
     name, created_at = key
-    is_older = _contains_older_file(entry.entry_id, created_at) if entry.is_folder else entry.created_at < created_at
-    if is_older:
+    if _contains_older_file(entry_id, created_at):
         prepared.update_row(AccessKey.key_id, key_id, deletion_emailed_at=now())
-        notifications.add(principal.email, OlderFilesDeletedByBackupKey(device=name, path=entry.owner_path))
+        notifications.add(principal.email, OlderFilesDeletedByBackupKey(device=name, path=path))
 
 
 @prepared.row(tuple[str, int])
@@ -42,7 +41,7 @@ def _find_unreported_key(key_id: str) -> ModelSelect[AccessKey]:
 
 
 @prepared.exists
-def _contains_older_file(folder_id: str, moment: int) -> ModelSelect[Entry]:
-    contents = tree.subtree_cte(Entry.parent == folder_id)
+def _contains_older_file(entry_id: str, moment: int) -> ModelSelect[Entry]:
+    contents = tree.subtree_cte(Entry.entry_id == entry_id)
     is_older_file = (contents.c.kind != "folder") & (Entry.created_at < moment)
     return tree.select_entries(contents, Entry.entry_id).where(is_older_file).limit(1)

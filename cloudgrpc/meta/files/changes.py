@@ -142,7 +142,7 @@ def trash(principal: Principal, entry_id: str, conditions: DeleteConditions = NO
     entry = lock_entry(principal, entry_id, conditions.kind_label).check_movable("file_id")
     # A backup access key bypasses the trash in its owner's drive.
     if tree.is_history_disabled(principal, entry.owner_id):
-        backup_deletions.report_if_older_than_key(principal, entry)
+        backup_deletions.report_if_older_than_key(principal, entry.entry_id, entry.owner_path)
         purge(principal, entry_id, conditions, is_kept=True)
         return False
     check_removal(principal, Entry.get_by_id(entry.entry_id), conditions)
@@ -194,8 +194,8 @@ def delete_versions(owner_id: str, version_ids: Sequence[str], *, is_kept: bool 
     """Permanently delete some previous versions of one file. Return the bytes freed.
 
     The versions are moved to a new entry that is marked as permanently deleted. The `purging` module then deletes their
-    rows in small batches. With `is_kept`, that entry is a kept item (see `kept_items`), and `version_ids` must be in
-    order, newest first. The caller must have locked the drive.
+    rows in small batches. With `is_kept`, that entry is a kept item (see `kept_items`) with the first version as its
+    content. The caller must have locked the drive.
     """
     first = Version.get_by_id(version_ids[0])
     # Unfinished uploads to this file may have been relying on freeing these versions, which they no longer can.
@@ -223,15 +223,14 @@ def delete_versions(owner_id: str, version_ids: Sequence[str], *, is_kept: bool 
         holder = _build_kept_holder(first, sum(sizes), moment)
     holder.save(force_insert=True)
     for chosen in batches:
-        is_extra = holder.kept_at is not None and Version.is_extra
-        Version.update(entry=holder.entry_id, is_extra=is_extra).where(chosen).execute()
+        Version.update(entry=holder.entry_id, is_extra=False).where(chosen).execute()
     quota.release(owner_id, sum(sizes))
     quota.adjust_item_counts(owner_id, item_limits.ItemCounts(versions=-len(sizes)))
     return sum(sizes)
 
 
 def _build_kept_holder(newest: Version, size_bytes: int, moment: int) -> Entry:
-    """Return an unsaved entry for a file's replaced versions. It can also be restored as a file of its own."""
+    """Return an unsaved entry for a file's replaced version. It can also be restored as a file of its own."""
     file = Entry.get_by_id(newest.entry_id)
     return Entry(
         entry_id=new_id(),

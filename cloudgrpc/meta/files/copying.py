@@ -103,17 +103,18 @@ def copy(principal: Principal, entry_id: str, to: CopyTarget, limits: DriveLimit
     return copied
 
 
-def copy_onto(principal: Principal, source: AccessibleEntry, file: AccessibleEntry, keep: int) -> None:
+def copy_onto(principal: Principal, source: AccessibleEntry, file: AccessibleEntry, keep: int) -> bool:
     """Overwrite a file with another file's content, even if the person has no access to its folder.
 
     The caller must have locked both drives and checked access. Afterwards, the caller prunes the versions and repays
-    any overdraft.
+    any overdraft. Return whether there is one.
 
     Raises: QuotaExceeded.
     """
     access_check.check_copy(principal, source)
-    _, size_bytes = _add_version(principal, source, file, file, keep)
+    _, size_bytes, is_overdrawn = _add_version(principal, source, file, file, keep)
     _record_copy(principal, source, file, "", EntryCopyResult(file.entry_id, 1, 0, size_bytes), action="changed")
+    return is_overdrawn
 
 
 def _record_copy(
@@ -172,9 +173,12 @@ def _check_existing(source: AccessibleEntry, existing: ChildEntry | None, target
 def _replace_file(
     principal: Principal, source: AccessibleEntry, existing: ChildEntry, target: AccessibleEntry, keep: int
 ) -> EntryCopyResult:
-    number, size_bytes = _add_version(principal, source, existing, target, keep)
+    number, size_bytes, is_overdrawn = _add_version(principal, source, existing, target, keep)
     path = join_path(target.owner_path, existing.name)
-    versions.prune_after_write(principal, target.owner_id, existing.entry_id, path, newest=number, keep=keep)
+    versions.keep_replaced(principal, target.owner_id, existing.entry_id)
+    versions.prune(target.owner_id, existing.entry_id, path, number, keep)
+    if is_overdrawn:
+        auto_free.free_file_versions(target.owner_id, existing.entry_id)
     return EntryCopyResult(existing.entry_id, 1, 0, size_bytes)
 
 
@@ -184,8 +188,8 @@ def _add_version(
     file: ChildEntry | AccessibleEntry,
     target: AccessibleEntry,
     keep: int,
-) -> tuple[int, int]:
-    """Add the source's content to `file` as its newest version. Return that version's number and size.
+) -> tuple[int, int, bool]:
+    """Add the source's content as the newest version of `file`. Return its number, its size and whether it overdraws.
 
     `target` is the file or its folder, and determines whose quota is charged. `keep` is the maximum number of versions
     per file. The quota check assumes that the versions pushed out by this one will be deleted, so the caller must prune
@@ -205,10 +209,7 @@ def _add_version(
     versions.inherit_mode(added, Version.get_by_id(file.version_id))
     if added.is_dirty():
         added.save(only=added.dirty_fields)
-    # The owner may exceed the quota if deleting previous versions of this file makes up for it.
-    if is_overdrawn:
-        auto_free.free_file_versions(owner_id, file.entry_id)
-    return number, version.size_bytes
+    return number, version.size_bytes, is_overdrawn
 
 
 def _is_foreign(source: AccessibleEntry, target: AccessibleEntry) -> bool:

@@ -93,7 +93,7 @@ class ReviveEntry:
     """Move a kept item to the trash. The caller has charged the quota, and added it to the counts and totals."""
 
     entry_id: str
-    kept_at: int
+    trashed_at: int
 
 
 @dataclass(frozen=True)
@@ -478,7 +478,7 @@ def _revive(update: ReviveEntry) -> None:
     prepared.update_row(
         Entry.entry_id,
         update.entry_id,
-        trashed_at=update.kept_at,
+        trashed_at=update.trashed_at,
         purged_at=None,
         kept_at=None,
         kept_bytes=None,

@@ -12,20 +12,20 @@ from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.models import FreedName
 
 if TYPE_CHECKING:
-    from peewee import ModelDelete, ModelInsert, ModelSelect, ModelUpdate
+    from peewee import ModelDelete, ModelInsert, ModelSelect
 
     from cloudgrpc.meta.files.tree import Principal
 
 
-def add(principal: Principal, file_id: str, folder_id: str, name: str) -> None:
-    """Record that a file has freed a name.
+def add(principal: Principal, file_id: str, folder_id: str, name: str, *, is_retry: bool = False) -> None:
+    """Record that a file has freed a name. See `FreedName.is_retry`.
 
     If a different key or a session moved or deleted the file, the names it freed earlier are forgotten.
     """
     name_and_key = folder_id, name_key(name), tree.get_key_id(principal)
     _clear(file_id, now() - MAX_WAIT_US, *name_and_key)
     if principal.key:
-        _add(file_id, now(), *name_and_key)
+        _add(file_id, now(), *name_and_key, is_retry=is_retry)
 
 
 def find(principal: Principal, folder_id: str, name: str, filled_at: int) -> tuple[str, bool] | None:
@@ -60,11 +60,6 @@ def find_successor(principal: Principal, file_id: str) -> str:
 
 
 @prepared.change
-def expect_retry(file_id: str) -> ModelUpdate:
-    return FreedName.update(is_retry=True).where(FreedName.entry == file_id)
-
-
-@prepared.change
 def forget(file_id: str) -> ModelDelete:
     return FreedName.delete().where(FreedName.entry == file_id)
 
@@ -79,8 +74,10 @@ def _clear(entry_id: str, before: int, folder_id: str, name_key: str, key_id: st
 
 
 @prepared.change
-def _add(entry_id: str, moment: int, folder_id: str, name_key: str, key_id: str) -> ModelInsert:
-    return FreedName.insert(folder_id=folder_id, name_key=name_key, entry=entry_id, key_id=key_id, vacated_at=moment)
+def _add(entry_id: str, moment: int, folder_id: str, name_key: str, key_id: str, *, is_retry: bool) -> ModelInsert:
+    return FreedName.insert(
+        folder_id=folder_id, name_key=name_key, entry=entry_id, key_id=key_id, vacated_at=moment, is_retry=is_retry
+    )
 
 
 @prepared.row(tuple[str, bool])

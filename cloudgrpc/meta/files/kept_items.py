@@ -1,8 +1,8 @@
 """Keep what a backup key deletes or replaces for a few days, by postponing the sweep of its rows.
 
 A kept item is a permanently deleted entry, so it's in no list, quota, limit or export. `purging` skips it for as long
-as its `kept_bytes` is set, and erasing it only clears that column. The replaced versions of a file are kept in an entry
-of their own. `kept_restores` brings items back, and `spare_space` erases them when there's no room for them.
+as its `kept_bytes` is set, and erasing it only clears that column. A replaced version is kept in an entry of
+its own. `kept_restores` brings items back, and `spare_space` erases them when there's no room for them.
 """
 
 from __future__ import annotations
@@ -90,6 +90,13 @@ def filter_kept(ids: Sequence[str]) -> ModelSelect[Entry]:
 @prepared.number
 def get_last_kept_at(owner_id: str) -> ModelSelect[Entry]:
     return Entry.select(fn.MAX(Entry.kept_at)).where(Entry.account == owner_id, IS_KEPT)
+
+
+@prepared.number
+def get_last_replaced_number(file_id: str) -> ModelSelect[Entry]:
+    """Return the highest number among a file's kept versions, or 0."""
+    number = Version.select(Version.number).where(Version.version_id == Entry.version_id)
+    return Entry.select(fn.MAX(number)).where(Entry.replaced_file_id == file_id, HAS_REPLACED_VERSIONS)
 
 
 @prepared.change

@@ -1,17 +1,19 @@
 """List what backup keys have deleted or replaced (see `kept_items`), and restore it.
 
 An item first becomes an ordinary item in the trash, which charges the quota. The trash's rules then decide where it
-goes. Replaced versions go back into their file instead, if that's still possible.
+goes. A replaced version goes back into its file instead, if that's still possible. See also `kept_overwrites`.
 """
 
 from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import partial
 from typing import TYPE_CHECKING
 
 from peewee import JOIN, ModelSelect
 
+from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.item_limits import ItemCounts
 from cloudgrpc.core.paging import count_fitting
 from cloudgrpc.errors import Missing, PathTooLong, QuotaExceeded, TooDeep, TooManyItems
@@ -30,6 +32,7 @@ from cloudgrpc.meta.files import (
     totals,
     trash,
     tree,
+    undo_log,
     versions,
 )
 from cloudgrpc.meta.files.entry_updates import DiscardHolder, ReviveEntry
@@ -39,6 +42,8 @@ from cloudgrpc.meta.files.trash import RestoreTarget, TrashRecord, TrashRestoreR
 from cloudgrpc.meta.models import DATABASE
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from cloudgrpc.meta.files.tree import AccessibleEntry, DriveLimits, Principal
 
 
@@ -103,32 +108,40 @@ def restore(principal: Principal, entry_id: str, target: RestoreTarget, limits: 
         tree.lock([principal.account_id])
         # The item may have been erased before the lock was acquired.
         if item := kept_items.find(principal, entry_id):
-            if target.folder_id is None and not target.name and (file := _find_replaced_file(principal, item)):
-                _revert_file(principal, item, file, limits)
-                return file.path
-            _move_to_trash(principal, item)
+            is_for_own_file = item.replaced_file_id and target.folder_id is None and not target.name
+            if is_for_own_file and (path := _restore_into_file(principal, item)):
+                return path
+            move_to_trash(principal, item)
     return trash.restore(principal, entry_id, target, limits)
 
 
-def restore_since(
+def restore_deleted_since(
     principal: Principal, since: int, after: tuple[int, str] | None, limit: int, limits: DriveLimits
 ) -> tuple[TrashRestoreResult, tuple[int, str] | None]:
-    """Restore a page of the items kept at or after `since`, like `trash.restore_since`.
-
-    A file that was replaced several times ends up with the content that it had at `since`.
-    """
+    """Restore a page of the items that were deleted at or after `since`, like `trash.restore_since`."""
     tree.lock([principal.account_id])
     listed, last = list_page(principal, after, limit)
     result = TrashRestoreResult()
-    for item in (item for item in listed if item.trashed_at >= since):
-        try:
-            with DATABASE.atomic():
-                path = restore(principal, item.entry_id, RestoreTarget(None, resolves_conflicts=True), limits)
-        except (TooDeep, PathTooLong, QuotaExceeded, TooManyItems):
-            result += TrashRestoreResult(failed=1)
-        else:
-            result += TrashRestoreResult(entries=1, displaced=int(path != item.path))
+    for record in listed:
+        if record.trashed_at >= since and not record.is_replaced:
+            result += attempt(partial(restore_separately, principal, Entry.get_by_id(record.entry_id), limits))
     return result, last if last and last[0] >= since else None
+
+
+def attempt(restore_one: Callable[[], TrashRestoreResult]) -> TrashRestoreResult:
+    """Run one of several restores. If there's no room for it, undo it and count it as failed."""
+    try:
+        with DATABASE.atomic():
+            return restore_one()
+    except (TooDeep, PathTooLong, QuotaExceeded, TooManyItems):
+        return TrashRestoreResult(failed=1)
+
+
+def restore_separately(principal: Principal, item: Entry, limits: DriveLimits) -> TrashRestoreResult:
+    """Restore an item as an entry of its own, with another name or folder if necessary. The drive must be locked."""
+    move_to_trash(principal, item)
+    path = trash.restore(principal, item.entry_id, RestoreTarget(None, resolves_conflicts=True), limits)
+    return TrashRestoreResult(entries=1, displaced=int(path != changes.join_path(item.trashed_path, item.name)))
 
 
 def has_quota(owner_id: str) -> bool:
@@ -149,7 +162,7 @@ def prepare_rewind(owner: Principal, entry_id: str, version_id: str | None) -> N
     path_entries = tree.get_path_entries(entry_id)
     if path_entries and (item := kept_items.find(owner, path_entries[0][0])):
         with DATABASE.atomic():
-            _move_to_trash(owner, item)
+            move_to_trash(owner, item)
     if version_id and tree.is_retained(entry_id):
         holders = Entry.select().join(Version, on=(Version.entry == Entry.entry_id))
         is_of_file = HAS_REPLACED_VERSIONS & (Entry.replaced_file_id == entry_id)
@@ -158,24 +171,62 @@ def prepare_rewind(owner: Principal, entry_id: str, version_id: str | None) -> N
                 _return_versions(owner, item)
 
 
-def _find_replaced_file(principal: Principal, item: Entry) -> AccessibleEntry | None:
-    """Return the live file that an item's versions belong to, unless it has gained a link or share since then."""
-    if not item.replaced_file_id:
+def find_revertible(principal: Principal, file_id: str, replaced_at: int) -> AccessibleEntry | None:
+    """Return a live file, unless one of its links or shares has never shown the version replaced at that time."""
+    file = _find_writable(principal, file_id)
+    if file is None or audiences.is_any_newer(audiences.find_for_entries(file.path_ids), file_id, replaced_at):
         return None
-    with suppress(Missing):
-        file = tree.resolve_file(principal, item.replaced_file_id).check_writable()
-        if not audiences.is_any_newer(audiences.find_for_entries(file.path_ids), file.entry_id, item.kept_at or 0):
-            return file
-    return None
+    return file
 
 
-def _revert_file(principal: Principal, item: Entry, file: AccessibleEntry, limits: DriveLimits) -> None:
-    """Make the replaced version the file's newest again. What the key wrote becomes a previous version."""
-    _return_versions(principal, item)
-    update = versions.prepare_rewind(principal, file.entry_id, item.version_id or "", now(), may_be_unseen=False)
+def revert_file(principal: Principal, file: AccessibleEntry, version_id: str, item: Entry | None) -> TrashRestoreResult:
+    """Make a version the file's newest again. `item` contains it, unless it's a previous version.
+
+    As with a rewind, no version is pruned.
+    """
+    if item:
+        _return_versions(principal, item)
+    update = versions.prepare_rewind(principal, file.entry_id, version_id, now(), may_be_unseen=False)
     entry_updates.apply([update])
     versions.record_rewind(update)
-    versions.prune(file.owner_id, file.entry_id, file.owner_path, update.new_number, limits.keep_versions)
+    return TrashRestoreResult(entries=1)
+
+
+def _has_replaced_version(item: Entry) -> bool:
+    """Return whether an item has the version that the key replaced. A stored item may have only earlier ones."""
+    return undo_log.find_last_version_id(item.replaced_file_id, item.kept_at or 0) == item.version_id
+
+
+def move_to_trash(principal: Principal, item: Entry) -> None:
+    """Make a kept item an item in the trash. The drive must be locked. Raises: QuotaExceeded, TooManyItems."""
+    # The trash's rules compare this time with each audience's. It's unknown when an earlier version was replaced.
+    is_earlier_version = item.replaced_file_id and not _has_replaced_version(item)
+    trashed_at = item.modified_at if is_earlier_version else item.kept_at or 0
+    # A large folder's contents are subtracted some time after its deletion. If that hasn't happened, they still count.
+    is_counted = large_deletions.cancel(item.entry_id)
+    prefer_indexes()
+    _charge(principal, item, ItemCounts() if is_counted else item_counts.count_subtrees([item.entry_id]))
+    if not is_counted:
+        totals.add(item.account_id, totals.count_subtrees([item.entry_id]))
+    entry_updates.apply([ReviveEntry(item.entry_id, trashed_at)])
+
+
+def _restore_into_file(principal: Principal, item: Entry) -> str | None:
+    """Return an item's versions to their file. Return its path, or None if they must become a separate file."""
+    if _has_replaced_version(item):
+        if file := find_revertible(principal, item.replaced_file_id, item.kept_at or 0):
+            revert_file(principal, file, item.version_id or "", item)
+    elif file := _find_writable(principal, item.replaced_file_id):
+        _return_versions(principal, item)
+        restored = kinds.EntryRestored(path=file.owner_path, entry_id=file.entry_id)
+        changes.record(restored, principal, file.owner_id)
+    return file.path if file else None
+
+
+def _find_writable(principal: Principal, file_id: str) -> AccessibleEntry | None:
+    with suppress(Missing):
+        return tree.resolve_file(principal, file_id).check_writable()
+    return None
 
 
 def _return_versions(principal: Principal, item: Entry) -> None:
@@ -185,16 +236,6 @@ def _return_versions(principal: Principal, item: Entry) -> None:
     Version.update(entry=item.replaced_file_id).where(Version.entry == item.entry_id).execute()
     totals.add_versions(item.account_id, [version.version_id for version in contents])
     entry_updates.apply([DiscardHolder(item.entry_id)])
-
-
-def _move_to_trash(principal: Principal, item: Entry) -> None:
-    # A large folder's contents are subtracted some time after its deletion. If that hasn't happened, they still count.
-    is_counted = large_deletions.cancel(item.entry_id)
-    prefer_indexes()
-    _charge(principal, item, ItemCounts() if is_counted else item_counts.count_subtrees([item.entry_id]))
-    if not is_counted:
-        totals.add(item.account_id, totals.count_subtrees([item.entry_id]))
-    entry_updates.apply([ReviveEntry(item.entry_id, item.kept_at or 0)])
 
 
 def _charge(principal: Principal, item: Entry, counts: ItemCounts) -> None:

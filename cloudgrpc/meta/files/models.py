@@ -86,7 +86,8 @@ class Entry(Table):
     # The number of files and folders that are kept, including this one.
     kept_entries = BigIntegerField(default=0)
 
-    # The file whose replaced versions this entry contains, or "" if the entry itself was deleted.
+    # The file whose replaced version this entry contains, or "" if the entry itself was deleted. Stored items may also
+    # contain that file's earlier versions, or only those.
     replaced_file_id = TextField(default="")
 
     # If a backup key created the entry, that key's folder. See `tree.get_backup_folder_id`.
@@ -261,7 +262,7 @@ class FreedName(Table):
     # The file that the access key put at this name while the old file still existed under another name.
     successor_id = TextField(default="")
 
-    # Whether the access key deleted the file because its upload to that file had failed.
+    # Whether the access key deleted the file because its upload to that file had failed, or may have.
     is_retry = BooleanField(default=False)
 
     class Meta:

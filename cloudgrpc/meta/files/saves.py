@@ -33,6 +33,7 @@ from cloudgrpc.meta.files import (
     entry_updates,
     favourites,
     freed_names,
+    kept_restores,
     moved_originals,
     scratch_files,
     tree,
@@ -74,13 +75,21 @@ def reconcile_version(principal: Principal, owner_id: str, file_id: str, write: 
 
     The version replaces any placeholder that was reserving the name. If an access key puts a new file at a name that a
     document has just freed, the new file becomes that document's next version. With `write.only_if_changed`, a version
-    with the same content as before is dropped.
+    with the same content as before is dropped. Otherwise, the version that a backup key has replaced is kept.
     """
     if owner_id != principal.account_id:
         # See `webdav.shared_files` for the reason.
         freed_names.forget(file_id)
-    if rules.is_ordinary_version(_list_newest_sizes(file_id)):
-        return file_id, versions.get_newest_number(file_id)
+    if not rules.is_ordinary_version(_list_newest_sizes(file_id)):
+        file_id = _join_earlier_steps(principal, owner_id, file_id, write)
+        if write.only_if_changed and (number := _drop_unchanged_version(principal, owner_id, file_id)):
+            return file_id, number
+    versions.keep_replaced(principal, owner_id, file_id)
+    return file_id, versions.get_newest_number(file_id)
+
+
+def _join_earlier_steps(principal: Principal, owner_id: str, file_id: str, write: VersionWrite) -> str:
+    """Replace a file's placeholder, or merge it into the document that freed its name. Return the file's ID."""
     filled_at = write.began_at or now()
     newest, *older = _list_newest_versions(file_id)
     if older and scratch_files.is_placeholder(file_id, older[0].version_id):
@@ -90,8 +99,7 @@ def reconcile_version(principal: Principal, owner_id: str, file_id: str, write: 
         file = Entry.get_by_id(file_id)
         scratch_files.mark(principal, file_id, file.name, newest.version_id if write.is_placeholder else "")
         file_id = _merge_at_freed_name(principal, file, filled_at, may_revive=not write.is_placeholder)
-    kept_number = _drop_unchanged_version(principal, owner_id, file_id) if write.only_if_changed else None
-    return file_id, kept_number or versions.get_newest_number(file_id)
+    return file_id
 
 
 def prune(
@@ -103,7 +111,7 @@ def prune(
     is an empty one that the user has just created, which happens because programs truncate a file before writing to it.
     """
     # Do this first, because the quota check relied on the storage it frees.
-    versions.prune_after_write(principal, owner_id, file_id, path, newest=number, keep=keep)
+    versions.prune(owner_id, file_id, path, number, keep)
     if write.only_if_changed and number > 1 and _list_newest_sizes(file_id)[1:] == [0]:
         earlier = _list_newest_versions(file_id)[1]
         if _is_truncation(principal, earlier):
@@ -181,15 +189,16 @@ def overwrite(
     """
     is_absorbed = is_move and source.owner_id == target.owner_id and _is_carrier(principal, source, target.name)
     if is_written := not scratch_files.is_placeholder(source.entry_id, source.version_id):
+        is_overdrawn = False
         if is_absorbed:
             _absorb(principal, target, source, now())
             change = FolderHistoryChange("changed", target.path_entries)
             moved = kinds.EntryMoved(source=source.owner_path, path=target.owner_path, entry_id=target.entry_id)
             changes.record(moved, principal, target.owner_id, target.seen_path, source.seen_path, change=change)
         else:
-            copying.copy_onto(principal, source, target, limits.keep_versions)
+            is_overdrawn = copying.copy_onto(principal, source, target, limits.keep_versions)
             properties.copy(source.entry_id, target.entry_id)
-        _finish_save(principal, target.entry_id, limits, VersionWrite(only_if_changed=True))
+        _finish_save(principal, target.entry_id, limits, VersionWrite(only_if_changed=True), is_overdrawn=is_overdrawn)
     if is_move and not (is_absorbed and is_written):
         if source.owner_id != target.owner_id:
             favourites.follow_move({source.entry_id: target.entry_id}, target.entry_id)
@@ -213,11 +222,13 @@ def delete(
     conditions: changes.DeleteConditions,
     limits: DriveLimits,
     documents: Sequence[str] = (),
+    *,
+    is_retry: bool = False,
 ) -> bool:
     """Delete an entry, and return whether it ended up in the trash.
 
     An editor's leftover, such as a lock file, is deleted permanently. `documents` lists the IDs of files in other
-    folders that a leftover may belong to.
+    folders that a leftover may belong to. With `is_retry`, the key's next upload to this name brings the file back.
 
     If the file was set aside as a backup, and the same key has put a new file (the successor) at its original name,
     this deletion completes a save. The file then moves back to that name, with the successor's content as its newest
@@ -232,7 +243,7 @@ def delete(
         changes.record(purged, principal, entry.owner_id, entry.seen_path)
         return False
     is_trashed = changes.trash(principal, entry_id, conditions)
-    if entry.is_folder or not is_trashed:
+    if entry.is_folder or not (is_trashed or is_retry):
         return is_trashed
     successor = (
         Entry.get_or_none(Entry.entry_id == freed_names.find_successor(principal, entry_id)) if principal.key else None
@@ -243,8 +254,8 @@ def delete(
     if successor and is_written and _merge_into_old_file(principal, entry_id, successor):
         _finish_save(principal, entry_id, limits, VersionWrite(only_if_changed=True))
         return False
-    freed_names.add(principal, entry_id, entry.parent_id or "", entry.name)
-    return True
+    freed_names.add(principal, entry_id, entry.parent_id or "", entry.name, is_retry=is_retry)
+    return is_trashed
 
 
 def _is_carrier(principal: Principal, file: AccessibleEntry, new_name: str) -> bool:
@@ -255,10 +266,14 @@ def _is_carrier(principal: Principal, file: AccessibleEntry, new_name: str) -> b
     return is_own_work and scratch_files.has_only_content(file.entry_id)
 
 
-def _finish_save(principal: Principal, file_id: str, limits: DriveLimits, write: VersionWrite) -> str:
+def _finish_save(
+    principal: Principal, file_id: str, limits: DriveLimits, write: VersionWrite, *, is_overdrawn: bool = False
+) -> str:
     file = tree.resolve_entry(principal, file_id)
     file_id, number = reconcile_version(principal, file.owner_id, file_id, write)
     prune(principal, file.owner_id, file_id, file.owner_path, number=number, keep=limits.keep_versions, write=write)
+    if is_overdrawn:
+        auto_free.free_file_versions(file.owner_id, file_id)
     auto_free.repay_overdraft(principal, file.owner_id, file.owner_path, [file_id])
     return file_id
 
@@ -285,7 +300,7 @@ def _merge_at_freed_name(
     old = Entry.get_by_id(old_id)
     if not rules.is_same_save(new.name, rules.ReplacedFile(old.name, old.trashed_at, is_retry), replacement):
         return str(new.entry_id)
-    if (may_revive or old.trashed_at is None) and _merge_into_old_file(principal, old_id, new):
+    if (may_revive or old.parent_id) and _merge_into_old_file(principal, old_id, new):
         return old_id
     if may_revive:
         freed_names.set_successor(new.parent_id or "", new.name, new.entry_id)
@@ -296,13 +311,15 @@ def _merge_into_old_file(principal: Principal, old_id: str, new: Entry) -> bool:
     """Put an old file in place of a new one, with the new file's content. Return False if that's impossible.
 
     The old file keeps its ID, versions, links and shares, and the new file is deleted. The new file must therefore have
-    only one version, and no links or shares. The old file is either in the trash, or the editor has renamed it as a
-    backup. If it was renamed, a copy is left under the backup's name.
+    only one version, and no links or shares. The old file is in the trash or a kept item, or the editor has renamed it
+    as a backup. If it was renamed, a copy is left under the backup's name.
     """
     old = Entry.get_by_id(old_id)
-    if old.purged_at is not None or not scratch_files.has_only_content(new.entry_id):
+    is_kept = old.kept_bytes is not None
+    is_renamed = old.trashed_at is None and not is_kept
+    if (old.purged_at is not None and not is_kept) or not scratch_files.has_only_content(new.entry_id):
         return False
-    if old.trashed_at is None and not _has_storage_for_copy(old):
+    if is_renamed and not _has_storage_for_copy(old):
         return False
     # The new version must predate the move. That way, if the file moves into a shared folder, the members don't see any
     # of its previous versions.
@@ -310,11 +327,11 @@ def _merge_into_old_file(principal: Principal, old_id: str, new: Entry) -> bool:
     try:
         with DATABASE.atomic():
             successor = tree.resolve_entry(principal, new.entry_id).check_movable("file_id")
-            live_old = (
-                tree.resolve_entry(principal, old_id).check_movable("file_id") if old.trashed_at is None else None
-            )
+            live_old = tree.resolve_entry(principal, old_id).check_movable("file_id") if is_renamed else None
+            if is_kept:
+                kept_restores.move_to_trash(principal, old)
             entry_updates.apply([TakePlace(principal, old, live_old, successor)])
-            if old.trashed_at is None:
+            if is_renamed:
                 backup = copying.copy(
                     principal, old_id, copying.CopyTarget(old.parent_id or "", old.name), _UNLIMITED, 1
                 )

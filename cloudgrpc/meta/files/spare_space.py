@@ -8,17 +8,19 @@ from __future__ import annotations
 from collections import Counter
 from typing import Any
 
-from peewee import JOIN, ModelSelect, fn
+from peewee import JOIN, SQL, ModelSelect, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts import eviction
 from cloudgrpc.core.accounts.eviction import ContentKind, FreeableItem, Shortage
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
+from cloudgrpc.meta.db import prefer_indexes, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import changes, kept_items, tree
 from cloudgrpc.meta.files.ancestry import Ancestry
-from cloudgrpc.meta.files.models import Entry, Version
+from cloudgrpc.meta.files.models import Entry, Extent, Version
+from cloudgrpc.meta.replication.models import Chunk, Copy
 
 
 def find_accounts_with_excess() -> list[str]:
@@ -49,6 +51,31 @@ def sum_first_to_go(needed_bytes: int, limit: int) -> dict[str, int]:
         }
         for item in eviction.choose(Shortage.SPARE_SPACE, candidates, needed_bytes, limit):
             sizes[item.owner_id] += item.size_bytes
+    return sizes
+
+
+def sum_bytes_by_node() -> Counter[str]:
+    """Return the disk space that each node would gain if all kept items and extra versions were deleted.
+
+    A chunk that another version also uses frees nothing.
+    """
+    prefer_indexes()
+    # The second condition makes the database use the index on kept items.
+    kept = tree.subtree_cte(kept_items.IS_KEPT & (Entry.account > ""))
+    in_kept_items = tree.select_entries(kept, Version.version_id).join(Version, on=(Version.entry == Entry.entry_id))
+    version_ids = {version_id for (version_id,) in [*rows(in_kept_items), *rows(_select_extra(Version.version_id))]}
+    references = Counter[str]()
+    for batch in tree.split_batches(sorted(version_ids)):
+        references.update(
+            chunk_id for (chunk_id,) in rows(Extent.select(Extent.chunk).where(Extent.version.in_(batch)))
+        )
+    reference_count = Extent.select(fn.COUNT(SQL("*"))).where(Extent.chunk == Chunk.chunk_id)
+    copies = Chunk.select(Chunk.chunk_id, reference_count, Chunk.length, Copy.node).join(Copy)
+    sizes = Counter[str]()
+    for batch in tree.split_batches(sorted(references)):
+        for chunk_id, count, length, node_id in rows(copies.where(Chunk.chunk_id.in_(batch))):
+            if int(count) == references[chunk_id]:
+                sizes[node_id] += length
     return sizes
 
 

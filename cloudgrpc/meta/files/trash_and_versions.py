@@ -16,7 +16,7 @@ from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.files import kept_items, tree
 from cloudgrpc.meta.files.holds import covers_trash, covers_version, list_timestamps
 from cloudgrpc.meta.files.models import Entry, Version
 
@@ -46,6 +46,21 @@ class TrashAndVersionUsage:
         return self.trash_bytes + self.version_bytes
 
 
+@dataclass(frozen=True)
+class ReplaceableVersions:
+    """The versions of one file that may be deleted to make room for its new version, oldest first."""
+
+    versions: list[FileVersion]
+    # See `eviction.find_protected`.
+    protected_id: str | None
+    # The size of the version being replaced, if it's among `versions`.
+    newest_bytes: int
+
+    @property
+    def total_bytes(self) -> int:
+        return sum(version.size_bytes for version in self.versions)
+
+
 @dataclass
 class _UsageCache:
     usage: TrashAndVersionUsage | None = None
@@ -56,31 +71,28 @@ def is_freeable() -> Expression:
     return ~Version.is_extra & ~covers_version()
 
 
+def find_replaceable(file_id: str | None, *, is_replaced: bool, may_auto_free: bool) -> ReplaceableVersions:
+    """Return what the owner's new version of a file may displace. `is_replaced` is True once it has been added."""
+    if not file_id:
+        return ReplaceableVersions([], None, 0)
+    versions = _list_file_versions(file_id)
+    if is_replaced:
+        versions = versions[:-1]
+    kept_number = kept_items.get_last_replaced_number(file_id)
+    protected = eviction.find_protected(versions, kept_number, may_auto_free=may_auto_free)
+    allowed = [version for version in versions if version.is_freeable and version != protected]
+    newest_bytes = sum(version.size_bytes for version in versions[-1:] if version in allowed)
+    return ReplaceableVersions(allowed, protected.version_id if protected else None, newest_bytes)
+
+
 @prepared.rows(FileVersion)
-def list_freeable_versions(file_id: str) -> ModelSelect[Version]:
-    """Return a file's versions that may be deleted to free storage, oldest first."""
-    later = Version.alias()
-    later_count = later.select(fn.COUNT(later.number)).where(
-        later.entry == Version.entry, later.number > Version.number
-    )
+def _list_file_versions(file_id: str) -> ModelSelect[Version]:
     # `made_by` is "" for a link visitor, and for old versions, which date from when only owners could write.
     is_by_owner = (Version.made_by == Account.email) | ((Version.made_by == "") & ~Version.is_foreign)
-    query = Version.select(
-        Version.version_id, Version.size_bytes, is_by_owner.alias("is_by_owner"), later_count.alias("later_count")
-    )
+    query = Version.select(Version.version_id, Version.number, Version.size_bytes)
+    query = query.select_extend(is_by_owner.alias("is_by_owner"), is_freeable().alias("is_freeable"))
     query = query.join(Entry, on=(Entry.entry_id == Version.entry)).join(Account)
-    return query.where(Version.entry == file_id, is_freeable()).order_by(Version.number)
-
-
-def get_replaceable_bytes(file_id: str | None) -> tuple[int, int]:
-    """Return the bytes that could be freed for a file's next version: (newest version, all versions)."""
-    return eviction.sum_replaceable_bytes(list_freeable_versions(file_id) if file_id else [])
-
-
-def list_protected_ids(file_id: str, *, is_replaced: bool) -> list[str]:
-    """Return the IDs of a file's versions for which `eviction.is_protected` is true."""
-    versions = list_freeable_versions(file_id)
-    return [version.version_id for version in versions if eviction.is_protected(version, is_replaced=is_replaced)]
+    return query.where(Version.entry == file_id).order_by(Version.number)
 
 
 def measure(owner_id: str) -> TrashAndVersionUsage:
@@ -108,7 +120,7 @@ def iter_oldest(owner_id: str) -> Iterator[FreeableItem]:
 
 
 def find_oldest(
-    owner_id: str, needed_bytes: int, limit: int, protected_ids: Set[str] = frozenset()
+    owner_id: str, needed_bytes: int, limit: int, protected_ids: Set[str | None] = frozenset()
 ) -> list[FreeableItem]:
     """Return up to `limit` items for `auto_free` to delete, except the versions in `protected_ids`.
 

@@ -87,6 +87,14 @@ def find_path_ids_at(entry_id: str, moment: int) -> set[str]:
     return path_ids
 
 
+@prepared.row(str)
+def find_last_version_id(file_id: str, moment: int) -> ModelSelect[FormerState]:
+    """Return the version that a file had before its last change at or before the given time."""
+    query = FormerState.select(FormerState.version_id)
+    query = query.where(FormerState.entry_id == file_id, FormerState.ended_at <= moment)
+    return query.order_by(FormerState.ended_at.desc()).limit(1)
+
+
 def sweep(limit: int) -> int:
     """Delete up to `limit` states that are too old for any rewind. Return the number deleted."""
     return _sweep(confirmed_now() - RETENTION_US, limit)

@@ -25,6 +25,7 @@ from cloudgrpc.meta.files import (
     audiences,
     authors,
     auto_free,
+    backup_deletions,
     damage,
     digests,
     entry_updates,
@@ -162,7 +163,8 @@ def restore(
     new_number = add(principal, file.owner_id, file.entry_id, version.version_id, version.wrapped_key)
     restored = kinds.VersionRestored(path=file.owner_path, file_id=file.entry_id, restored=number, version=new_number)
     record(restored, principal, file.owner_id, file.seen_path, change=FolderHistoryChange("changed", file.path_entries))
-    prune_after_write(principal, file.owner_id, file.entry_id, file.owner_path, newest=new_number, keep=keep)
+    keep_replaced(principal, file.owner_id, file.entry_id)
+    prune(file.owner_id, file.entry_id, file.owner_path, new_number, keep)
     # The owner may exceed the quota if the excess can be freed by deleting this file's previous versions or, with
     # `auto_free`, the drive's oldest trash and versions.
     if is_overdrawn:
@@ -316,15 +318,15 @@ def inherit_mode(version: Version, earlier: Version) -> None:
         version.is_foreign = earlier.is_foreign
 
 
-def prune(owner_id: str, file_id: str, path: str, newest: int, keep: int, *, is_kept: bool = False) -> int:
+def prune(owner_id: str, file_id: str, path: str, newest: int, keep: int) -> int:
     """Limit a file to `keep` versions that count towards the quota. Return how many versions were deleted.
 
-    Among the surplus versions, the last one from certain days and weeks is kept as an extra version outside the quota,
+    Among the surplus versions, those from certain hours, days and weeks are kept as extra versions outside the quota,
     and the rest are deleted. The owner's newest version is always kept, as are versions that a hold protects for a
     rewind.
 
     The caller must hold the drive lock. `newest` is the newest version's number, and `path` is the file's path in the
-    owner's drive. With `is_kept`, the deleted versions become a kept item.
+    owner's drive.
     """
     # Version numbers start at 1, so in this case the file has at most `keep` versions.
     if newest <= keep:
@@ -336,17 +338,17 @@ def prune(owner_id: str, file_id: str, path: str, newest: int, keep: int, *, is_
         quota.release(owner_id, sum(version.size_bytes for version in extra))
         quota.adjust_item_counts(owner_id, item_limits.ItemCounts(versions=-len(extra)))
     if old:
-        size = delete_versions(owner_id, [version.version_id for version in old], is_kept=is_kept)
+        size = delete_versions(owner_id, [version.version_id for version in old])
         pruned = kinds.VersionsPruned(path=path, file_id=file_id, versions=len(old), bytes=size)
         events.record(pruned, account_id=owner_id, by="")
     return len(old)
 
 
 def get_bytes_freed_by_next(owner_id: str, file_id: str, principal: Principal, keep: int) -> int:
-    """Return the number of bytes that `prune` will free if the user adds a version now."""
+    """Return the number of bytes that `keep_replaced` and `prune` will free if the user adds a version now."""
     versions = _list_newest_first(owner_id, file_id)
-    if tree.is_history_disabled(principal, owner_id) and versions and eviction.may_bypass_versions(versions[0]):
-        keep = 1
+    if tree.is_history_disabled(principal, owner_id) and versions and _may_keep(owner_id, versions):
+        return versions[0].size_bytes
     if len(versions) < keep:
         return 0
     added = StoredVersion("", 0, now(), principal.account_id == owner_id, is_extra=False)
@@ -356,11 +358,30 @@ def get_bytes_freed_by_next(owner_id: str, file_id: str, principal: Principal, k
     )
 
 
-def prune_after_write(principal: Principal, owner_id: str, file_id: str, path: str, *, newest: int, keep: int) -> None:
-    """Call `prune` after the user has added a version. All that a backup key replaces becomes a kept item."""
-    is_kept = newest > 1 and tree.is_history_disabled(principal, owner_id)
-    is_kept = is_kept and all(map(eviction.may_bypass_versions, _list_newest_first(owner_id, file_id)[1:2]))
-    prune(owner_id, file_id, path, newest, 1 if is_kept else keep, is_kept=is_kept)
+def keep_replaced(principal: Principal, owner_id: str, file_id: str) -> None:
+    """If a backup key has just added a file's newest version, turn the version that it replaced into a kept item.
+
+    Call this before `prune`, and not if the new version was dropped as a repeat. A second call does nothing.
+    """
+    if not tree.is_history_disabled(principal, owner_id):
+        return
+    previous = _list_newest_first(owner_id, file_id)[1:]
+    if not previous or Version.get_by_id(previous[0].version_id).number != get_newest_number(file_id) - 1:
+        return
+    if not _may_keep(owner_id, previous):
+        return
+    path = tree.get_owner_path(file_id)
+    size = delete_versions(owner_id, [previous[0].version_id], is_kept=True)
+    events.record(kinds.VersionsPruned(path=path, file_id=file_id, versions=1, bytes=size), account_id=owner_id, by="")
+    if size:
+        backup_deletions.report_if_older_than_key(principal, file_id, path)
+
+
+def _may_keep(owner_id: str, newest_first: Sequence[StoredVersion]) -> bool:
+    """Return whether the first of these versions leaves its file when a backup key replaces it."""
+    replaced = newest_first[0]
+    held = retention.find_held(newest_first, holds.list_timestamps(owner_id))
+    return eviction.may_bypass_versions(replaced) and replaced not in held
 
 
 @prepared.rows(StoredVersion)

@@ -184,14 +184,15 @@ def get_upload_limit(caller: Caller, target: DavUploadTarget, keep: int) -> int:
     """Return the maximum upload size in bytes, given that each file keeps `keep` versions.
 
     Anyone can use the free quota, plus the space freed by versions that the upload displaces. The owner can also use
-    whatever the drive would delete to free up space: this file's versions or, with `auto_free`, all trash and previous
-    versions.
+    whatever the drive would delete to free up space: this file's previous versions or, with `auto_free`, all trash and
+    previous versions.
     """
     usage = storage_use.get_summary(target.drive_id)
     freed = 0 if target.is_new else versions.get_bytes_freed_by_next(target.drive_id, target.parent_id, caller, keep)
-    newest_bytes, all_bytes = trash_and_versions.get_replaceable_bytes(None if target.is_new else target.parent_id)
     may_auto_free = usage.auto_free and quota.get_balance(target.drive_id).may_auto_free
-    kept_bytes = usage.kept_bytes - (newest_bytes if may_auto_free else all_bytes)
+    file_id = None if target.is_new else target.parent_id
+    replaceable = trash_and_versions.find_replaceable(file_id, is_replaced=False, may_auto_free=may_auto_free)
+    kept_bytes = usage.kept_bytes - (replaceable.newest_bytes if may_auto_free else replaceable.total_bytes)
     by_freeing = usage.allocated_bytes - kept_bytes if caller.account_id == target.drive_id else 0
     return max(by_freeing, max(0, usage.allocated_bytes - usage.used_bytes) + freed)
 

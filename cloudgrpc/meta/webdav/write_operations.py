@@ -120,11 +120,10 @@ def delete(request: DavRequest, limits: DriveLimits, *, is_retry: bool = False) 
     if resolved.is_single_file_share and shared_files.is_saving(request.caller, resolved.names[1]):
         _hide(request, resolved)
     else:
-        saves.delete(
-            request.caller, _release(request, resolved).entry_id, changes.NO_CONDITIONS, limits, resolved.documents
-        )
-        if is_retry:
-            freed_names.expect_retry(entry_id)
+        _release(request, resolved)
+        # rclone also deletes a file after an upload that never reached us, such as during a restart.
+        is_retry = is_retry or request.is_by_rclone
+        saves.delete(request.caller, entry_id, changes.NO_CONDITIONS, limits, resolved.documents, is_retry=is_retry)
         _stop_tracking_save(request, resolved)
 
 

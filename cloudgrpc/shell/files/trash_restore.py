@@ -85,8 +85,9 @@ class TrashRestorer:
             )
         if result.failed and self._kept:
             raise QuotaExceeded.with_message(
-                f"Couldn't restore {format_item_count(result.failed)} because your storage is full or the path would "
-                "be too long. To see what's left, run: trash --kept"
+                f"Couldn't restore {format_item_count(result.failed)} because your storage is full, the path would "
+                "be too long, or the version from that time is gone or would be shown to new people. To see what's "
+                "left, run: trash --kept"
             )
         if result.failed:
             raise PathTooLong.with_message(

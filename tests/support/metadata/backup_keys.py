@@ -3,8 +3,9 @@
 from dataclasses import replace
 
 from cloudgrpc.core.accounts.access_keys import AccessKeyOptions, KeyScope
+from cloudgrpc.core.accounts.eviction import MAX_KEPT_US
 from cloudgrpc.meta.accounts import access_keys
-from cloudgrpc.meta.files import kept_restores, spare_space, tree, versions
+from cloudgrpc.meta.files import kept_overwrites, kept_restores, spare_space, tree, versions
 from cloudgrpc.meta.models import new_id
 from support.metadata.meta_database import LIMITS
 
@@ -38,3 +39,9 @@ def free_spare_space(database):
             pass
     database.sweep()
     assert database.read(spare_space.find_accounts_with_excess) == []
+
+
+def restore_kept_since(database, owner, since):
+    deleted, _ = database.run(kept_restores.restore_deleted_since, owner, since, None, 99, LIMITS)
+    file_ids = database.read(kept_overwrites.list_file_ids, owner, since)
+    return deleted + database.run(kept_overwrites.restore, owner, file_ids, since, MAX_KEPT_US, LIMITS)

@@ -48,7 +48,7 @@ class FileComponents:
         registry.add(
             {
                 "old versions": MaintenanceTask(self.versions.prune_excess),
-                # Daily and weekly versions, and what backup keys deleted, only stay while they fit in the unused quota.
+                # Extra versions, and what backup keys deleted, only stay while they fit in the unused quota.
                 "extra versions": MaintenanceTask(self.trash.free_spare_space),
             }
         )
