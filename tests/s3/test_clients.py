@@ -11,7 +11,6 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.file_transfers import content, new_user
 from support.clients.s3_client import S3Client
 from support.clients.s3_programs import ProgramError, S3Programs
@@ -30,7 +29,7 @@ NAMES = [
 ]
 # Above the 8 MiB at which boto3 and the AWS CLI start to upload in parts.
 LARGE = content(17 << 20)
-# rclone's own limit is 200 MiB.
+# The manual's limit is 50 MiB.
 RCLONE_PARTS = "--s3-upload-cutoff=8M", "--s3-copy-cutoff=8M"
 RCLONES = pytest.mark.parametrize("program", [NEWER_RCLONE, "rclone"], ids=["new", "debian"])
 RESTICS = pytest.mark.parametrize("program", [f"{S3_PROGRAMS}/bin/restic", "restic"], ids=["new", "debian"])
@@ -225,10 +224,6 @@ def test_rejected_upload_is_reported_and_keeps_stored_object(site, programs, s3,
         programs = replace(programs, credentials=S3Client(s3.user, read_only=True).credentials)
     with pytest.raises(ProgramError, match=ERRORS[problem]):
         UPLOADS[name](programs)
-    if (name, problem) == ("duckdb", "full"):
-        # After a failed upload, DuckDB deletes the key that it was writing.
-        (trashed,) = cluster.history.ListTrash(pb.ListTrashRequest(session_token=s3.user.token)).entries
-        cluster.history.RestoreFile(pb.RestoreFileRequest(session_token=s3.user.token, file_id=trashed.file_id))
     assert (s3.list_keys(), s3.read(key)) == ([key], b"the old content")
 
 

@@ -1,4 +1,4 @@
-"""Test that rclone can't delete the file that a failed upload was replacing."""
+"""Test that rclone and DuckDB can't delete the file that a failed upload was replacing."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ import pytest
 from support.clients.dav_client import DavClient
 from support.clients.file_transfers import CHUNK, count_versions, limit_quota, new_user
 from support.clients.mounts import run
+from support.clients.s3_client import S3Client
 from support.clusters.settings import IDLE
 from support.processes.program import HOST, free_port
 
@@ -124,3 +125,57 @@ def test_delete_via_other_gateway_is_refused_after_rejection_or_crash(make_clust
         cluster.kill_gateway()
     second("DELETE", "/cut.txt", 409)
     assert second.read("/cut.txt") == second.read("/rejected.txt") == b"old"
+
+
+@pytest.mark.parametrize("is_member", [False, True], ids=["own file", "shared folder"])
+@pytest.mark.parametrize("for_backups", [False, True], ids=["ordinary key", "backup key"])
+def test_rclones_delete_and_next_upload_are_one_file(user, for_backups, is_member):
+    folder = user.mkdir("Work")
+    file_id = user.upload("plan.txt", b"old", folder=folder).file_id
+    user.link(file_id)
+    writer, path = user, "/Work/plan.txt"
+    if is_member:
+        writer, path = new_user(user.cluster), f"/shared/{user.email}{path}"
+        user.share(folder, writer.email, "write")
+    rclone = Rclone(writer, for_backups=for_backups)
+    rclone("DELETE", path, 204)
+    rclone("PUT", path, 201, b"newer")
+    assert (user.resolve("/Work/plan.txt").file.file_id, user.download(file_id)) == (file_id, b"newer")
+    assert [link.state for link in user.links()] == ["active"]
+
+
+def test_upload_is_a_new_file_if_it_is_late_or_from_another_key(movable_cluster):
+    user = new_user(movable_cluster)
+    rclone = Rclone(user)
+    for name, uploader, wait_s in (("other.txt", Rclone(user), 0), ("late.txt", rclone, 31)):
+        file_id = user.upload(name, b"old").file_id
+        rclone("DELETE", f"/{name}", 204)
+        movable_cluster.advance(wait_s)
+        uploader("PUT", f"/{name}", 201, b"newer")
+        assert user.resolve(f"/{name}").file.file_id != file_id
+
+
+def send_s3(s3, method, target, agent="duckdb/v1.5.1(linux_amd64) cli", body=b"", **headers):
+    signed = s3.sign(method, f"/data/{target}", headers)
+    return s3.send(method, f"/data/{target}", signed | {"User-Agent": agent}, body).status_code
+
+
+def test_duckdb_cannot_delete_object_after_rejected_upload_even_after_a_restart(movable_cluster):
+    user = new_user(movable_cluster)
+    s3 = S3Client(user, "data")
+    s3.create_bucket()
+    for key in ("whole", "parts", "lock", "other program"):
+        s3.put(key, b"old")
+    upload_id = s3.create_multipart_upload(Key="parts")["UploadId"]
+    limit_quota(user, 20)
+    assert send_s3(s3, "PUT", "whole", body=bytes(30)) == 507
+    assert send_s3(s3, "PUT", f"parts?partNumber=1&uploadId={upload_id}", body=bytes(30)) == 507
+    assert send_s3(s3, "PUT", f"parts?partNumber=2&uploadId={upload_id}", body=b"x") == 200
+    assert send_s3(s3, "PUT", "lock", body=b"x", **{"If-None-Match": "*"}) == 412
+    assert send_s3(s3, "PUT", "other%20program", "Boto3/1.45", bytes(30)) == 507
+    assert send_s3(s3, "DELETE", "other%20program", "Boto3/1.45") == 204
+    assert [send_s3(s3, "DELETE", key) for key in ("whole", "parts", "lock")] == [409, 409, 204]
+    movable_cluster.kill_gateway()
+    movable_cluster.start_gateway()
+    assert send_s3(s3, "DELETE", "whole") == 409
+    assert s3.read("whole") == b"old"

@@ -11,16 +11,23 @@ import pytest
 
 from support.clients.dav_client import DavClient
 from support.clients.file_transfers import new_user
+from support.clusters.settings import IDLE
 from support.docs.manual import PAGES, code_blocks
+from support.faults.interrupting_proxy import InterruptingProxy
 from support.processes.installed_programs import NEWER_RCLONE, installed
+from support.processes.program import free_port
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from support.clients.grpc_user import GrpcUser
     from support.clusters.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 
 RECIPES = [block for _, block in code_blocks(PAGES["docs/using/rclone.md"])]
-(CONNECT,) = (recipe for recipe in RECIPES if "create drive webdav" in recipe)
+(CONNECT,) = (recipe for recipe in RECIPES if "create drive s3" in recipe)
+(CONNECT_WEBDAV,) = (recipe for recipe in RECIPES if "create dav webdav" in recipe)
 (ENCRYPT,) = (recipe for recipe in RECIPES if "create vault crypt" in recipe)
 SECRET = "a-long-secret-for-the-recipes"
 
@@ -32,14 +39,54 @@ def dav(idle_cluster: LocalCluster) -> DavClient:
 
 @pytest.fixture
 def rclone_env(dav: DavClient, tmp_path: Path) -> dict[str, str]:
-    """The environment variables of a user who has connected rclone."""
-    path = f"{Path(installed(NEWER_RCLONE)).parent}:{os.defpath}"
-    env = {"PATH": path, "HOME": str(tmp_path), "DRIVE": dav.origin, "CLOUDGRPC_KEY": dav.key}
-    (tmp_path / "Documents").mkdir()
-    (tmp_path / "Documents/letter.txt").write_bytes(b"Dear Ada")
-    subprocess.run(["bash", "-euc", CONNECT], env=env, check=True)
-    assert dav.read("/Documents/letter.txt") == b"Dear Ada"
+    return connect_rclone(dav.user, dav.origin, tmp_path)
+
+
+def connect_rclone(user: GrpcUser, origin: str, home: Path) -> dict[str, str]:
+    """Create both of the manual's remotes, and return the user's environment variables."""
+    added = user.add_key("rclone")
+    env = {
+        "PATH": f"{Path(installed(NEWER_RCLONE)).parent}:{os.defpath}",
+        "HOME": str(home),
+        "DRIVE": origin,
+        "CLOUDGRPC_KEY": added.key,
+        "AWS_ACCESS_KEY_ID": added.s3_access_key_id,
+        "AWS_SECRET_ACCESS_KEY": added.s3_secret_access_key,
+    }
+    (home / "Documents").mkdir()
+    (home / "Documents/letter.txt").write_bytes(b"Dear Ada")
+    subprocess.run(["bash", "-euc", f"{CONNECT}\n{CONNECT_WEBDAV}"], env=env, check=True)
+    assert user.download(user.resolve("/documents/letter.txt").file.file_id) == b"Dear Ada"
     return env
+
+
+@pytest.mark.parametrize("remote", ["drive", "dav"])
+def test_rclone_keeps_every_link_across_a_gateway_restart(
+    make_cluster: Callable[..., LocalCluster], tmp_path: Path, remote: str
+) -> None:
+    port = free_port()
+    cluster = make_cluster(nodes=2, web_port=port, **IDLE)
+    user = new_user(cluster)
+
+    def restart_gateway() -> None:
+        cluster.kill_gateway()
+        cluster.start_gateway()
+
+    with InterruptingProxy(port) as proxy:
+        env = connect_rclone(user, proxy.origin, tmp_path)
+        folder_id = user.resolve("/documents").folder.folder_id
+        file_ids = {name: user.upload(name, b"old", folder=folder_id).file_id for name in "abcdef"}
+        for name, file_id in file_ids.items():
+            user.link(file_id)
+            (tmp_path / "Documents" / name).write_text(f"the new {name}")
+        proxy.interrupt_uploads(restart_gateway)
+        sync = ["rclone", "sync", tmp_path / "Documents", f"{remote}:documents", "--transfers=8"]
+        subprocess.run(sync, env=env, check=True)
+    assert proxy.lost_uploads
+    for name, file_id in file_ids.items():
+        assert user.resolve(f"/documents/{name}").file.file_id == file_id
+        assert user.download(file_id) == f"the new {name}".encode()
+    assert [link.state for link in user.links()] == ["active"] * len(file_ids)
 
 
 def test_encryption_recipe_round_trips_and_hides_names_and_contents(

@@ -1,10 +1,10 @@
-"""Remember which WebDAV uploads have just failed, because some programs respond by deleting the file.
+"""Remember which uploads have just failed, because some programs respond by deleting the file.
 
-rclone does so after every failed PUT, whatever the reason, and even if the file is the intact previous version. Its
-DELETE is rejected. Any other program's DELETE goes ahead, and its next upload to the path counts as the same file.
+rclone does so over WebDAV, and DuckDB over S3, even if the file is the intact previous version. Their DELETE is
+rejected. Any other program's goes ahead, and over WebDAV its next upload to the path counts as the same file.
 
-A gateway keeps its own uploads in memory, which also works while the database can't be written. It shares rclone's
-failures with the other gateways through the database.
+A gateway keeps its own uploads in memory, which also works while the database can't be written. It shares those two
+programs' failures with the other gateways through the database.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from cloudgrpc.meta.webdav import failed_uploads
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Iterator
 
     from cloudgrpc.core.webdav.conditions import Names
     from cloudgrpc.meta.db import Database
@@ -32,11 +32,14 @@ MAX_FAILURES = 100_000
 
 
 class FailedUploads:
-    """The running and recently failed uploads of each access key. `hash_key` returns a key's stored digest."""
+    """The running and recently failed uploads of each access key in one protocol.
 
-    def __init__(self, database: Database, hash_key: Callable[[str], str]) -> None:
+    `find_target` reads from the database who has a key, and what is at a path in their drive.
+    """
+
+    def __init__(self, database: Database, find_target: failed_uploads.TargetFinder) -> None:
         self._db = database
-        self._hash_key = hash_key
+        self._find_target = find_target
         # Both are keyed by a hash of the access key and the path. The failures are in chronological order.
         self._running: Counter[int] = Counter()
         self._failed_at: dict[int, int] = {}
@@ -69,7 +72,7 @@ class FailedUploads:
     async def share_failure(self, key: str, names: Names) -> None:
         """Tell the other gateways about a failure, if the key is valid and the path exists."""
         try:
-            record = await self._db.read(failed_uploads.find_due_record, self._hash_key(key), names)
+            record = await self._db.read(failed_uploads.find_due_record, self._find_target, key, names)
             if record:
                 await self._db.run(failed_uploads.record, *record)
         except CloudError as error:

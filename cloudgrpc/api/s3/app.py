@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 from functools import partial
+from http import HTTPStatus
 from typing import TYPE_CHECKING
 
 from starlette.requests import Request
@@ -15,7 +16,8 @@ from starlette.requests import Request
 from cloudgrpc.api.calls import is_write
 from cloudgrpc.api.s3 import features, replies
 from cloudgrpc.api.s3.objects import RESPONSE_PARAMETERS
-from cloudgrpc.api.s3.requests import COPY_SOURCE, S3Request, check_version_id, split_path, to_signed_request
+from cloudgrpc.api.s3.requests import COPY_SOURCE, S3Request, check_version_id, is_duckdb, split_path, to_signed_request
+from cloudgrpc.api.webdav.upload_outcomes import WatchedUpload
 from cloudgrpc.core.s3 import signature
 from cloudgrpc.errors import AccessKeyReadOnly, CloudError, S3NotImplemented
 from cloudgrpc.system import clock
@@ -27,6 +29,7 @@ if TYPE_CHECKING:
     from starlette.types import ASGIApp, Receive, Scope, Send
 
     from cloudgrpc.actions.accounts.accounts import Accounts
+    from cloudgrpc.actions.webdav.failed_uploads import FailedUploads
     from cloudgrpc.api.http.http_calls import HttpRequestRunner
     from cloudgrpc.api.s3.buckets import BucketOperations
     from cloudgrpc.api.s3.multipart import MultipartOperations
@@ -106,8 +109,14 @@ class S3App:
     """An ASGI app that serves S3 and passes all other requests to `others`."""
 
     def __init__(
-        self, others: ASGIApp, runner: HttpRequestRunner, accounts: Accounts, operations: list[Operation]
+        self,
+        others: ASGIApp,
+        runner: HttpRequestRunner,
+        accounts: Accounts,
+        operations: list[Operation],
+        failed_uploads: FailedUploads,
     ) -> None:
+        self._failed_uploads = failed_uploads
         self._others = others
         self._runner = runner
         self._accounts = accounts
@@ -128,7 +137,27 @@ class S3App:
             await replies.build_error_response(error)(scope, receive, send)
             return
         respond = partial(self._respond, operation, signed)
-        await self._runner.run(request, operation.rpc, respond, send, replies.build_error_response)
+        run = partial(self._runner.run, request, operation.rpc, respond, report=replies.build_error_response)
+        upload = self._watch_duckdb_upload(operation, signed)
+        await (upload.run(scope, run, send) if upload else run(send))
+
+    def _watch_duckdb_upload(self, operation: Operation, signed: SignedRequest) -> WatchedUpload | None:
+        if not (is_duckdb(signed.headers) and operation.level == "object" and operation.method in {"PUT", "POST"}):
+            return None
+        try:
+            authorization = signature.parse_authorization(signed.headers, clock.wall_us() // 10**6)
+        except CloudError:
+            return None
+        return WatchedUpload(
+            self._failed_uploads,
+            authorization.key_id,
+            split_path(signed.path),
+            is_shared=True,
+            is_complete=operation.rpc in {"FileService/UploadFile", "UploadService/FinishUpload"},
+            # A key's ID isn't secret, so a wrong signature mustn't count. A failed condition is a normal answer to a
+            # program that takes a lock, which it must still be able to delete.
+            ignored_statuses=(HTTPStatus.FORBIDDEN, HTTPStatus.PRECONDITION_FAILED),
+        )
 
     def _find_operation(self, signed: SignedRequest) -> Operation:
         """Raises: S3NotImplemented, S3RequestInvalid."""
@@ -150,7 +179,9 @@ class S3App:
         features.check_headers(signed.headers)
         check_version_id(signed.query.get("versionId"))
         bucket, key = split_path(signed.path)
-        return await operation.handler(S3Request(request, caller, bucket, key, signed.query, signed.headers, chain))
+        return await operation.handler(
+            S3Request(request, caller, bucket, key, signed.query, signed.headers, chain, authorization.key_id)
+        )
 
 
 def _is_signed(scope: Scope) -> bool:

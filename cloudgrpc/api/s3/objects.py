@@ -13,6 +13,7 @@ from starlette.responses import Response
 from cloudgrpc.api.http import conditional, content_headers
 from cloudgrpc.api.s3 import bodies, replies
 from cloudgrpc.api.s3.replies import format_document, format_element, format_fields
+from cloudgrpc.api.s3.requests import is_duckdb
 from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE
 from cloudgrpc.core.s3 import metadata
 from cloudgrpc.core.transfers.preconditions import Preconditions
@@ -23,6 +24,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from cloudgrpc.actions.s3.objects import S3Objects
+    from cloudgrpc.actions.webdav.failed_uploads import FailedUploads
     from cloudgrpc.api.http.conditional import ByteSelection
     from cloudgrpc.api.http.downloads import FileDownloadRoute
     from cloudgrpc.api.s3.requests import S3Request
@@ -40,7 +42,8 @@ _ATTACHMENT = re.compile(r"attachment\s*(;|$)", re.IGNORECASE)
 
 
 class ObjectOperations:
-    def __init__(self, objects: S3Objects, files: FileDownloadRoute) -> None:
+    def __init__(self, objects: S3Objects, files: FileDownloadRoute, failed_uploads: FailedUploads) -> None:
+        self._failed_uploads = failed_uploads
         self._objects = objects
         self._files = files
 
@@ -80,7 +83,7 @@ class ObjectOperations:
         return replies.build_response("CopyObjectResult", modified, replies.format_etag_and_checksum(copied.metadata))
 
     async def delete(self, request: S3Request) -> Response:
-        (error,) = await self._objects.delete([request.target])
+        (error,) = await self._objects.delete([self._describe_deletion(request, request.target)])
         if error:
             raise error
         return Response(status_code=204)
@@ -89,7 +92,8 @@ class ObjectOperations:
         objects, is_quiet = await asyncio.to_thread(bodies.parse_deletions, await bodies.read(request))
 
         def to_request(fields: Mapping[str, str]) -> ObjectRequest:
-            return replace(request.target, key=fields["Key"], conditions=Preconditions(match=fields.get("ETag", "")))
+            target = replace(request.target, key=fields["Key"], conditions=Preconditions(match=fields.get("ETag", "")))
+            return self._describe_deletion(request, target)
 
         async def delete() -> str:
             outcomes = await self._objects.delete([to_request(fields) for fields in objects])
@@ -103,6 +107,10 @@ class ObjectOperations:
             return format_document("DeleteResult", *results)
 
         return await replies.build_slow_response(delete())
+
+    def _describe_deletion(self, request: S3Request, target: ObjectRequest) -> ObjectRequest:
+        has_failed = self._failed_uploads.has_just_failed(request.key_id, (target.bucket, target.key))
+        return replace(target, is_by_duckdb=is_duckdb(request.headers), has_upload_failed=has_failed)
 
 
 def _build_headers(request: S3Request, stored: Mapping[str, str], mime_type: str) -> dict[str, str]:

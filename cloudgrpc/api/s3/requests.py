@@ -47,6 +47,8 @@ class S3Request:
     query: Mapping[str, str]
     headers: Mapping[str, str]
     chain: SignatureChain
+    # The S3 access key ID.
+    key_id: str
 
     @cached_property
     def target(self) -> ObjectRequest:
@@ -88,6 +90,10 @@ def to_signed_request(request: Request) -> SignedRequest:
             )
         query[name] = value
     return SignedRequest(request.method, request.scope["raw_path"].decode("latin-1"), query, headers)
+
+
+def is_duckdb(headers: Mapping[str, str]) -> bool:
+    return headers.get("user-agent", "").startswith("duckdb/")
 
 
 def split_path(path: str) -> tuple[str, str]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from functools import partial
-from http import HTTPStatus
 from typing import TYPE_CHECKING
 
 from starlette.requests import Request
@@ -12,13 +11,14 @@ from cloudgrpc.api.webdav import headers, replies
 from cloudgrpc.api.webdav.key_calls import AccessKeyEndpoint
 from cloudgrpc.api.webdav.methods import build_options_response
 from cloudgrpc.api.webdav.mounts import check_user, find_mount
+from cloudgrpc.api.webdav.upload_outcomes import WatchedUpload
 from cloudgrpc.errors import CloudError, NotOffered
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
     from starlette.responses import Response
-    from starlette.types import ASGIApp, Message, Receive, Scope, Send
+    from starlette.types import ASGIApp, Receive, Scope, Send
 
     from cloudgrpc.actions.webdav.failed_uploads import FailedUploads
     from cloudgrpc.api.webdav.key_calls import AccessKeyRequestRunner
@@ -86,38 +86,14 @@ class DavApp:
             await self._calls[verb](scope, receive, send)
 
     async def _run_upload(self, request: Request, receive: Receive, send: Send) -> None:
-        """Run a PUT, and record its outcome before the client learns of it.
-
-        This wraps the whole request, because the request limit or an overloaded gateway can reject it before its key
-        has been checked.
-        """
         key = headers.get_access_key(request)
         try:
             _, names = headers.parse_path(request)
         except CloudError:
             await self._calls["PUT"](request.scope, receive, send)
             return
-
-        async def record_failure() -> None:
-            self._failed_uploads.record_failure(key, names)
-            if headers.is_rclone(request):
-                await self._failed_uploads.share_failure(key, names)
-
-        async def record_and_send(message: Message) -> None:
-            if message["type"] == "http.response.start":
-                # For a client that has stopped waiting, the upload has failed even if the file was stored.
-                if message["status"] >= HTTPStatus.BAD_REQUEST or request.scope["cloudgrpc.is_client_gone"]():
-                    await record_failure()
-                else:
-                    self._failed_uploads.record_success(key, names)
-            await send(message)
-
-        with self._failed_uploads.track(key, names):
-            try:
-                await self._calls["PUT"](request.scope, receive, record_and_send)
-            except BaseException:
-                await record_failure()
-                raise
+        upload = WatchedUpload(self._failed_uploads, key, names, is_shared=headers.is_rclone(request))
+        await upload.run(request.scope, partial(self._calls["PUT"], request.scope, receive), send)
 
 
 async def _respond(method: Method, request: Request, caller: Caller) -> Response:

@@ -37,6 +37,9 @@ class ObjectRequest:
     bucket: str
     key: str
     conditions: Preconditions = NO_PRECONDITIONS
+    # For a deletion: whether DuckDB sent it, and whether its upload to the object has just failed at this gateway.
+    is_by_duckdb: bool = False
+    has_upload_failed: bool = False
 
     @property
     def path(self) -> str:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.s3 import keys
 from cloudgrpc.core.transfers.preconditions import NO_PRECONDITIONS, Validators
 from cloudgrpc.errors import ConditionFailed, S3Conflict, S3RequestInvalid
+from cloudgrpc.meta.accounts import access_key_auth
 from cloudgrpc.meta.files import changes, tree, versions
 from cloudgrpc.meta.s3 import lookup
 from cloudgrpc.meta.sharing.share_names import DEFAULT_FOLDER_NAME
@@ -18,6 +19,7 @@ from cloudgrpc.meta.webdav.read_operations import DavUploadTarget
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.files.tree import AccessibleEntry, DriveLimits
     from cloudgrpc.meta.s3.lookup import ObjectRequest
 
@@ -130,3 +132,10 @@ def _find_same_kind(folder: AccessibleEntry, name: str, kind: str) -> Accessible
     else:
         reason = f"{child.path} is a {child.kind}, so you can't create a {kind} with the same name."
     raise S3Conflict(s3_code="KeyConflict", reason=reason)
+
+
+def find_failed(key_id: str, names: tuple[str, ...]) -> tuple[Caller, AccessibleEntry | None]:
+    """Return a key's holder, and the entry at a bucket and object key, for `failed_uploads.find_due_record`."""
+    caller = access_key_auth.find(access_key_auth.find_s3_digest(key_id))
+    bucket, object_key = names
+    return caller, lookup.find_below(lookup.find_bucket(caller, bucket), object_key)

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from cloudgrpc.core.files.attributes import FileAttributes
 from cloudgrpc.core.s3 import keys, metadata
 from cloudgrpc.core.transfers.preconditions import Validators
-from cloudgrpc.errors import CloudError, ConditionFailed, S3Conflict, S3RequestInvalid
+from cloudgrpc.errors import CloudError, ConditionFailed, DeleteAfterFailedUpload, S3Conflict, S3RequestInvalid
 from cloudgrpc.meta.accounts.models import AccessKey
 from cloudgrpc.meta.db import prefer_indexes
 from cloudgrpc.meta.encryption import sealing
@@ -19,6 +19,7 @@ from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.links.models import AlbumMember, Link
 from cloudgrpc.meta.s3 import listing, lookup, targets
 from cloudgrpc.meta.sharing.models import Share
+from cloudgrpc.meta.webdav import failed_uploads
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -117,6 +118,10 @@ def _delete_object(request: ObjectRequest, bucket: AccessibleEntry) -> CloudErro
     file = lookup.find_below(bucket, request.key)
     if file is None or file.is_folder:
         return None
+    if request.is_by_duckdb and (
+        request.has_upload_failed or failed_uploads.has_just_failed(request.caller, file.entry_id)
+    ):
+        return DeleteAfterFailedUpload(path=request.path)
     try:
         targets.check_conditions(request, file.check_writable())
         targets.check_unlocked(request, file, removes=True)

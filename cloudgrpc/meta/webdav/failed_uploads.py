@@ -14,23 +14,32 @@ from cloudgrpc.meta.webdav.models import FailedUpload
 from cloudgrpc.meta.webdav.path_lookup import locate
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from peewee import ModelSelect
 
     from cloudgrpc.core.webdav.conditions import Names
     from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.meta.files.tree import AccessibleEntry
+
+    TargetFinder = Callable[[str, Names], tuple[Caller, AccessibleEntry | None]]
 
 # A record lasts twice as long as one failure needs, so that it also covers the failures in its first half. A program
 # that keeps failing therefore causes at most one write per entry in each `MAX_STEP_GAP_US`.
 RECORD_US = 2 * MAX_STEP_GAP_US
 
 
-def find_due_record(key_digest: str, names: Names) -> tuple[str, str] | None:
+def find_dav_target(hash_key: Callable[[str], str], key: str, names: Names) -> tuple[Caller, AccessibleEntry | None]:
+    caller = access_key_auth.find(hash_key(key))
+    return caller, locate(caller, names).entry
+
+
+def find_due_record(find_target: TargetFinder, key: str, names: Names) -> tuple[str, str] | None:
     """Return the key ID and entry ID to `record` for a failed upload to this path, or None if there's no need.
 
-    Raises: the same as `access_key_auth.find`.
+    Raises: S3Missing, and the same as `access_key_auth.find`.
     """
-    caller = access_key_auth.find(key_digest)
-    entry = locate(caller, names).entry
+    caller, entry = find_target(key, names)
     if entry is None or (caller.key and caller.key.is_read_only):
         return None
     key_id = get_key_id(caller)

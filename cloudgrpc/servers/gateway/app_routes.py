@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.webdav.failed_uploads import FailedUploads
@@ -22,6 +23,8 @@ from cloudgrpc.api.webdav.app import DavApp
 from cloudgrpc.api.webdav.chunking import ChunkedUploadRoutes
 from cloudgrpc.api.webdav.key_calls import AccessKeyRequestRunner
 from cloudgrpc.api.webdav.methods import DavMethods
+from cloudgrpc.meta.s3 import targets
+from cloudgrpc.meta.webdav.failed_uploads import find_dav_target
 
 if TYPE_CHECKING:
     from starlette.types import ASGIApp
@@ -39,7 +42,8 @@ def with_webdav(
     keys = AccessKeyRequestRunner(runner, components.users.accounts, components.users.access_keys)
     resources = components.drive.dav_resources
     public_url = config.web.public_url
-    failed_uploads = FailedUploads(components.dependencies.database, components.users.accounts.hash_access_key)
+    find_target = partial(find_dav_target, components.users.accounts.hash_access_key)
+    failed_uploads = FailedUploads(components.dependencies.database, find_target)
     dav = DavMethods(
         resources,
         components.transfers.path_uploads,
@@ -79,9 +83,10 @@ def with_s3(
 ) -> ASGIApp:
     """Return an app that handles signed S3 requests, whatever their path, and passes the rest to `others`."""
     objects = components.transfers.s3_objects
+    failed_uploads = FailedUploads(components.dependencies.database, targets.find_failed)
     operations = list_operations(
         BucketOperations(objects),
-        ObjectOperations(objects, files),
+        ObjectOperations(objects, files, failed_uploads),
         MultipartOperations(components.transfers.s3_uploads),
     )
-    return S3App(others, runner, components.users.accounts, operations)
+    return S3App(others, runner, components.users.accounts, operations, failed_uploads)

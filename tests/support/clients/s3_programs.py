@@ -33,7 +33,7 @@ class S3Programs:
 
     def rclone(self, program: str, *words: str) -> str:
         """Run rclone, with the drive as the remote `drive:`."""
-        remote = {"TYPE": "s3", "PROVIDER": "Other", "ENDPOINT": self.url, "ENV_AUTH": "true"}
+        remote = {"TYPE": "s3", "PROVIDER": "Other", "ENDPOINT": self.url, "ENV_AUTH": "true", "UPLOAD_CUTOFF": "50M"}
         variables = {f"RCLONE_CONFIG_DRIVE_{name}": value for name, value in remote.items()}
         return self._run(installed(program), *words, **variables)
 

@@ -70,7 +70,7 @@ function NewKeyDialog({ close }: { close: () => void }): JSX.Element {
         <>
           {!options.forBackups && <WebDavInstructions />}
           <S3Instructions added={added} />
-          <RcloneInstructions accessKey={key} options={options} />
+          <RcloneInstructions added={added} options={options} />
         </>
       );
       close();

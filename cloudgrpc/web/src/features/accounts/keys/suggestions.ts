@@ -19,7 +19,7 @@ export function toRemoteName(keyName: string): string {
 }
 
 /** Return the command that connects rclone. It works in a Unix shell and on Windows. */
-export function buildRcloneCommand(remote: string, origin: string, key: string): string {
-  const options = `url="${origin}/dav" vendor=owncloud bearer_token=${key} pacer_min_sleep=0`;
-  return `rclone config create ${remote} webdav ${options}`;
+export function buildRcloneCommand(remote: string, origin: string, keyId: string, secret: string): string {
+  const options = `provider=Other endpoint="${origin}" upload_cutoff=50M`;
+  return `rclone config create ${remote} s3 ${options} access_key_id=${keyId} secret_access_key=${secret}`;
 }
