@@ -31,7 +31,7 @@ def find_allowance(model: ClusterModel, file: Entry) -> Allowance:
     allowance = Allowance(includes_trash=may_auto_free)
     for entry in model.files(file.owner) if may_auto_free else [file]:
         allowance.versions.update((entry.entry_id, version.number) for version in entry.versions[:-1])
-    if file.versions and not file.versions[-1].is_by_member:
+    if may_auto_free and file.versions and not file.versions[-1].is_by_member:
         allowance.versions.add((file.entry_id, file.versions[-1].number))
     return allowance
 

@@ -87,7 +87,7 @@ class Entry:
 class KeptItem:
     """What a backup key deleted or replaced.
 
-    `entries` are the deleted entry followed by its contents, or one file that has the replaced versions of
+    `entries` are the deleted entry followed by its contents, or one file that has the replaced version of
     `replaced_file_id`. `is_promised` becomes False once a documented rule allows the server to erase the item.
     """
 

@@ -9,20 +9,21 @@ from __future__ import annotations
 from contextlib import contextmanager
 from dataclasses import replace
 from http import HTTPStatus
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
 from grpc import StatusCode
 
-from drive_model import eviction, kept_items, trees
+from drive_model import eviction, trees
 from drive_model.adoption import adopt_tree
+from drive_model.drive import timestamp
 from drive_model.history import step
 from drive_model.invariants import require
 from drive_model.model import HOUR_S, TEXT_EXTENSION, TOP_FOLDER, BackupWrite, Entry, KeptItem
 from drive_model.steps import files, rewind, sharing, trash
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Iterator, Sequence
 
     from drive_model.history import ModelHistory
 
@@ -31,6 +32,9 @@ UNUSED_BYTES = (-150, 0, 60, 250)
 AMPLE_BYTES = 10_000
 
 RECENT_STEPS = 15
+
+# How often a restore's version has been erased.
+GONE_FRACTION = 0.25
 
 
 # Backup keys
@@ -87,10 +91,53 @@ def _record_restored(history: ModelHistory, item: KeptItem) -> None:
     require(file.content == item.top.content, 1, f"{file.name} didn't get its replaced content back")
 
 
+@step(0, focused=4)
+def undo_overwrites(history: ModelHistory) -> None:
+    """Restore a file to its version from before several saves, the last of which is a backup key's."""
+    model = history.model
+    file = _add_file_in_folder(history)
+    files.write(history, file)
+    since, content = timestamp(history.moments[-1].at_s), file.content
+    key_folder_id = _pick_key_folder(history, file)
+    writers = history.pick([["key"], ["key", "key"], ["person", "key"], ["key", "person", "key"], ["key"] * 12])
+    later_sizes = set()
+    for writer in writers:
+        if writer == "key":
+            _put(history, file, key_folder_id)
+        else:
+            files.write(history, file)
+        later_sizes.add(len(file.content))
+    item = next((item for item in model.kept_items(file.owner) if item.top.content == content), None)
+    is_gone = item is not None and history.dice.random() < GONE_FRACTION
+    if item and is_gone:
+        _erase(history, item)
+        content = file.content
+
+    for is_repeat in (False, True):
+        history.say(f"{file.owner} restores what backup keys have replaced in the last {len(writers)} saves")
+        result = history.call(file.owner, "RestoreSince", since=since, kept_only=True)
+        expected = int(not (is_gone or is_repeat)), int(is_gone)
+        require((result.restored, result.failed) == expected, 1, f"the restore reported {result}")
+        if result.restored:
+            if item:
+                model.return_versions(item)
+            adopt_tree(history, file.owner)
+        require(file.content == content, 1, f"{file.name} doesn't have the version from that time")
+        listed = [
+            *history.call(file.owner, "ListVersions", file_id=file.entry_id).versions,
+            *_list_kept(history, file.owner),
+        ]
+        require(later_sizes <= {info.file_size for info in listed}, 1, f"{file.name} has lost a later version")
+        history.check(is_giving=False, is_full=not is_repeat)
+
+
 @step(0, focused=1)
 def erase_kept_item(history: ModelHistory) -> None:
-    owner = history.owner()
-    item = history.pick([item for item in history.model.kept_items(owner) if item.is_promised])
+    _erase(history, history.pick([item for item in history.model.kept_items(history.owner()) if item.is_promised]))
+
+
+def _erase(history: ModelHistory, item: KeptItem) -> None:
+    owner = item.top.owner
     history.say(f"{owner} permanently deletes the kept item {item.top.name}")
     history.users[owner].delete(item.top.entry_id, permanent=True)
     history.model.purge_kept(item)
@@ -133,37 +180,46 @@ def _put(history: ModelHistory, file: Entry, key_folder_id: str) -> None:
     model = history.model
     content = history.new_content()
     history.say(f"{_describe_key(history, file, key_folder_id)} uploads {len(content)} bytes to {model.path(file)}")
+    surely_fits = model.surely_fits(file.owner, len(content))
+    allowance = eviction.Allowance() if surely_fits else eviction.find_allowance(model, file)
     with _use_rclone(history, file, key_folder_id, for_backups=True) as send:
         status = send("PUT", content)
-    if status == HTTPStatus.INSUFFICIENT_STORAGE and not model.surely_fits(file.owner, len(content)):
+    if status == HTTPStatus.INSUFFICIENT_STORAGE and not surely_fits:
         history.append_to_log(" (rejected)")
+        allowance = eviction.Allowance()
     else:
         require(status in {HTTPStatus.CREATED, HTTPStatus.NO_CONTENT}, 6, f"the upload failed with {status}")
         _record_upload(history, file, content, key_folder_id)
         model.backup_writes.append(BackupWrite(len(history.said), key_folder_id, file.entry_id, content))
-    eviction.adopt_deletions(history, file.owner, eviction.Allowance())
+    eviction.adopt_deletions(history, file.owner, allowance)
     history.check()
 
 
 def _record_upload(history: ModelHistory, file: Entry, content: bytes, key_folder_id: str) -> None:
-    """Record a backup key's upload. Each replaced version must stay in the file, or be in a new kept item."""
+    """Record a backup key's upload. The replaced version must stay in the file, or be all of a new kept item."""
     model = history.model
     user = history.users[file.owner]
     stored = user.resolve(model.path(file)).file
     require(file.entry_id in {"", stored.file_id}, 1, f"{file.name} was replaced by a different file")
     file.entry_id = stored.file_id
     numbers = eviction.list_version_numbers(history, file)
-    replaced = [version for version in file.versions if version.number not in numbers]
-    if file.versions and file.versions[-1].is_by_member:
-        require(file.versions[-1].number in numbers, 1, f"{file.name} has lost a member's latest version")
-    file.versions = [version for version in file.versions if version.number in numbers]
+    replaced = file.versions.pop() if file.versions and file.versions[-1].number not in numbers else None
     file.add_version(stored.version, content)
     model.entries[file.entry_id] = file
+    known_ids = {item.top.entry_id for item in model.kept}
+    new_items = [item for item in _list_kept(history, file.owner) if item.file_id not in known_ids]
+    expected_sizes = [len(replaced.content)] if replaced else []
+    # A tight drive may already have erased the item.
+    is_exact = [item.file_size for item in new_items] in (expected_sizes, [])
+    require(is_exact, 1, f"the kept item isn't the version of {file.name} that was replaced")
     if replaced:
-        new_ids = kept_items.list_ids(history.drive, user) - {item.top.entry_id for item in model.kept}
-        holder = replace(file, entry_id=next(iter(new_ids), "never listed"), versions=replaced)
-        is_promised = any(version.is_promised for version in replaced)
-        model.kept.append(KeptItem([holder], history.drive.now_s, key_folder_id, file.entry_id, is_promised))
+        require(not replaced.is_by_member, 1, f"{file.name} has lost a member's latest version")
+        holder = replace(file, entry_id=new_items[0].file_id if new_items else "never listed", versions=[replaced])
+        model.kept.append(KeptItem([holder], history.drive.now_s, key_folder_id, file.entry_id))
+
+
+def _list_kept(history: ModelHistory, owner: str) -> Sequence[Any]:
+    return history.call(owner, "ListTrash", kept_only=True).entries
 
 
 def _delete(history: ModelHistory, entry: Entry, key_folder_id: str) -> None:
@@ -347,6 +403,7 @@ REQUIRED_STEPS = (
     replace_with_key,
     delete_with_key,
     restore_kept_item,
+    undo_overwrites,
     rewind_past_backup,
     rewind_key_folder,
     fail_upload_and_delete,
