@@ -13,7 +13,17 @@ from hypothesis.stateful import RuleBasedStateMachine, invariant, rule, run_stat
 
 from cloudgrpc.errors import CloudError, Missing
 from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.files import changes, copying, folder_lists, purging, storage_use, trash, tree, versions
+from cloudgrpc.meta.files import (
+    changes,
+    copying,
+    folder_lists,
+    purging,
+    spare_space,
+    storage_use,
+    trash,
+    tree,
+    versions,
+)
 from cloudgrpc.meta.files.changes import DeleteConditions, MoveTarget
 from cloudgrpc.meta.files.copying import CopyTarget
 from cloudgrpc.meta.files.models import Extent
@@ -266,6 +276,9 @@ class DriveStateMachine(RuleBasedStateMachine):
 
     @invariant()
     def database_matches_model(self) -> None:
+        # The model has no extra versions, which depend on the time of day. Delete them, as a full pool would.
+        for person in self.people.values():
+            self.database.run(spare_space.free, person.account_id, limit=100, min_bytes=100 * QUOTA)
         self.database.run(self.check)
         self.database.check_totals()
 

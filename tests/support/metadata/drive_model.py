@@ -404,8 +404,11 @@ class ReferenceDriveModel:
             _raise_if((thing.newest if thing else 0) != expected, VersionMoved)
 
     def _check_quota(self, owner: str, size: int, person: str, replaced: ReferenceEntry | None) -> None:
-        reclaimable = replaced.versions.values() if replaced and replaced.versions and person == owner else ()
-        _raise_if(size > self.quotas[owner] - self.used(owner) + sum(freed for _, freed in reclaimable), QuotaExceeded)
+        versions = (replaced and replaced.versions) or {}
+        sizes = [versions[number][1] for number in sorted(versions) if versions[number][1]]
+        # The latest version with content is never deleted for room.
+        reclaimable = sum(sizes[:-1]) if person == owner else 0
+        _raise_if(size > self.quotas[owner] - self.used(owner) + reclaimable, QuotaExceeded)
 
     def _check_path_limits(self, folder: ReferenceEntry, name: str, thing: ReferenceEntry | None = None) -> None:
         """Check the depth and length of the new path.
