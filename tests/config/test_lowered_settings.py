@@ -11,10 +11,11 @@ TASKS = ("old versions", "extra versions", "old trash", "purged trash", "audit",
 
 
 def count(cluster):
-    """Return the numbers of versions and trashed items, and the most copies that a chunk in use has."""
+    """Return the numbers of counted versions and trashed items, and the most copies that a chunk in use has."""
     cluster.run_round(*TASKS)
     (counts,) = cluster.rows(
-        "SELECT (SELECT count(*) FROM version), (SELECT count(*) FROM entry WHERE trashed_at IS NOT NULL),"
+        "SELECT (SELECT count(*) FROM version WHERE NOT is_extra),"
+        " (SELECT count(*) FROM entry WHERE trashed_at IS NOT NULL),"
         " (SELECT max(n) FROM (SELECT count(*) AS n FROM copy"
         " WHERE state = 'good' AND chunk_id IN (SELECT chunk_id FROM extent) GROUP BY chunk_id) AS copies)"
     )
