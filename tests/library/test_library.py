@@ -357,7 +357,7 @@ def test_create_list_and_remove_shares_and_links(idle_cluster: LocalCluster, use
     assert (list(drive.links()), link.access, link.expires_at) == ([link], "drop", until)
     drive.end_link(link)
     assert list(drive.links()) == []
-    assert (drive.link("/d").hide_position, drive.link("/d", hide_position=True).hide_position) == (False, True)
+    assert (drive.link("/d").hide_position, drive.link("/d", hide_position=False).hide_position) == (True, False)
 
 
 def test_rate_limited_requests_wait_instead_of_failing(

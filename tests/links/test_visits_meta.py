@@ -22,6 +22,7 @@ REST = DownloadPortion(start=500, length=500, size_bytes=1000)
 
 def make_link(database, owner, name, **terms):
     subject = links.LinkTarget(database.mkdir(owner, name))
+    terms.setdefault("hide_position", False)
     return database.run(links.create, owner, subject, terms, POLICY, digest=name, sealed_token="").link_id
 
 
