@@ -407,7 +407,9 @@ def test_shell_creates_lists_changes_and_disables_links(owner, folder, tmp_path)
         "links", "change", created["link_id"][:8], "--no-password", "--until", "never", "--json"
     )
     assert json.loads(changed) == created | {"has_password": False, "until": None}
-    assert f"a.bin\n  {url}\n  download, no expiry; 0 visits, 1 download" in person.run_in_process("links")
+    assert f"a.bin\n  {url}\n  download, no expiry, location hidden; 0 visits, 1 download" in person.run_in_process(
+        "links"
+    )
     person.run_in_process("links", "end", url)
     person.run_in_process("links", "end", "/private/photos")
     person.run_in_process("links", "end", url, exit_code=Exit.NOT_FOUND)
