@@ -334,8 +334,8 @@ def test_unshare_warns_of_remaining_access_and_remove_person_ends_it(
         drive.write_bytes(path, b"1")
     for path in ("/d", "/d/a", "/b"):
         drive.share(path, "ben@example.org")
-    drive.unshare("/d", "ben@example.org")
-    assert "ben@example.org still has access to /d/a." in caplog.messages
+    drive.unshare("/d/a", "ben@example.org")
+    assert "ben@example.org still has access to /d." in caplog.messages
     drive.remove_person("ben@example.org", "/d")
     assert [share.path for share in drive.shares()] == ["/b"]
     drive.remove_person("ben@example.org")
