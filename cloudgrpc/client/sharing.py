@@ -89,7 +89,7 @@ def _explain_missing_share(session: Session, place: RemotePlace, email: str) -> 
     audience = get_audience(session, place).audience
     addresses = {email.strip().lower(), expand_user_name(email) if is_user_name(email) else email}
     if folders := [grant.filename for grant in audience.grants if grant.email in addresses]:
-        return f"{email} can open {place.path} through the shared folder {folders[0]}. Remove them there instead."
+        return f"{email} can open {place.path} through the shared folder {folders[0]}. Remove them from it instead."
     if audience.public_links or audience.invitation_links:
         return f"{place.path} isn't shared with {email} directly, but anyone with a link to it can open it."
     return f"{place.path} isn't shared with {email}."

@@ -170,7 +170,7 @@ class SchemaNewer(NotNow):
     code = "schema_newer"
     words = "This database is from a newer version of CloudGrpc (unknown schema migrations: {steps})."
     hint = (
-        "Nothing was changed. Use the newer version. If it has a fault, wait for a fix, or restore the pre-upgrade "
+        "Nothing was changed. Use the newer version. If it has a bug, wait for a fix, or restore the pre-upgrade "
         'backup and suspend links and shares before you allow changes. See "Installing and upgrading" in the manual.'
     )
     shown_in = Shown.TERMINAL

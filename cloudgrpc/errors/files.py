@@ -145,10 +145,10 @@ class PlacePublished(PlaceGone):
 
 class WouldReveal(NotNow):
     code = "would_reveal"
-    words = "Restoring {name} would show it to people who have never seen it, through a link or share."
+    words = "Restoring {name} would make it visible to new people through a link or share."
     hint = "Add --reveal to restore it anyway."
     customer_words = (
-        "Restoring “{name}” would show it to people who have never seen it. To confirm, restore it from the trash or "
+        "Restoring “{name}” would make it visible to new people. To restore it anyway, use the trash or "
         "the version history in the web app."
     )
     name: str

@@ -24,7 +24,7 @@ def describe_switch(switch: ReleaseSwitch) -> list[str]:
     if switch.earlier == switch.target:
         lines.append(tr("be irreversible, because the previous release was removed by pip or uninstall"))
     elif _has_migration(switch):
-        lines.append(tr("migrate the database, so you can't go back to {earlier} once it succeeds", earlier=earlier))
+        lines.append(tr("migrate the database (once this succeeds, you can't go back to {earlier})", earlier=earlier))
     return lines
 
 

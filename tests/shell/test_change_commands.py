@@ -331,7 +331,7 @@ def test_restore_asks_editor_at_terminal_before_publishing(alice: ShellUser, ali
     prompt = alice.terminal()
     for answer, outcome in (("n", "Nothing was changed."), ("y", "Restored")):
         prompt.give("restore pay")
-        prompt.expect_exact("people who have never seen it")
+        prompt.expect_exact("visible to new people")
         prompt.expect_exact("Restore it?")
         prompt.sendline(answer)
         prompt.expect_exact(outcome)

@@ -55,7 +55,7 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
 
 
 def _revoke(client: AdminClient, args: argparse.Namespace) -> None:
-    effect = f"Apps that use the key {args.name} for {args.who} will lose access, and its links will be suspended."
+    effect = f"Apps that use the key {args.name} for {args.who} will lose access. Its links will be suspended."
     if common.confirm_unless_yes(args, [effect], "Revoke this key?"):
         client.revoke_user_key(args.who, args.name)
         common.print_status(f"Revoked access key {args.name}.")

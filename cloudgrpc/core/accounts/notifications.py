@@ -330,7 +330,7 @@ class KeyLinksSuspended(Notification):
     words = "{device}"
     page = "/shared?by=me"
     subject = "Links from a disconnected app were suspended"
-    closing = "The public links that this app created have stopped working. Turn back on any that you still need."
+    closing = "The public links that this app created have stopped working. You can turn them back on if you need them."
     device: str
 
 

@@ -221,8 +221,8 @@ class NodeUsesOldHostname(AdminWarning):
 
 class NodeOutdated(AdminWarning):
     code = "node_outdated"
-    words = "{node_id} runs a version of CloudGrpc older than {minimum}, so it needs an upgrade."
-    hint = "Upgrade CloudGrpc on its machine, or run: {cloudgrpc:admin node upgrade $node_id}"
+    words = "{node_id} is running a version of CloudGrpc older than {minimum} and needs to be upgraded."
+    hint = "Upgrade CloudGrpc on the node's machine, or run: {cloudgrpc:admin node upgrade $node_id}"
     minimum: str
 
 

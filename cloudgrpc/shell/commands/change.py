@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 PERMANENT_HELP = "delete permanently and free up storage now; this can't be undone"
 
-ACCESS_CHANGE_HELP = "don't ask before changing who has access; a script needs this to give anyone access"
+ACCESS_CHANGE_HELP = "don't ask before changing who has access (required in scripts if someone would gain access)"
 
 
 def _build_mkdir_parser() -> CommandParser:

@@ -29,7 +29,7 @@ KEPT_HELP = "use items that backup keys deleted or replaced in the last 7 days, 
 
 
 def _add_reveal(parser: CommandParser) -> None:
-    help_text = "restore even if a link or share would show it to people who have never seen it"
+    help_text = "restore even if a link or share would make the item visible to new people"
     parser.add_argument("--reveal", "--yes", action="store_true", help=help_text)
 
 

@@ -64,5 +64,5 @@ class KeyCommands:
         print(f"Access key {render.printable(args.name)} revoked.")
         if count:
             print(
-                f"Suspended {render.count(count, 'public link')} that it created. To resume one, run: links change ID"
+                f"Suspended {render.count(count, 'public link')} that it created. To turn one on, run: links change ID"
             )

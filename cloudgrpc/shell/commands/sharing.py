@@ -56,9 +56,9 @@ def _build_unshare_parser() -> CommandParser:
         "unshare",
         """
         Stop sharing an item and everything in it with someone, or remove an item that's
-        shared with you. Specify the item by its path or token. Its invitation links will
-        reject them until you share it with them again. Copies that they've already made
-        can't be taken back.
+        shared with you. Specify the item by its path or token. Someone you remove can't use
+        the item's invitation links until you share it with them again. They keep any copies
+        that they've already made.
         """,
         """
         unshare bob@example.org /photos/2026
@@ -170,7 +170,7 @@ class SharingCommands:
 
     def _unshare(self, args: argparse.Namespace) -> None:
         if args.all and args.path is not None:
-            raise UsageWrong(reason="--all doesn't take a path; to remove someone from one folder, leave it out")
+            raise UsageWrong(reason="--all doesn't take a path; to remove someone from one folder, leave out --all")
         if args.all:
             self._sharing().unshare_everything(args.who)
         elif args.path is None:

@@ -115,11 +115,11 @@ def _build_download_parser() -> CommandParser:
     parser = CommandParser(
         "download",
         """
-        Download files, or folders with -r. If you give several arguments without -o, the
-        last one is the OUTPUT. If it's also in your drive, you'll be asked to choose, and a
-        script must use -o. A file is only saved, or an existing one replaced, after
-        its checksum has been verified. To resume an interrupted download, run the same
-        command again.
+        Download files, or folders with -r. If you give several arguments without -o, the last
+        one is the OUTPUT. If that name also exists in your drive, you'll be asked which you
+        mean, so use -o in scripts. A file is only saved, or an existing one replaced, after
+        its checksum has been verified. To resume an interrupted download, run the same command
+        again.
 
         If a local file with the same name has different content, you'll be asked what to do.
         In a script, the file is replaced. A replaced file is kept for 30 days, unless it
@@ -164,7 +164,7 @@ def _build_download_parser() -> CommandParser:
         ("--keep-both", "keep existing files and save downloads under a new name, such as 'a (2).txt'"),
     ):
         existing.add_argument(flag, dest="existing", action="store_const", const=flag, help=help_text)
-    parser.add_argument("--no-backup", action="store_true", help="replace local files permanently")
+    parser.add_argument("--no-backup", action="store_true", help="replace local files without keeping a backup")
     _add_flush(parser)
     return _add_common_options(parser)
 
@@ -183,10 +183,10 @@ def _build_sync_parser() -> CommandParser:
 
         In your drive, changed files get a new version and deleted files go to the trash. On
         this computer, replaced and deleted files are kept for 30 days, and the summary says
-        where. A file that can't be kept is left unchanged. If there's a conflict, such as a file where a folder is
-        needed, the item is left unchanged and the sync fails. With --delete, the conflicting
-        item is replaced, unless it's a special file or a symlink that points outside the
-        folder.
+        where. If a local file can't be backed up, it isn't replaced or deleted. If there's a
+        conflict, such as a file where a folder is needed, the item is left unchanged and the
+        sync fails. With --delete, the conflicting item is replaced, unless it's a special file
+        or a symlink that points outside the folder.
         """,
         """
         sync ~/photos drive:/photos

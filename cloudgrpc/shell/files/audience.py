@@ -44,7 +44,7 @@ def describe_link(link: pb.AccessGrant) -> str:
     else:
         target = link.filename
     kind = "invitation" if link.kind == GrantKind.INVITATION_LINK else "public"
-    state = "" if link.state == "active" else ", not working at the moment"
+    state = "" if link.state == "active" else ", currently inactive"
     return f"anyone with the {kind} link to {target} (ID {link.link_id[:8]}{state})"
 
 

@@ -157,9 +157,9 @@ class ShellShares:
             _print_shares(list(shared_by_me(self._session)), if_empty="You aren't sharing anything.")
             return
         item = audience.find(self._session, self._places.find(path))
-        lines = [f"Open to {audience.describe_link(link)}" for link in item.links]
+        lines = [f"Accessible to {audience.describe_link(link)}" for link in item.links]
         if not audience.is_fully_listed(item):
-            lines.append(f"Open to {audience.list_readers(item.report.audience)}")
+            lines.append(f"Accessible to {audience.list_readers(item.report.audience)}")
         if inside := audience.list_readers(item.report.inside):
             lines.append(f"Items inside it are shared with {inside}")
         _print_shares(item.shares, if_empty="" if lines else "No one else can open this item.")

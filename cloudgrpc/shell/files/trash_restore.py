@@ -80,14 +80,13 @@ class TrashRestorer:
             )
         if result.withheld:
             raise WouldReveal.with_message(
-                f"Didn't restore {format_item_count(result.withheld)} that a link or share would show for the first "
-                "time."
+                f"Skipped {format_item_count(result.withheld)} that a link or share would make visible to new people."
             )
         if result.failed and self._kept:
             raise QuotaExceeded.with_message(
-                f"Couldn't restore {format_item_count(result.failed)} because your storage is full, the path would "
-                "be too long, or the version from that time is gone or would be shown to new people. To see what's "
-                "left, run: trash --kept"
+                f"Couldn't restore {format_item_count(result.failed)}. Your storage may be full, or a path may be too "
+                "long. A file also stays as it is if its version from that time no longer exists or would become "
+                "visible to new people. To see the remaining items, run: trash --kept"
             )
         if result.failed:
             raise PathTooLong.with_message(

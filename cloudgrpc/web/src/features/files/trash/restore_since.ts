@@ -15,7 +15,7 @@ export async function restoreSince(since = new Date(0).toISOString(), keyId = ""
     displaced && t("Items restored with a different name or to a different folder: {n}.", { n: displaced }),
     failed && !keptOnly && t("Items left in the trash because their paths are too long: {n}.", { n: failed }),
     failed && keptOnly &&
-    t("Items not restored: {n}. Your storage may be full, or their earlier versions may be unavailable.", {
+    t("Items not restored: {n}. Your storage may be full, or the previous versions may be unavailable.", {
       n: failed,
     }),
   ];
