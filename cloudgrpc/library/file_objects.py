@@ -73,6 +73,12 @@ class FileWriter(io.BufferedWriter):
         """Close the file without uploading anything."""
         self.raw.close()
 
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        # `close` can't always tell, because an `ExitStack` or an `async with` calls this indirectly.
+        if kind:
+            self.discard()
+        self.close()
+
     def _dealloc_warn(self, _: object) -> None:
         """Suppress the warning when a text wrapper is garbage-collected while its deferred file is still open."""
 
@@ -87,6 +93,11 @@ class FileWriter(io.BufferedWriter):
 
 class TextWriter(io.TextIOWrapper):
     """Writes text to a FileWriter. A plain wrapper would upload a file that's never closed, once it's collected."""
+
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        if kind and isinstance(self.buffer, FileWriter):
+            self.buffer.discard()
+        self.close()
 
     def __del__(self) -> None:
         pass

@@ -95,6 +95,12 @@ class CompressingWriter(io.BufferedIOBase):
             with self._writer:
                 self._compressor.close()
 
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        if kind:
+            self._compressor.close()
+            self._writer.discard()
+        self.close()
+
 
 @contextmanager
 def _convert_errors() -> Iterator[None]:

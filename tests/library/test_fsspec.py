@@ -8,7 +8,7 @@ import pickle
 import subprocess
 import sys
 import uuid
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from typing import TYPE_CHECKING
 
 import fsspec
@@ -194,6 +194,17 @@ class TestDrive(FsspecFixtures):
             file.write("half" if mode == "w" else b"half")
             raise KeyError
         del file
+        assert fs.cat(path) == b"old"
+
+    @pytest.mark.parametrize(("path", "mode"), [("/rows.csv", "w"), ("/rows.csv", "wb"), ("/rows.csv.gz", "wb")])
+    def test_exception_from_exit_stack_leaves_file_unchanged(self, fs: DriveFileSystem, path, mode) -> None:
+        fs.pipe(path, b"old")
+        with suppress(KeyError), ExitStack() as stack:
+            opened = fs.drive.open(path, mode) if mode == "w" else fs.open(path, mode, compression="infer")
+            file = stack.enter_context(opened)
+            file.write("half" if mode == "w" else b"half")
+            stack.callback({}.pop, "the remaining rows")
+        del file, opened
         assert fs.cat(path) == b"old"
 
     def test_explicit_close_and_error_report_are_saved_despite_exception(self, fs: DriveFileSystem) -> None:
