@@ -48,6 +48,14 @@ class QuotaExceeded(Limit):
     versions: Entry | None = None
     uploads: Entry | None = None
     enough: Entry | None = None
+    # Set if the storage is needed to restore what a backup key deleted or replaced.
+    is_for_kept_item: bool | None = None
+
+    @property
+    def fitting_hint(self) -> str:
+        if self.is_for_kept_item:
+            return "Don't empty the trash to make room, because that also erases all kept items."
+        return super().fitting_hint
 
 
 class TooManyEntries(TooManyItems):

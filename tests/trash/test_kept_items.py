@@ -9,7 +9,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from cloudgrpc import Drive
-from cloudgrpc.errors import Exit
+from cloudgrpc.errors import Exit, QuotaExceeded
 from support.clients.admin_cli import admin
 from support.clients.dav_client import DavClient
 from support.clients.file_transfers import CHUNK, content, count_versions, limit_quota, new_user
@@ -56,6 +56,15 @@ def test_shell_lists_and_restores_kept_items(ada, shell, drive):
     assert "Restored 1 file" in shell.run_in_process("restore", "--kept", "--since", "1h")
     assert [drive.read_bytes(path) for path in ("/deleted", "/replaced")] == [b"my deleted photo", b"my replaced photo"]
     assert ada.storage().used_bytes == 34
+
+
+@pytest.mark.usefixtures("mistake")
+@pytest.mark.parametrize("what", ["deleted", "--since=1h"])
+def test_failed_restore_does_not_suggest_erasing_kept_items(ada, shell, what):
+    limit_quota(ada, 2)
+    output = shell.run_in_process("restore", "--kept", what, exit_code=QuotaExceeded.exit_code)
+    assert "trash empty" not in output
+    assert "Don't empty the trash" in output
 
 
 @pytest.mark.usefixtures("mistake")

@@ -240,7 +240,11 @@ def _return_versions(principal: Principal, item: Entry) -> None:
 
 def _charge(principal: Principal, item: Entry, counts: ItemCounts) -> None:
     quota.add_items(item.account_id, counts)
-    quota.charge(principal, item.account_id, item.name, item.kept_bytes or 0, may_overdraw=False)
+    try:
+        quota.charge(principal, item.account_id, item.name, item.kept_bytes or 0, may_overdraw=False)
+    except QuotaExceeded as error:
+        error.is_for_kept_item = True
+        raise
 
 
 @prepared.exists

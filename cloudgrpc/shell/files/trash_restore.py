@@ -86,7 +86,8 @@ class TrashRestorer:
             raise QuotaExceeded.with_message(
                 f"Couldn't restore {format_item_count(result.failed)}. Your storage may be full, or a path may be too "
                 "long. A file also stays as it is if its version from that time no longer exists or would become "
-                "visible to new people. To see the remaining items, run: trash --kept"
+                "visible to new people. To see the remaining items, run: trash --kept",
+                {"is_for_kept_item": True},
             )
         if result.failed:
             raise PathTooLong.with_message(
