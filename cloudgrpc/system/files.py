@@ -35,6 +35,7 @@ NAME_SURROGATE = 0x2000_0000
 # Leaves space for a temporary or numbered name, and for the lower limit that Windows has for folders.
 LONG_PATH_MARGIN = 40
 
+DEVICE_FOLDER = "/dev"
 PROC_FD_FOLDER = Path("/proc/self/fd")
 
 
@@ -89,6 +90,11 @@ def link_anonymous_file(descriptor: int, path: Path) -> None:
         os.link(str(descriptor), path, src_dir_fd=descriptors, follow_symlinks=True)
     finally:
         os.close(descriptors)
+
+
+def is_replaceable(path: Path) -> bool:
+    """Return whether a new file may replace an existing item. Other programs need /dev/null and /dev/stdout."""
+    return os.path.realpath(path.parent) != DEVICE_FOLDER if path.is_symlink() else path.is_file()
 
 
 def write_private(path: Path, pieces: Iterable[bytes]) -> None:

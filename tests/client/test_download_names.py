@@ -14,6 +14,7 @@ from hypothesis import strategies as st
 from cloudgrpc.client.transfers.local_files import check_local_name, destination
 from cloudgrpc.core.files.mime_types import guess_type
 from cloudgrpc.errors import InvalidField, LocalFile
+from cloudgrpc.system import files
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -101,3 +102,15 @@ def test_unsupported_local_name_is_reported_with_its_path(name: str) -> None:
 )
 def test_mime_type_describes_stored_bytes(name: str, kind: str) -> None:
     assert guess_type(name) == kind
+
+
+def test_download_does_not_replace_a_device_symlink(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    devices = tmp_path / "dev"
+    devices.mkdir()
+    monkeypatch.setattr(files, "DEVICE_FOLDER", str(devices.resolve()))
+    (tmp_path / "output.log").touch()
+    for folder in (devices, tmp_path):
+        (folder / "stdout").symlink_to(tmp_path / "output.log")
+    with pytest.raises(LocalFile, match="isn't a regular file"):
+        destination(devices / "stdout", "a.txt")
+    assert destination(tmp_path / "stdout", "a.txt") == tmp_path / "stdout"

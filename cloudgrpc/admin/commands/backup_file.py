@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.backups import backup_format
 from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.errors import BackupUnreadable, LocalFile, NameTaken
-from cloudgrpc.system.files import write_private
+from cloudgrpc.system.files import is_replaceable, write_private
 from cloudgrpc.system.flushing import flush_folder
 from cloudgrpc.text.reasons import describe_os_error
 
@@ -51,8 +51,7 @@ def check_target(path: Path, may_replace: bool) -> None:
         return
     if not may_replace:
         raise NameTaken.with_message(f"{path} already exists. Use --force to overwrite it.")
-    # Replacing a device such as /dev/null would break other programs.
-    if not (path.is_file() or path.is_symlink()):
+    if not is_replaceable(path):
         raise LocalFile(path=path, reason="isn't a regular file")
 
 

@@ -142,7 +142,7 @@ def local_fault(error: OSError | ValueError, path: Path) -> LocalFile:
 
 def _check_replaceable(path: Path) -> None:
     """Refuse to replace a special file. Other programs would fail without /dev/null, for example.
-    A symlink may be replaced, since that doesn't affect its target.
+    An ordinary symlink may be replaced, since that doesn't affect its target.
     Raises: LocalFile.
     """
     try:
@@ -151,5 +151,5 @@ def _check_replaceable(path: Path) -> None:
         return
     except (OSError, ValueError) as error:
         raise local_fault(error, path) from error
-    if not stat.S_ISLNK(mode):
+    if not files.is_replaceable(path):
         check_regular(mode, path)

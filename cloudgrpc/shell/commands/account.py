@@ -12,7 +12,7 @@ from cloudgrpc.client.payments import is_without_purchases, tiers
 from cloudgrpc.core.accounts.otp import check_email
 from cloudgrpc.errors import AccountClosed, InvalidField, LocalFile, NameTaken
 from cloudgrpc.shell import connected_apps
-from cloudgrpc.system.files import write_private
+from cloudgrpc.system.files import is_replaceable, write_private
 from cloudgrpc.terminal import dependents, render
 from cloudgrpc.terminal.parser import Command, CommandParser
 from cloudgrpc.terminal.subcommands import SubcommandSet, run_action
@@ -195,8 +195,7 @@ def _check_target(path: Path, may_replace: bool) -> None:
         return
     if not may_replace:
         raise NameTaken.with_message(f"{path} already exists. Use --force to overwrite it.")
-    # Replacing a device such as /dev/null would break other programs.
-    if not (path.is_file() or path.is_symlink()):
+    if not is_replaceable(path):
         raise LocalFile(path=path, reason="isn't a regular file")
 
 
