@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 1c991416d8bc99a81478d6861ac04fba7573ddcc8c7d8b70df8dbae7418f6e99
+# sha256 of the proto: 4e8b4316fc60ca3abf59532d539fe5add9e16344cd9490fc9ac1bb10f65c28ca

@@ -4638,12 +4638,15 @@ class SetHiddenRequest(_message.Message):
     IS_HIDDEN_FIELD_NUMBER: _builtins.int
     KEEPS_CHOICE_FIELD_NUMBER: _builtins.int
     REMOVES_MARK_FIELD_NUMBER: _builtins.int
+    LOCKS_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     is_hidden: _builtins.bool
     keeps_choice: _builtins.bool
     """don't change entries that were previously hidden or unhidden"""
     removes_mark: _builtins.bool
     """alternative to is_hidden: clear the setting, so that defaults and imports apply again"""
+    locks: _builtins.bool
+    """also keep a folder's files out of search whenever it's hidden, as for "Locked Folder" """
     @_builtins.property
     def file_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """up to 100 files or folders; a Live Photo's video is hidden or unhidden with its photo"""
@@ -4656,10 +4659,11 @@ class SetHiddenRequest(_message.Message):
         is_hidden: _builtins.bool = ...,
         keeps_choice: _builtins.bool = ...,
         removes_mark: _builtins.bool = ...,
+        locks: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_ids", b"file_ids", "is_hidden", b"is_hidden", "keeps_choice", b"keeps_choice", "removes_mark", b"removes_mark", "session_token", b"session_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_ids", b"file_ids", "is_hidden", b"is_hidden", "keeps_choice", b"keeps_choice", "locks", b"locks", "removes_mark", b"removes_mark", "session_token", b"session_token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -17,7 +17,7 @@ from cloudgrpc.meta.export.snapshot import open_snapshot
 from cloudgrpc.meta.export.timeline_files import PathPart, TimelineSnapshot, iter_missing
 from cloudgrpc.meta.files import changes
 from cloudgrpc.meta.links import takedowns
-from cloudgrpc.meta.photos import hidden_photos
+from cloudgrpc.meta.photos import hidden_filter, hidden_photos
 from cloudgrpc.meta.transfers import upload_commit
 from support.metadata.backups import back_up
 from support.metadata.meta_database import KEEP, LIMITS, visitor
@@ -46,6 +46,17 @@ def open_state(data):
 def purge(database, person, file_id):
     database.run(changes.purge, person, file_id)
     database.sweep()
+
+
+def test_renamed_locked_folder_is_recovered_locked(database, alice):
+    folder_id = database.mkdir(alice, "Private")
+    database.sql("UPDATE entry SET is_hidden = TRUE, is_locked = TRUE WHERE name = 'Private'")
+    timeline = back_up(database)
+    purge(database, alice, folder_id)
+    with open_state(timeline) as theirs:
+        (folder,) = map(theirs.describe_entry, theirs.iter_entries(alice.root_id))
+    recovered_id = database.run(recovered_files.create_folder, alice, alice.root_id, folder, LIMITS)
+    assert recovered_id in database.read(hidden_filter.list_locked_folder_ids, [alice.account_id])
 
 
 def strand_photo(database, person, **options):

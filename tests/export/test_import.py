@@ -125,6 +125,9 @@ def test_import_of_export_restores_albums_favourites_and_dates(user, make_cluste
     old.cluster.files.SetOnThisDayChoices(pb.SetOnThisDayChoicesRequest(session_token=old.token, hide_day="2020-02-02"))
     old.cluster.files.SetHidden(pb.SetHiddenRequest(session_token=old.token, file_ids=[second], is_hidden=True))
     old.cluster.files.SetScreenshotsHidden(pb.SetScreenshotsHiddenRequest(session_token=old.token, is_hidden=True))
+    locked = old.mkdir("Locked Folder")
+    old.cluster.files.SetHidden(pb.SetHiddenRequest(session_token=old.token, file_ids=[locked], is_hidden=True))
+    old.move(locked, name="Private")
     export(old.cluster, tmp_path / "out")
     user.album("Wedding", user.upload("her own", b"x").file_id)
 
@@ -138,7 +141,10 @@ def test_import_of_export_restores_albums_favourites_and_dates(user, make_cluste
     choices = user.cluster.files.GetOnThisDayChoices(pb.GetOnThisDayChoicesRequest(session_token=user.token)).choices
     assert choices.hidden_days == ["2020-02-02"]
     hidden = user.cluster.files.ListHidden(pb.ListHiddenRequest(session_token=user.token))
-    assert ([item.file.filename for item in hidden.found], hidden.hides_screenshots) == (["b.jpg"], True)
+    assert {item.file.filename or item.folder.folder_name for item in hidden.found} == {"b.jpg", "Private"}
+    assert hidden.hides_screenshots
+    locked_names = f"SELECT name FROM entry WHERE account_id = '{user.user_id}' AND is_locked"
+    assert user.cluster.rows(locked_names) == [("Private",)]
 
     set_date(user, photo.file_id, 1988)
     run_import(user, tmp_path / "out" / old.email)

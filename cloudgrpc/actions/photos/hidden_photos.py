@@ -27,12 +27,12 @@ class HiddenPhotos:
         self._db = database
 
     async def set_hidden(
-        self, principal: Principal, entry_ids: Sequence[str], *, is_hidden: bool | None, keeps_choice: bool
+        self, principal: Principal, entry_ids: Sequence[str], *, is_hidden: bool | None, keeps_choice: bool, locks: bool
     ) -> list[str]:
         """Hide or show entries. See `hidden_photos.set_hidden`."""
         _check_count(entry_ids, "file_ids")
         return await self._db.run(
-            hidden_photos.set_hidden, principal, entry_ids, is_hidden=is_hidden, keeps_choice=keeps_choice
+            hidden_photos.set_hidden, principal, entry_ids, is_hidden=is_hidden, keeps_choice=keeps_choice, locks=locks
         )
 
     async def set_screenshots_hidden(self, principal: Principal, *, is_hidden: bool) -> None:

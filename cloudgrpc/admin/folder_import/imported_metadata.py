@@ -32,7 +32,7 @@ class MetadataImporter:
         """Restore any missing metadata and return the failures. Files that weren't imported are skipped."""
         steps = [
             *(
-                (path, partial(self._set_hidden, path, is_hidden=is_hidden))
+                (path, partial(self._set_hidden, path, is_hidden=is_hidden, locks=path in exported.locked))
                 for path, is_hidden in exported.hidden.items()
             ),
             *((path, partial(self._set_date, path, date)) for path, date in exported.corrected_dates.items()),
@@ -71,10 +71,10 @@ class MetadataImporter:
             request = pb.SetFavouriteRequest(session_token=self._token, file_id=entry_id, is_favourite=True)
             self._session.call(self._gateway.files.SetFavourite, request, is_repeatable=True)
 
-    def _set_hidden(self, path: str, *, is_hidden: bool) -> None:
+    def _set_hidden(self, path: str, *, is_hidden: bool, locks: bool) -> None:
         if entry_id := self._find_entry_id(path):
             request = pb.SetHiddenRequest(
-                session_token=self._token, file_ids=[entry_id], is_hidden=is_hidden, keeps_choice=True
+                session_token=self._token, file_ids=[entry_id], is_hidden=is_hidden, keeps_choice=True, locks=locks
             )
             self._session.call(self._gateway.files.SetHidden, request, is_repeatable=True)
 

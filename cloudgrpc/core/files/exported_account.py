@@ -47,6 +47,8 @@ class ExportedAccount(msgspec.Struct):
 
     # Files and folders that the owner has hidden from the timeline (true) or unhidden (false).
     hidden: dict[str, bool] = {}
+    # The folders in `hidden` that were renamed or copied from "Locked Folder", and can't be searched either.
+    locked: list[str] = []
     hides_screenshots: bool = False
 
     # Files and folders whose names couldn't be stored on the disk. Maps each path to the original name of its last

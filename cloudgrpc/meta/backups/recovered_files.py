@@ -155,7 +155,9 @@ def _is_hidden_by_owner(entry_id: str) -> bool:
 
 def _copy_marks(entry_id: str, original: PathPart) -> None:
     if original.is_hidden is not None or original.is_foreign:
-        change = Entry.update(is_hidden=original.is_hidden, is_foreign=original.is_foreign)
+        change = Entry.update(
+            is_hidden=original.is_hidden, is_foreign=original.is_foreign, is_locked=original.is_locked
+        )
         change.where(Entry.entry_id == entry_id).execute()
 
 

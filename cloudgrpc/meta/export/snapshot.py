@@ -32,7 +32,7 @@ COLUMNS = {
     "account": "account_id, email, full_name, root_id, wrapped_key, hides_screenshots",
     "entry": (
         "parent_id, entry_id, account_id, name, version_id, created_at, modified_at, modified_ns, is_hidden, "
-        "trashed_at, purged_at"
+        "is_locked, trashed_at, purged_at"
     ),
     "version": (
         "version_id, entry_id, size_bytes, digest, wrapped_key, claimed_by, created_at, modified_ns, mode, link_target"
@@ -304,6 +304,8 @@ class ExportSnapshot:
         hidden_days = select("SELECT day FROM hidden_day WHERE account_id = ?")
         hidden = select("""SELECT path, is_hidden FROM entry CROSS JOIN place USING (entry_id)
             WHERE place.account_id = ? AND is_hidden IS NOT NULL""")
+        locked = select("""SELECT path FROM entry CROSS JOIN place USING (entry_id)
+            WHERE place.account_id = ? AND is_hidden IS NOT NULL AND is_locked""")
         renamed = select("SELECT path, original_name FROM place WHERE account_id = ? AND original_name IS NOT NULL")
         return ExportedAccount(
             cloudgrpc_export=FORMAT,
@@ -315,6 +317,7 @@ class ExportSnapshot:
             corrected_dates={path: format_rfc3339(taken_at) for path, taken_at in sorted(dates)},
             hidden_days=sorted(day for (day,) in hidden_days),
             hidden={path: bool(is_hidden) for path, is_hidden in sorted(hidden)},
+            locked=sorted(path for (path,) in locked),
             hides_screenshots=bool(owner.hides_screenshots),
             original_names=dict(sorted(renamed)),
         )

@@ -42,6 +42,7 @@ class PathPart(NamedTuple):
     name: str
     is_hidden: bool | None
     is_foreign: bool
+    is_locked: bool = False
 
 
 class VersionOrigin(NamedTuple):
@@ -156,11 +157,12 @@ class TimelineSnapshot(ExportSnapshot):
 
     def describe_entry(self, entry: StoredEntry) -> PathPart:
         """Describe an entry. A `.nomedia` file becomes a mark on its folder, because it may not be recovered."""
-        query = "SELECT is_hidden, is_foreign FROM entry WHERE rowid = ?"
-        mark, is_foreign = self._db.execute(query, [entry.row]).fetchone()
+        query = "SELECT is_hidden, is_foreign, is_locked FROM entry WHERE rowid = ?"
+        mark, is_foreign, is_locked = self._db.execute(query, [entry.row]).fetchone()
         if mark is None and self._exists("entry WHERE parent_id = ? AND name = '.nomedia'", entry.entry_id):
             mark = True
-        return PathPart(entry.entry_id, entry.name, None if mark is None else bool(mark), bool(is_foreign))
+        is_hidden = None if mark is None else bool(mark)
+        return PathPart(entry.entry_id, entry.name, is_hidden, bool(is_foreign), bool(is_locked))
 
     def _exists(self, rows: str, value: str) -> bool:
         return self._db.execute(f"SELECT 1 FROM {rows}", [value]).fetchone() is not None

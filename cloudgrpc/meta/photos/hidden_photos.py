@@ -36,12 +36,18 @@ class HiddenPhotosPage:
 
 
 def set_hidden(
-    principal: Principal, entry_ids: Sequence[str], *, is_hidden: bool | None, keeps_choice: bool = False
+    principal: Principal,
+    entry_ids: Sequence[str],
+    *,
+    is_hidden: bool | None,
+    keeps_choice: bool = False,
+    locks: bool = False,
 ) -> list[str]:
     """Hide or show the user's own files and folders, along with their Live Photo videos.
 
     If `is_hidden` is None, remove the mark. With `keeps_choice`, entries that were already explicitly hidden or shown
-    are left unchanged. Return the IDs of the entries that are hidden anyway because they're inside a hidden folder.
+    are left unchanged. With `locks`, a hidden folder can't be searched (see `hidden_filter.is_locked`). Return the IDs
+    of the entries that are hidden anyway because they're inside a hidden folder.
 
     Raises: Missing, OwnerOnly, AccessKeyReadOnly, InvalidField.
     """
@@ -60,6 +66,8 @@ def set_hidden(
     else:
         received_photos.record_owners_choice([*entry_ids, *video_ids])
     update.execute()
+    if locks:
+        Entry.update(is_locked=True).where(Entry.entry_id.in_(list(entry_ids)), Entry.kind == "folder").execute()
     return filter_in_hidden_folders(principal.account_id, entry_ids)
 
 

@@ -21,7 +21,7 @@ class HiddenPhotoRpcs:
         entry_ids = [serializers.parse_file_id(file_id) for file_id in request.file_ids]
         is_hidden = None if request.removes_mark else request.is_hidden
         covered_ids = await self._hidden_photos.set_hidden(
-            caller, entry_ids, is_hidden=is_hidden, keeps_choice=request.keeps_choice
+            caller, entry_ids, is_hidden=is_hidden, keeps_choice=request.keeps_choice, locks=request.locks
         )
         return pb.SetHiddenResponse(success=True, in_hidden_folder_ids=covered_ids)
 

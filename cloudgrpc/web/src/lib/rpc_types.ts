@@ -953,6 +953,7 @@ export interface SetHiddenRequest {
   isHidden?: boolean;
   keepsChoice?: boolean;
   removesMark?: boolean;
+  locks?: boolean;
 }
 
 export interface SetHiddenResponse {
