@@ -137,6 +137,16 @@ def test_replay_reapplies_every_kind_of_revocation_in_any_file_order(database, r
         assert not find_faults(restored)
 
 
+def test_member_stays_barred_once_maintenance_has_deleted_their_expired_share(database):
+    alice, bob = database.enroll(), database.enroll()
+    link_folder(database, alice, "Class", access="join_write")
+    database.run(invitation_links.join, bob, "digest 0")
+    database.sql("UPDATE share SET until_at = 1")
+    assert database.run(sharing.delete_expired, 10) == 1
+    with pytest.raises(RemovedFromFolder):
+        database.run(invitation_links.join, bob, "digest 0")
+
+
 @pytest.mark.lengthy
 def test_removed_member_stays_barred_after_restore_email_change_and_sweep(database, restored_from):
     alice, bob = database.enroll(), database.enroll()

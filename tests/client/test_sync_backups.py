@@ -265,6 +265,13 @@ def test_download_keeps_local_edit_but_not_one_of_the_drives_versions(
     assert [text for name, text in read_files(state).items() if not name.endswith(".json")] == ["today"]
 
 
+def test_download_keeps_local_edit_with_the_size_of_a_version(drive: Drive, mirror: Path, state: Path) -> None:
+    drive.write_bytes("/docs/plan", b"mark: 12")
+    (mirror / "plan").write_text("mark: 17")
+    drive.download("/docs/plan", mirror / "plan")
+    assert "mark: 17" in read_files(state).values()
+
+
 def test_download_of_a_range_keeps_the_file_that_it_replaces(shell: ShellUser, drive: Drive, mirror: Path, state: Path):
     output = shell.shell("download", "/docs/plan", "--range", "0-3", "-o", str(mirror / "plan"))
     assert "Kept 1 replaced" in output

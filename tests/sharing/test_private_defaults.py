@@ -55,6 +55,15 @@ def test_removed_member_is_barred_from_later_links_until_added_by_address(anna: 
         assert [share.permission for share in anna.shares() if share.file_id == folder] == [permission]
 
 
+def test_removed_member_stays_barred_from_linked_subfolder_that_is_moved_out(anna: GrpcUser) -> None:
+    ben, folder = new_user(anna.cluster), anna.mkdir("Class")
+    inside = anna.mkdir("Homework", folder)
+    link = anna.link(inside, access="join_read").url
+    anna.unshare(anna.share(folder, ben.email))
+    anna.move(inside, anna.mkdir("Archive"))
+    assert_barred(ben, link)
+
+
 @pytest.mark.parametrize("ending", ["expires", "leaves early"])
 def test_member_with_expiry_cannot_rejoin_without_one(anna: GrpcUser, ending: str) -> None:
     ben, folder = new_user(anna.cluster), anna.mkdir("Class")
