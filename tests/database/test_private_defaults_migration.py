@@ -1,4 +1,4 @@
-"""Test that migration 0039 keeps invitation limits and link settings, and extends blocks to the address they show."""
+"""Test that migration 0038 keeps invitation limits and link settings, and extends blocks to the address they show."""
 
 from __future__ import annotations
 
