@@ -357,7 +357,9 @@ def test_last_upload_argument_is_target_only_if_unambiguous(alice: ShellUser, us
     assert f"--to {media}" in alice.run_in_process("upload", "-r", "srv", media, exit_code=Exit.USAGE)
     alice.run_in_process("upload", "srv/a", "media/b", media)
     assert remote_names(user, media) == {"a", "b"}
-    alice.script_in_process("upload -r srv media", "upload -r srv media")
+    alice.run_in_process("upload", "-r", "srv", "media")
+    write("media/private")
+    assert "--to media" in alice.run_in_process("upload", "-r", "srv", "media", exit_code=Exit.USAGE)
     assert remote_names(user, "/media") == {"b"}
     os.chdir("srv")
     assert "uploaded as /media/srv" in alice.run_in_process("upload", "-r", ".", "--to", "/media")

@@ -7,7 +7,7 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.address import ID, SHARED, is_pattern
+from cloudgrpc.client.address import ID, is_pattern
 from cloudgrpc.errors import FolderUnknown, InvalidField, LocalFile, Missing, UsageWrong
 from cloudgrpc.system.files import SEPARATORS
 from cloudgrpc.terminal import render
@@ -77,22 +77,19 @@ class UploadArguments:
             # The local folder can't be uploaded, so the argument must be the target.
             return remote
         conflict = f"{arg} exists both on this computer and in your drive"
-        if can_ask():
-            self.has_asked = True
-            current_folder = self._places.working.path
-            choice = choose(
-                f"{conflict}.",
-                [f"Upload it to {current_folder} along with the rest", f"Upload the rest into {remote.path}"],
-            )
-            if choice is None:
-                raise KeyboardInterrupt
-            return remote if choice else None
-        if arg.startswith(("/", SHARED)):
+        if not can_ask():
             raise UsageWrong(
                 reason=f"{conflict}; use --to {shell_quote(arg)} to upload into it, or add --to . to upload it"
             )
-        # Scripts rely on `upload -r a b` uploading both folders every time.
-        return None
+        self.has_asked = True
+        current_folder = self._places.working.path
+        choice = choose(
+            f"{conflict}.",
+            [f"Upload it to {current_folder} along with the rest", f"Upload the rest into {remote.path}"],
+        )
+        if choice is None:
+            raise KeyboardInterrupt
+        return remote if choice else None
 
     def _find_in_drive(self, arg: str, reason: str) -> RemotePlace:
         """Look up a file or folder in the drive.
