@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.backups.backup_format import TableRows
 from cloudgrpc.core.files.paths import find_free_name, name_key
+from cloudgrpc.text.collation import sort_key
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -38,8 +39,7 @@ class DuplicateNames:
             for entry, row in _iter_live_entries(part):
                 if entry["entry_id"] in self.entry_ids:
                     name = self._reserve_unique_name(entry["parent_id"], entry["name"])
-                    # The restore fills in empty sort keys.
-                    changes = {"name": name, "name_key": name_key(name), "sort_key": ""}
+                    changes = {"name": name, "name_key": name_key(name), "sort_key": sort_key(name)}
                     row[:] = [changes.get(column, value) for column, value in entry.items()]
             yield part
 
