@@ -14,6 +14,7 @@ from support.clients.grpc_user import rejected
 from support.clusters.acknowledged_files import AcknowledgedFiles, BackgroundTraffic, check_integrity, seeded_rng
 from support.clusters.cluster import LocalCluster
 from support.processes.program import FAULTS
+from support.releases.earlier_releases import STEPS
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -167,7 +168,14 @@ def test_restore_is_atomic_when_gateway_is_killed(
 
 def write_backup(path: Path) -> None:
     """Write a backup with a single user, alice, who has one folder."""
-    header = {"cloudgrpc_backup": 1, "program": "1", "schema": [], "cluster_id": "c", "made_at": 1, "engine": "sqlite"}
+    header = {
+        "cloudgrpc_backup": 1,
+        "program": "1",
+        "schema": STEPS,
+        "cluster_id": "c",
+        "made_at": 1,
+        "engine": "sqlite",
+    }
     entry = ["entry_id", "account_id", "parent_id", "kind", "name", "name_key", "created_at", "modified_at"]
     lines: list[object] = [
         header,

@@ -33,6 +33,9 @@ if TYPE_CHECKING:
 
     ClusterFactory = Callable[..., LocalCluster]
 
+# The archive whose accounts, files and payments the reset tests count.
+SMALL_SERVER = "0033_sign_up_change"
+
 pytestmark = pytest.mark.slow
 
 # A script that runs the command and kills itself while writing the third batch of the `pace` table, after two batches
@@ -187,7 +190,7 @@ def test_reset_empties_development_database_and_lists_what_is_lost(
     engine: str, request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     database = request.getfixturevalue("postgres_database") if engine == "postgres" else None
-    unpack(ARCHIVED_STEPS[-1], engine, tmp_path, database)
+    unpack(SMALL_SERVER, engine, tmp_path, database)
     for name, value in (database.environment if database else {}).items():
         monkeypatch.setenv(name, value)
     old_drive = tmp_path / "data"
@@ -230,7 +233,7 @@ def test_reset_keeps_tables_of_other_programs(
     ],
 )
 def test_reset_requires_force_with_real_payments_or_online_nodes(tmp_path: Path, sql: str, reason: str) -> None:
-    unpack(ARCHIVED_STEPS[-1], "sqlite", tmp_path)
+    unpack(SMALL_SERVER, "sqlite", tmp_path)
     _execute_sqlite(tmp_path / "data" / "metadata.sqlite3", sql)
     assert re.search(reason, run_admin(tmp_path / "data", "reset-database", "--yes", exit_code=Exit.NOT_NOW))
     assert "accounts  4" in run_admin(tmp_path / "data", "reset-database", "--yes", "--force")
