@@ -258,7 +258,9 @@ def _confirm(history: ModelHistory, payment_id: str, transaction_id: str, tier: 
 @step(0.2, focused=1)
 def refund(history: ModelHistory) -> None:
     customer = history.pick(history.model.active_users())
-    purchases = history.model.accounts[customer].purchases
+    # The recipient of a gift paid nothing, so `refund_gift` covers those.
+    received = [gift.redemption for gift in history.memory.get("gifts", [])]
+    purchases = [purchase for purchase in history.model.accounts[customer].purchases if purchase not in received]
     purchase = history.pick(
         [candidate for candidate in purchases if candidate.ends_at_s == NEVER and not candidate.is_refunded]
     )
