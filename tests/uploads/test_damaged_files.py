@@ -61,6 +61,18 @@ def test_sending_again_repairs_file_and_its_copy_on_full_quota(anna, shell, comm
     assert cluster.used_bytes(anna.email) == (anna.quota(), 0)
 
 
+def test_different_content_of_same_size_does_not_erase_damaged_version_on_full_quota(anna, shell):
+    anna.cluster.change(f"UPDATE account SET quota_bytes = used_bytes WHERE account_id = '{anna.user_id}'", owner=anna)
+    lose_files(anna, "/work/old/report")
+    shell.write("work/old/report", CONTENT[::-1])
+    shell.shell("upload", "work/old/report", "--to", "/work/old")
+    file_id = anna.resolve("/work/old/report").file.file_id
+    assert sorted(anna.cluster.rows(f"SELECT number FROM version WHERE entry_id = '{file_id}'")) == [(1,), (2,)]
+
+    shell.write("work/old/report", CONTENT[1:] + b"!")
+    shell.shell("upload", "work/old/report", "--to", "/work/old", exit_code=Exit.LIMIT)
+
+
 def test_sending_again_stores_files_whose_only_node_is_offline(make_cluster, tmp_path):
     cluster = make_cluster(nodes=1, web_port=free_port(), cluster_replication_factor=1, cluster_write_quorum=1)
     anna = new_user(cluster)

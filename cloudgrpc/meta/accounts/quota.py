@@ -26,8 +26,8 @@ from cloudgrpc.errors import (
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account, MissingFile
 from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.files import holds, item_counts, trash_and_versions, tree
-from cloudgrpc.meta.files.models import Entry
+from cloudgrpc.meta.files import damage, holds, item_counts, trash_and_versions, tree
+from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.payments.models import Plan
 from cloudgrpc.meta.transfers import reservations
 from cloudgrpc.meta.transfers.models import Upload
@@ -382,12 +382,23 @@ def _can_overdraw(balance: QuotaBalance, claim: QuotaClaim, size_bytes: int, cre
     replaceable = _find_replaceable(balance, claim)
     # All open uploads together must fit in the quota. Otherwise uploads to a single file could pile up.
     open_uploads_fit = balance.reserved_bytes + size_bytes <= balance.quota_bytes
-    if open_uploads_fit and balance.can_replace(size_bytes + credit_bytes, replaceable.total_bytes):
+    freed_bytes = replaceable.total_bytes + (claim.size_bytes if _may_be_repair(claim, replaceable.protected_id) else 0)
+    if open_uploads_fit and balance.can_replace(size_bytes + credit_bytes, freed_bytes):
         return True
     # The version being replaced can be deleted too, but `can_free` doesn't count it because it's still current.
     return balance.may_auto_free and trash_and_versions.can_free(
         claim.owner_id, balance.compute_shortfall_bytes(size_bytes) - replaceable.newest_bytes
     )
+
+
+def _may_be_repair(claim: QuotaClaim, protected_id: str | None) -> bool:
+    """Return whether an upload could be the content of the unreadable version that it replaces.
+
+    A repair adds no version, so it needs no room. If the content differs, both versions stay, even over the quota.
+    """
+    if protected_id is None or not damage.is_version_unreachable(protected_id):
+        return False
+    return bool(Version.get_by_id(protected_id).size_bytes == claim.size_bytes)
 
 
 def _find_replaceable(balance: QuotaBalance, claim: QuotaClaim) -> trash_and_versions.ReplaceableVersions:
