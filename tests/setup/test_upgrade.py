@@ -74,7 +74,7 @@ def test_back_refuses_after_migration_and_manual_restores_pre_upgrade_backup(wor
     check_state(drive, NEW_STATE)
 
     # Follow the steps in the manual.
-    server.sh("systemctl stop cloudgrpc-gateway.service" + " cloudgrpc-gateway@2.service" * (engine == "postgres"))
+    server.sh("systemctl stop cloudgrpc-gateway.service; systemctl stop cloudgrpc-gateway@2.service")
     server.sh("sudo cloudgrpc admin reset-database --force --yes")
     server.sh("sudo cloudgrpc upgrade --back --yes")
     server.sh("systemctl stop caddy.service")
