@@ -9,7 +9,7 @@ import pytest
 
 from cloudgrpc.core.clock import ClockState
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
-from cloudgrpc.core.replication.pool import MIN_COUNTED_CHUNK_BYTES, PoolUsage, compute_excess_bytes, makes_enough_room
+from cloudgrpc.core.replication.pool import MIN_COUNTED_CHUNK_BYTES, PoolUsage, compute_excess_bytes, frees_enough_space
 from cloudgrpc.errors import DriveRestored
 from cloudgrpc.meta.backups import node_backups, recent_backups
 from cloudgrpc.meta.backups.backup import BackupResult
@@ -46,9 +46,9 @@ def test_only_nearly_full_or_read_only_node_frees_space() -> None:
 @pytest.mark.parametrize(
     ("used_gb", "spare_gb", "is_enough"), [(91, 2, True), (95, 2, False), (100, 2, True), (200, 2, False)]
 )
-def test_spare_content_only_goes_if_that_makes_enough_room(used_gb: int, spare_gb: int, is_enough: bool) -> None:
+def test_spare_content_only_goes_if_that_frees_enough_space(used_gb: int, spare_gb: int, is_enough: bool) -> None:
     before, after = ([(used * GB, 100 * GB)] * 2 for used in (used_gb, used_gb - spare_gb))
-    assert makes_enough_room(before, after, copies=2) == is_enough
+    assert frees_enough_space(before, after, copies=2) == is_enough
 
 
 def test_reclaiming_deletes_oldest_unused_chunks_first_and_keeps_needed_ones(database: Meta) -> None:

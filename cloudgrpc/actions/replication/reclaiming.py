@@ -15,7 +15,7 @@ from cloudgrpc.core.replication.pool import (
     compute_excess_bytes,
     compute_pool_excess_bytes,
     compute_unused_limit_bytes,
-    makes_enough_room,
+    frees_enough_space,
 )
 from cloudgrpc.errors import DatabaseDamaged
 from cloudgrpc.meta.backups import recent_backups
@@ -174,7 +174,7 @@ class SpaceReclaimer:
             (used_bytes - spare[node.node_id], capacity_bytes)
             for node, (used_bytes, capacity_bytes) in zip(nodes, needed, strict=True)
         ]
-        if not makes_enough_room(needed, without_spare, copies):
+        if not frees_enough_space(needed, without_spare, copies):
             return
         shares = await self._db.read(spare_space.sum_first_to_go, excess_bytes, DELETE_BATCH_SIZE)
         for owner_id, size_bytes in shares.items():

@@ -150,7 +150,7 @@ def compute_pool_excess_bytes(nodes: Iterable[tuple[int, int]], copies: int) -> 
     return max(excesses[:copies], default=0)
 
 
-def makes_enough_room(before: Collection[tuple[int, int]], after: Collection[tuple[int, int]], copies: int) -> bool:
+def frees_enough_space(before: Collection[tuple[int, int]], after: Collection[tuple[int, int]], copies: int) -> bool:
     """Return whether a deletion would stop the pool from being nearly full, or let a full one accept uploads again.
 
     `before` and `after` list each node's used bytes and capacity.
