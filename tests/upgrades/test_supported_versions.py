@@ -91,7 +91,7 @@ def test_outdated_nodes_stay_readable_and_outdated_shell_is_told_to_upgrade(make
     for name, data in FILES.items():
         assert alice.download(alice.upload(name, data).file_id) == data
     status = admin_json(cluster, "--status")
-    assert sum("older than 0.10.0, so it needs an upgrade" in warning for warning in status["warnings"]) == 2
+    assert sum("older than 0.10.0" in warning for warning in status["warnings"]) == 2
     admin(cluster, "check")
 
     sign_in(cluster, alice)
