@@ -43,6 +43,9 @@ def test_editor_sees_what_is_public_and_manages_the_open_folder(visit, idle_clus
     assert alice.download(quote) == b"80"
     tab.link("Mbarga").click()
     tab.lists("dropped.txt")
+    idle_cluster.files.RenameFile(pb.RenameFileRequest(session_token=alice.token, file_id=mbarga, new_name="Mballa"))
+    expect(tab.page.locator("h1")).to_have_text("Mballa")
+    tab.page.goto(f"/shared/{clients}/Mballa")
     tab.press("Folder options")
     tab.press("Rename", "menuitem")
     tab.field("Name").fill("Manga")

@@ -29,7 +29,7 @@ export function openFolderMenu(beside: Element, places: MenuItem[]): void {
     ],
     [
       canChange && { icon: "rename", text: t("Rename"), run: () => renameFolder(folder) },
-      canChange && { icon: "move", text: t("Move"), run: () => move([folder]).then(() => follow(folder)) },
+      canChange && { icon: "move", text: t("Move"), run: () => move([folder]) },
       folder && { icon: "copy", text: t("Copy"), run: () => copy([folder]) },
       folder && getFavouriteAction([folder]),
     ],
@@ -49,13 +49,8 @@ export function openFolderMenu(beside: Element, places: MenuItem[]): void {
 }
 
 function renameFolder(folder: Entry): void {
-  const use = (name: string) => rename(folder, name).then(() => follow(folder));
+  const use = (name: string) => rename(folder, name);
   askForName({ title: t("Rename"), button: t("Rename"), name: folder.name, use });
-}
-
-/** Reopen a folder whose path has changed. The list only does this by itself in the user's own drive. */
-function follow({ id, parent }: Entry): void {
-  if (parent.permission !== "own" && listing.value.error) navigate(`/shared/${id}`, { replace: true });
 }
 
 function leaveAndDelete(folder: Entry): void {

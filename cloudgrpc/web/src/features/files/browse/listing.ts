@@ -290,17 +290,18 @@ export function updateListing(fresh: Partial<Listing> & Pick<Listing, "entries">
 }
 
 async function handleLoadError(error: unknown): Promise<void> {
-  const { id, path, isComplete, permission } = listing.value;
+  const { id, path, isComplete, names } = listing.value;
   const isMissing = isError(error, "not_found");
   if (isComplete && !isMissing && !isError(error, "session_ended")) return void (hasRefreshFailed.value = true);
-  // Another device may have renamed or moved the folder.
-  const moved = isMissing && id && permission === "own" &&
+  // The folder may have been renamed or moved.
+  const moved = isMissing && id && names.length &&
     await call("FileService/ResolvePath", { folderId: id }).catch(() => undefined);
   const transferredUrl = isMissing && !moved && isFolderList(path) && await findTransferredUrl(path).catch(() => "");
   if (listing.value.path !== path) return;
   listing.value = { ...createEmptyListing(path), error };
-  if (transferredUrl && isFolderList(address.value.path)) navigate(transferredUrl, { replace: true });
-  if (moved && address.value.place === "files") navigate(pathTo(splitPath(moved.path)), { replace: true });
+  const movedUrl = moved && (moved.permission === "own" ? pathTo(splitPath(moved.path)) : `/shared/${id}`);
+  const newUrl = movedUrl || transferredUrl;
+  if (newUrl && isFolderList(address.value.path)) navigate(newUrl, { replace: true });
 }
 
 /** Return a folder's URL under its new owner, if it was transferred and the user can open it there. */
