@@ -71,6 +71,8 @@ def test_different_content_of_same_size_does_not_erase_damaged_version_on_full_q
 
     shell.write("work/old/report", CONTENT[1:] + b"!")
     shell.shell("upload", "work/old/report", "--to", "/work/old", exit_code=Exit.LIMIT)
+    # Other tests run `admin check` on this cluster.
+    anna.delete(file_id, permanent=True)
 
 
 def test_sending_again_stores_files_whose_only_node_is_offline(make_cluster, tmp_path):
