@@ -11,10 +11,13 @@ from cloudgrpc.admin.commands.restored_access import format_revocations
 from cloudgrpc.core.accounts.sign_up_rules import SignUpRule, choose_stricter_rule
 from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.errors import AccountDisabled, NotInvited
-from cloudgrpc.meta.accounts import account_admin, accounts, invitations, site
+from cloudgrpc.meta.accounts import account_admin, accounts, closed_accounts, invitations, site
+from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.meta.backups import restored_access, revocation_replay
 from cloudgrpc.meta.db import now
+from cloudgrpc.meta.files import changes
+from cloudgrpc.meta.sharing import sharing
 from support.metadata.backups import another_database, back_up, journal_records, read_records, restore
 from support.metadata.meta_database import GB, session, visitor
 
@@ -167,3 +170,39 @@ def test_replay_keeps_undated_rule_from_earlier_release(database, alice):
     database.run(site.store, "join", "closed")
     database.run(revocation_replay.replay, lose_site_changes(database))
     assert get_join(database) == "closed"
+
+
+@pytest.mark.lengthy
+@pytest.mark.parametrize("fate", ["erased", "moved"])
+def test_restore_leaves_nothing_for_an_address_that_a_newcomer_gave_up(database, alice, restore_elsewhere, fate):
+    old, new, other = "old@example.org", "new@example.org", "other@example.org"
+    kept_id, purged_id = database.mkdir(alice, "kept"), database.mkdir(alice, "purged")
+    for folder_id, email in ((kept_id, old), (purged_id, old), (kept_id, other)):
+        database.run(sharing.share, alice, folder_id, email, sharing.Terms("read", None))
+    database.run(invitations.invite, [old, other], OPEN_SITE, "boss", notify=False)
+    earlier = back_up(database)
+    database.run(changes.purge, alice, purged_id)
+    newcomer = sign_up(database, old)
+    if fate == "erased":
+        database.run(lambda: closed_accounts.erase(Account.get_by_id(newcomer.account_id)))
+    else:
+        for email in ("between@example.org", new):
+            database.run(account_admin.rename, newcomer.account_id, "", email, "boss", visitor())
+    later = back_up(database)
+
+    restored = restore_elsewhere(earlier)
+    restored.run(revocation_replay.replay, read_records(io.BytesIO(later)))
+    expected = {(other, kept_id), (new, kept_id)} if fate == "moved" else {(other, kept_id)}
+    assert set(restored.rows("SELECT email, entry_id FROM share")) == expected
+    assert restored.rows("SELECT email FROM invitation") == [(other,)]
+    assert (old,) not in restored.rows("SELECT subject FROM revocation")
+
+
+def test_late_replay_keeps_what_a_given_up_address_got_after_the_restore(database, alice, bob):
+    database.run(lambda: closed_accounts.erase(Account.get_by_id(bob.account_id)))
+    records = journal_records(database)
+    database.sql("DELETE FROM revocation")
+    database.run(invitations.invite, [bob.email], OPEN_SITE, "boss", notify=False)
+    database.run(sharing.share, alice, database.mkdir(alice, "new"), bob.email, sharing.Terms("read", None))
+    database.run(revocation_replay.replay, records)
+    assert database.rows("SELECT email FROM share") == database.rows("SELECT email FROM invitation") == [(bob.email,)]

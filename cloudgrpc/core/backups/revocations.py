@@ -34,10 +34,13 @@ class RevocationKind(StrEnum):
     SESSION = "session"
     CERTIFICATE = "certificate"
     INVITATION = "invitation"
+    # An email address that an account has given up. It revokes the address's invitation and shares.
+    ADDRESS = "address"
 
 
 # The kinds that summaries count together with a similar one. `ReviewRestoredAccessResponse` lists the names they use.
 COUNTED_AS = {
+    RevocationKind.ADDRESS: RevocationKind.ACCOUNT,
     RevocationKind.FOLDER_OFFER: RevocationKind.SHARE,
     RevocationKind.FORWARDER: RevocationKind.ACCESS_KEY,
     RevocationKind.OIDC_LINK: RevocationKind.PASSKEY,

@@ -135,6 +135,7 @@ def erase(account: Account, **cause: Unpack[events.EventCause]) -> None:
     quota.clear(account_id)
     # Shares and proofs belong to an address, and someone else may get this one.
     Share.delete().where(Share.email == account.email).execute()
+    revocations.record_address(account.email)
     revoke_proofs(account.email)
     share_names.release_all(account.email)
     contacts.delete_for_account(account.email)

@@ -95,12 +95,13 @@ def move(account: Account, email: str, **cause: Unpack[events.EventCause]) -> No
     """Move a locked account to an unused email address and notify both addresses.
 
     `cause` is passed on to the event. Each module that refers to the account by its address updates its own records.
-    Queued emails only go to the new address if their kind has `follows_account` set. The revocation stops a restore
-    from giving the account back to the old address.
+    Queued emails only go to the new address if their kind has `follows_account` set. The revocations stop a restore
+    from giving the account, its invitation or its shares back to the old address.
     """
     before = account.email
     Account.update(email=email).where(Account.account_id == account.account_id).execute()
     revocations.record(RevocationKind.ACCOUNT, account.account_id)
+    revocations.record_address(before)
     revoke_sign_in_link(account.account_id)
     revoke_proofs(before)
     revoke_proofs(email)

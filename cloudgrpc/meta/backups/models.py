@@ -170,7 +170,7 @@ class Revocation(Table):
     """When access for a link, key, account or similar was last revoked or changed. Outlives its subject."""
 
     # The subject's ID: the link ID for a takedown or a linked file, the shared entry's ID for a shared file, the
-    # account ID for a block list, and the email address for an invitation.
+    # account ID for a block list, the email address for an invitation, and its hash for an address that was given up.
     subject = TextField()
     # One of `core.backups.revocations.RevocationKind`.
     kind = TextField()

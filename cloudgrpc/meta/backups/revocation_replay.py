@@ -31,7 +31,7 @@ from cloudgrpc.core.sharing.consent import BLOCKED, WAITING
 from cloudgrpc.errors import BackupUnreadable
 from cloudgrpc.meta.accounts import email_change, invitations, notifications, overcommit, users
 from cloudgrpc.meta.accounts.models import AccessKey, Account, AdminKey, OidcLink, Passkey, Session, SiteSetting
-from cloudgrpc.meta.backups import journal, restored_access, restoring, revocations, sign_up_replay
+from cloudgrpc.meta.backups import address_replay, journal, restored_access, restoring, revocations, sign_up_replay
 from cloudgrpc.meta.backups.models import InvitationLimit, ReplayCount, RetiredShare, Revocation
 from cloudgrpc.meta.db import disable_timeouts, now, rows
 from cloudgrpc.meta.events import events
@@ -139,12 +139,18 @@ def _read_kind(revocation: Row) -> RevocationKind:
         raise BackupUnreadable(reason="it contains a revocation that this version doesn't recognise") from error
 
 
-def _sort_key(revocation: Row) -> tuple[bool, int]:
-    """Sort withdrawn files last, so that owners aren't asked to check links or shares that get revoked anyway."""
-    return revocation["kind"] in WITHDRAWAL_HANDLERS, revocation["recorded_at"]
+def _sort_key(revocation: Row) -> tuple[bool, bool, int]:
+    """Sort withdrawn files last, so that owners aren't asked to check links or shares that get revoked anyway.
+
+    Addresses come just before them, once every account has moved to its later address and taken its shares along.
+    """
+    kind = revocation["kind"]
+    return kind in WITHDRAWAL_HANDLERS, kind == RevocationKind.ADDRESS, revocation["recorded_at"]
 
 
 def _apply(kind: RevocationKind, revocation: Row, records: JournalRecords) -> bool:
+    if kind is RevocationKind.ADDRESS:
+        return address_replay.withdraw(revocation["subject"], revocation["recorded_at"], records)
     if kind in WITHDRAWAL_HANDLERS:
         return WITHDRAWAL_HANDLERS[kind](revocation["subject"], revocation["entry_id"])
     return HANDLERS[kind](revocation["subject"], records)

@@ -14,6 +14,7 @@ from __future__ import annotations
 
 from peewee import ColumnBase, ModelDelete, ModelSelect, Value, fn
 
+from cloudgrpc.core.accounts.mailboxes import hash_email
 from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.meta import prepared
@@ -40,6 +41,11 @@ def record_sessions(condition: ColumnBase) -> None:
     """Record that the matching sessions are being signed out. Call this before deleting them."""
     for (session_id,) in rows(Session.select(Session.session_id).where(condition)):
         record(RevocationKind.SESSION, session_id)
+
+
+def record_address(email: str) -> None:
+    """Record that an account has given up an address. Only a hash is stored, because the account may be erased."""
+    record(RevocationKind.ADDRESS, hash_email(email))
 
 
 def store(table: type[Revocation | InvitationLimit | RetiredShare], *, recorded_at: int, **key: str) -> None:
