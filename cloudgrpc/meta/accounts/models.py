@@ -45,8 +45,12 @@ class Account(Table):
     root_id = TextField()
     created_at = BigIntegerField()
     last_login_at = BigIntegerField(null=True)
-    # When a closed account's files will be deleted. Null if the account is open.
+    # When the files of an account that its owner closed, or an admin removed, will be deleted. Null if it's open.
     closes_at = BigIntegerField(null=True)
+    # Whether `closes_at` was set by an admin's removal. Such an account is always disabled.
+    is_removal_pending = BooleanField(default=False)
+    # Whether the owner had closed the account before that removal, so that undoing it leaves the account closed.
+    was_closed_by_owner = BooleanField(default=False)
     # Set by an admin. No one can sign in to the account while it is set.
     disabled_at = BigIntegerField(null=True)
     # Shown to the account's owner.
@@ -457,3 +461,9 @@ class Invitation(Table):
     created_at = BigIntegerField()
     # Name of the admin key that created the invitation.
     created_by = TextField()
+
+
+class RevokedInvitation(Table):
+    """An address whose invitation an admin revoked. It's kept until the address is invited again or has an account."""
+
+    email = TextField(primary_key=True)

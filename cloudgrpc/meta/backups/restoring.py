@@ -22,6 +22,7 @@ from cloudgrpc.meta.accounts.models import (
     Invitation,
     OidcLink,
     Passkey,
+    RevokedInvitation,
     SignUpChange,
     SiteSetting,
 )
@@ -61,7 +62,7 @@ SKIPPED_EVENT_NUMBERS = 1_000_000
 BAD_DATA_ERRORS = (peewee.IntegrityError, peewee.DataError, peewee.ProgrammingError, OverflowError, ValueError)
 # Tables whose existing rows survive a restore.
 PRESERVED_TABLES: frozenset[type[Table]] = frozenset(
-    {ConsoleSignOut, AdminKey, RemovedNode, SiteSetting, SignUpChange, Invitation}
+    {ConsoleSignOut, AdminKey, RemovedNode, SiteSetting, SignUpChange, Invitation, RevokedInvitation}
 )
 # We don't know how many entries were created after the backup. Skipping more would soon exceed the 31 bits that phone
 # apps prefer. With these values, restoring a day-old backup uses 1% of that range.

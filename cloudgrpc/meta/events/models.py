@@ -32,6 +32,8 @@ class Event(Table):
     account_id = TextField(default="")
     # The account that made the change, or "" if it was the owner.
     actor_id = TextField(default="")
+    # The address that the actor, or else the owner, had at the time. It outlives their account, and is only for admins.
+    actor_email = TextField(default="")
     node_id = TextField(default="")
     message = TextField()
     # A JSON object containing the facts for the catalogue entry.
