@@ -1,7 +1,7 @@
 """Errors for secrets, master keys, certificates and join codes."""
 
 from cloudgrpc.catalogue import Shown
-from cloudgrpc.errors.base import BadInput, Cause, Missing, NotNow, NotSignedIn, Place, TooMany
+from cloudgrpc.errors.base import BadInput, Cause, Missing, NotNow, NotSignedIn, Place, TooMany, Unavailable
 
 
 class JoinCodeUnreadable(BadInput):
@@ -146,6 +146,15 @@ class RecoveryKitHeldBack(NotNow):
     )
     shown_in = Shown.TERMINAL
     key_id: str
+
+
+class RecoveryCodeNeeded(Unavailable):
+    code = "recovery_code_needed"
+    words = "This server won't accept files until its admin has confirmed a recovery code. Nothing was saved."
+    hint = "Ask the admin to get a code in the admin console, or to run this on the server: {cloudgrpc:secrets code}"
+    customer_words = (
+        "This server isn't ready for files yet. Ask the admin to confirm its recovery code, then try again."
+    )
 
 
 class RecoveryCodeExists(NotNow):

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 4e8b4316fc60ca3abf59532d539fe5add9e16344cd9490fc9ac1bb10f65c28ca
+# sha256 of the proto: b39f962bf9ccf82c41294df1488959064d3388bf1687b98d5a89c7d645680c39

@@ -9801,6 +9801,7 @@ class StorageInfoResponse(_message.Message):
     FREEABLE_BYTES_FIELD_NUMBER: _builtins.int
     MASS_DELETIONS_FIELD_NUMBER: _builtins.int
     HAS_SYNCED_COMPUTER_FIELD_NUMBER: _builtins.int
+    RECOVERY_CODE_STEP_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     allocated_bytes: _builtins.int
     used_bytes: _builtins.int
@@ -9815,6 +9816,10 @@ class StorageInfoResponse(_message.Message):
     def mass_deletions(self) -> _containers.RepeatedCompositeFieldContainer[Global___MassDeletion]:
         """not returned for access keys"""
 
+    @_builtins.property
+    def recovery_code_step(self) -> Global___RecoveryCodeStep:
+        """set while a new server rejects uploads with recovery_code_needed"""
+
     def __init__(
         self,
         *,
@@ -9827,14 +9832,40 @@ class StorageInfoResponse(_message.Message):
         freeable_bytes: _builtins.int = ...,
         mass_deletions: _abc.Iterable[Global___MassDeletion] | None = ...,
         has_synced_computer: _builtins.bool = ...,
+        recovery_code_step: Global___RecoveryCodeStep | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["recovery_code_step", b"recovery_code_step"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["allocated_bytes", b"allocated_bytes", "auto_free", b"auto_free", "available_bytes", b"available_bytes", "freeable_bytes", b"freeable_bytes", "has_synced_computer", b"has_synced_computer", "mass_deletions", b"mass_deletions", "success", b"success", "usage_percentage", b"usage_percentage", "used_bytes", b"used_bytes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["allocated_bytes", b"allocated_bytes", "auto_free", b"auto_free", "available_bytes", b"available_bytes", "freeable_bytes", b"freeable_bytes", "has_synced_computer", b"has_synced_computer", "mass_deletions", b"mass_deletions", "recovery_code_step", b"recovery_code_step", "success", b"success", "usage_percentage", b"usage_percentage", "used_bytes", b"used_bytes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___StorageInfoResponse: _TypeAlias = StorageInfoResponse  # noqa: Y015
+
+@_typing.final
+class RecoveryCodeStep(_message.Message):
+    """Tells a new server's admin how to get its recovery code. Empty unless the caller's address is in [alerts] emails."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    COMMAND_FIELD_NUMBER: _builtins.int
+    ADMIN_KEY_PATH_FIELD_NUMBER: _builtins.int
+    command: _builtins.str
+    admin_key_path: _builtins.str
+    """where the server keeps its admin key; empty if the admin console is turned off"""
+    def __init__(
+        self,
+        *,
+        command: _builtins.str = ...,
+        admin_key_path: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key_path", b"admin_key_path", "command", b"command"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___RecoveryCodeStep: _TypeAlias = RecoveryCodeStep  # noqa: Y015
 
 @_typing.final
 class MassDeletion(_message.Message):

@@ -1,7 +1,11 @@
-"""Remember which data folder this user last served, because the default one depends on the working directory."""
+"""Remember which data folders this user has served, outside those folders.
+
+The default folder depends on the working directory, and a folder on an unmounted disk looks like a new one.
+"""
 
 from __future__ import annotations
 
+import hashlib
 import os
 import shlex
 import sys
@@ -16,6 +20,8 @@ from cloudgrpc.terminal.language import tr
 from cloudgrpc.trust import private_files
 
 RECORD_FILE = "last-data-folder"
+# Contains a file for each data folder.
+USED_FOLDERS = "data-folders"
 
 
 def remember(data_folder: Path) -> None:
@@ -25,6 +31,21 @@ def remember(data_folder: Path) -> None:
     with suppress(CloudError, OSError):
         files.config_folder().mkdir(mode=0o700, parents=True, exist_ok=True)
         private_files.write(files.config_folder() / RECORD_FILE, os.fsencode(data_folder))
+        record = _get_record_path(data_folder)
+        record.parent.mkdir(mode=0o700, exist_ok=True)
+        private_files.write(record, os.fsencode(data_folder))
+
+
+def find_record(data_folder: Path) -> Path | None:
+    """Return the file that shows that this folder has had a server, if there is one."""
+    with suppress(CloudError, OSError):
+        record = _get_record_path(data_folder)
+        return record if record.exists() else None
+    return None
+
+
+def _get_record_path(data_folder: Path) -> Path:
+    return files.config_folder() / USED_FOLDERS / hashlib.sha256(os.fsencode(data_folder)).hexdigest()[:12]
 
 
 def find_other(data_folder: Path) -> Path | None:

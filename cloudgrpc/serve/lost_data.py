@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import shlex
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.chunks.folder_reader import FolderReader
-from cloudgrpc.deployment import format_command
+from cloudgrpc.deployment import STATE_FILE, format_command
 from cloudgrpc.errors import CloudError, ServeFailed
 from cloudgrpc.meta.db import SQLITE_FILE
 from cloudgrpc.serve import disks, last_folder, settings
@@ -62,6 +63,24 @@ def describe_loss(state: ServerState, data_folder: Path) -> str:
         command=format_command("serve", "--recover"),
     )
     return f"{last_folder.describe(data_folder)}\n{loss}"
+
+
+def describe_vanished_server(folders: list[Path], data_folder: Path) -> str:
+    """Return what to do if a server has used this data folder, but neither it nor the disks show any sign of that."""
+    record = last_folder.find_record(data_folder)
+    if record is None or (data_folder / STATE_FILE).exists() or has_keys(settings.load(data_folder, tolerated=[])):
+        return ""
+    if disks.find_stores([*folders, data_folder]):
+        return ""
+    return tr(
+        "A server has used {folder} before, but its data isn't there now. Waiting for it to return…\n"
+        "If that folder's disk isn't mounted, mount it, and the server will start.\n"
+        "If it's lost, mount your storage disks, find your recovery code and run:  {command}\n"
+        "To start a new, empty server there instead, run:  {forget_command}",
+        folder=data_folder,
+        command=format_command("serve", "--recover"),
+        forget_command=shlex.join(["rm", str(record)]),
+    )
 
 
 def check_disks_are_unclaimed(folders: list[Path], data_folder: Path) -> None:

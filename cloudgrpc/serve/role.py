@@ -71,6 +71,8 @@ def _run_task(args: argparse.Namespace, data_folder: Path) -> int:
     if outside_folder := is_default and clone_folder.choose_outside(default_folder):
         data_folder = outside_folder
         deployment.select_served_folder(str(data_folder), may_be_new=True)
+    if not args.recover:
+        _wait_for_vanished_server(args, data_folder)
     options = read_options(args, data_folder)
     if disks.is_forbidden(data_folder, os.W_OK):
         raise ServeFailed(reason=disks.describe_forbidden(data_folder))
@@ -87,6 +89,21 @@ def _run_task(args: argparse.Namespace, data_folder: Path) -> int:
         return recovery.recover(options, args)
     _serve(options)
     return Exit.OK
+
+
+def _wait_for_vanished_server(args: argparse.Namespace, data_folder: Path) -> None:
+    """Wait for a data folder that may be on an unmounted disk, without creating anything in its place."""
+    from cloudgrpc.serve import lost_data
+    from cloudgrpc.serve.options import read_options, report
+    from cloudgrpc.serve.server import UPDATE_INTERVAL_S
+    from cloudgrpc.serve.state import RECOVERY_LOCK
+    from cloudgrpc.system import locks
+
+    folders = read_options(args, data_folder).folders
+    if message := lost_data.describe_vanished_server(folders, data_folder):
+        report(message)
+        while lost_data.describe_vanished_server(folders, data_folder) or locks.is_locked(data_folder / RECOVERY_LOCK):
+            time.sleep(UPDATE_INTERVAL_S)
 
 
 def _check_intended_folder(options: ServeOptions) -> None:

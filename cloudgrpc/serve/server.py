@@ -31,6 +31,8 @@ from cloudgrpc.setup import local_nodes, machine, recovery_damage
 from cloudgrpc.system import locks
 from cloudgrpc.terminal import language
 from cloudgrpc.terminal.language import tr, translate
+from cloudgrpc.trust.sealing_keys import SealingKeys
+from cloudgrpc.trust.secrets import secrets_folder
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -179,6 +181,8 @@ class Server:
             if not state.is_recovering and disks.add_new(state, self._folder):
                 local_nodes.raise_accepted_copies(settings_file, len(state.disks), is_new_drive=is_new)
             settings.save(settings_file)
+            if is_new and state.folders and not recovery_damage.has_keys(saved := settings.load(self._folder)):
+                SealingKeys(secrets_folder(saved)).require_code()
             state.must_restart = False
         nightly_export.configure(self._folder, self._options.export_to, [disk.folder for disk in state.disks])
         config = settings.load(self._folder)

@@ -12,7 +12,7 @@ from cloudgrpc.serve.health import open_admin_client
 from cloudgrpc.serve.options import report
 from cloudgrpc.serve.state import edit_state, read_state
 from cloudgrpc.setup.address_change import describe_kept_home_url
-from cloudgrpc.terminal import qr_code
+from cloudgrpc.terminal import qr_code, recovery_sheet
 from cloudgrpc.terminal.language import current_locale, tr, translate
 from cloudgrpc.trust import secrets_backup
 from cloudgrpc.trust.newer_codes import NewerCodes
@@ -43,7 +43,10 @@ def show(config: Config, notes: Sequence[str]) -> None:
         if len(state.disks) == 1 and len(client.nodes()) == 1:
             lines.append(tr("There's only ONE copy of each file. If the disk it's on fails, the file will be lost."))
         link = _create_first_link(client, config) if state.is_owner_pending else ""
-    if not (SealingKeys(secrets_folder(config)).load_confirmed_key() or secrets_backup.read_saved_fingerprints(config)):
+    keys = SealingKeys(secrets_folder(config))
+    if keys.is_code_awaited():
+        lines += ["", recovery_sheet.describe_awaited_code()]
+    elif not (keys.load_confirmed_key() or secrets_backup.read_saved_fingerprints(config)):
         lines.append(
             tr(
                 "\n"

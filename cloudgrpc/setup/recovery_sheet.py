@@ -8,18 +8,21 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from cloudgrpc.admin.secrets.code import create_interactively
-from cloudgrpc.setup import disks, local_nodes, machine, node
+from cloudgrpc.setup import disks, gateways, local_nodes, machine, node, recovery_damage
 from cloudgrpc.setup.flags import OWN_DISKS
 from cloudgrpc.setup.local_nodes import COPIED_CHUNKS_FOLDER
 from cloudgrpc.setup.service_user import HOME, as_user
 from cloudgrpc.system.invocation import Invocation
 from cloudgrpc.terminal import recovery_kit
 from cloudgrpc.terminal.language import tr
+from cloudgrpc.terminal.recovery_sheet import describe_awaited_code
 from cloudgrpc.trust import secrets_backup
 from cloudgrpc.trust.sealing_keys import SealingKeys
 from cloudgrpc.trust.secrets import secrets_folder
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from cloudgrpc.config import Config
 
 MOUNT_FOLDERS = (Path("/mnt"), Path("/media"))
@@ -38,8 +41,21 @@ def offer_code(config: Config, *, is_asking: bool) -> None:
         machine.wait_for(message, lambda: is_key_saved(config), SAVE_TIMEOUT_S)
 
 
+def require_code_if_new(config: Config, new_nodes: Sequence[local_nodes.NewNode]) -> None:
+    """Make a new server wait for its code, unless its files would be lost with the system disk anyway."""
+    config = with_service_data_folder(config)
+    has_only_system_disk = bool(new_nodes) and all(new_node.disk.is_system for new_node in new_nodes)
+    with as_user():
+        if not (has_only_system_disk or gateways.has_run() or recovery_damage.has_keys(config)):
+            SealingKeys(secrets_folder(config)).require_code()
+
+
 def warn_if_no_code(config: Config) -> None:
-    if not (has_code(config) or is_key_saved(config)):
+    with as_user():
+        is_awaited = SealingKeys(secrets_folder(with_service_data_folder(config))).is_code_awaited()
+    if is_awaited:
+        print(f"\n{describe_awaited_code()}")
+    elif not (has_code(config) or is_key_saved(config)):
         print(
             tr(
                 "\nYou haven't confirmed a recovery code. If the system disk fails now, ALL files will be lost.\n"

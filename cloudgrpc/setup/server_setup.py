@@ -116,9 +116,9 @@ def set_up(args: argparse.Namespace) -> None:
     config = settings.load()
     if args.recover:
         _restore_secrets(kit, config)
-    with as_user():
-        recovery_damage.discard_unusable_credentials(HOME / Path(config.data.folder).expanduser())
-    machine.run_cli("certs", "init", "--name", config.cluster.gateway_host or address.get_host(config), "--yes")
+    else:
+        recovery_sheet.require_code_if_new(config, new_nodes)
+    _create_certificates(config)
     gateways.restart_one_by_one(config, settings_file.PATH, DOTENV)
     if args.recover:
         local_nodes.start(config, new_nodes, only_earlier=True)
@@ -152,6 +152,12 @@ def _restore_secrets(kit: dict[str, bytes], config: Config) -> None:
     if config.database.host:
         with as_user():
             unmoved_sqlite.mark_replaced(HOME / Path(config.data.folder).expanduser())
+
+
+def _create_certificates(config: Config) -> None:
+    with as_user():
+        recovery_damage.discard_unusable_credentials(HOME / Path(config.data.folder).expanduser())
+    machine.run_cli("certs", "init", "--name", config.cluster.gateway_host or address.get_host(config), "--yes")
 
 
 def _finish_with_restored_settings(args: argparse.Namespace, outcome: final_summary.SetupOutcome) -> None:

@@ -98,3 +98,10 @@ def _show(sheet: str) -> None:
 
 def _group_numbers() -> range:
     return range(1, recovery_code.GROUPS + 1)
+
+
+def describe_awaited_code() -> str:
+    return tr(
+        "One step left: write down your recovery code, which unlocks your disks if the server ever fails.\n"
+        "No one can upload files until you've confirmed it. To get it, run:  {cloudgrpc:secrets code}"
+    )

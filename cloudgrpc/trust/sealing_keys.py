@@ -3,10 +3,12 @@
 <data folder>/secrets/
   recovery.json       the key for the code that the admin has confirmed
   recovery.new.json   the key for a code that the admin has been given but hasn't confirmed yet
+  recovery.needed     an empty marker on a new server, which accepts no uploads until its first code is confirmed
 """
 
 from __future__ import annotations
 
+import os
 import secrets
 import time
 from typing import TYPE_CHECKING
@@ -23,6 +25,7 @@ if TYPE_CHECKING:
 
 CONFIRMED_FILE = "recovery.json"
 UNCONFIRMED_FILE = "recovery.new.json"
+NEEDED_MARKER = "recovery.needed"
 
 
 class SealingKeys:
@@ -40,6 +43,14 @@ class SealingKeys:
     def load_current_key(self) -> SealingKey | None:
         """Return the key for sealing new kits. A confirmed code is used until its replacement is confirmed."""
         return self.load_confirmed_key() or self._read(UNCONFIRMED_FILE)
+
+    def require_code(self) -> None:
+        """Make the server wait for a confirmed code before it accepts uploads."""
+        with private_files.lock_folder(self._folder):
+            private_files.write(self._folder / NEEDED_MARKER, b"")
+
+    def is_code_awaited(self) -> bool:
+        return os.access(self._folder / NEEDED_MARKER, os.F_OK) and self.load_confirmed_key() is None
 
     def create_code(self, *, only_first: bool = False, newer_than: int = 0) -> str:
         """Create a new recovery code, replacing any unconfirmed code. `newer_than` is the date of the nodes' code.
@@ -68,6 +79,7 @@ class SealingKeys:
                 private_files.rename(self._folder / UNCONFIRMED_FILE, self._folder / CONFIRMED_FILE)
             elif not self._matches_code(CONFIRMED_FILE, code):
                 raise RecoveryCodeWrong
+            private_files.delete(self._folder / NEEDED_MARKER)
 
     def is_awaiting_confirmation(self, code: str) -> bool:
         return self._matches_code(UNCONFIRMED_FILE, code)

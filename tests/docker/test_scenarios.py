@@ -55,8 +55,8 @@ def test_home_server_survives_restart_upgrade_and_losing_its_data(engine, tmp_pa
     # Without `--build`, Compose would use the image that the previous run left in the cache.
     project.sh("docker compose up -d --build --wait")
     photo = take_photo(tmp_path / "photo.jpg")
-    project.key = engine.phone.call(lambda: use_web_app(re.search(SIGN_IN_LINK, project.logs())[0], photo))
     code = project.create_recovery_code()
+    project.key = engine.phone.call(lambda: use_web_app(re.search(SIGN_IN_LINK, project.logs())[0], photo))
     check_container_conventions(project, code)
 
     project.upload("before-restart")
@@ -127,6 +127,7 @@ def test_home_server_shares_a_nas_with_other_apps_and_survives_late_and_lost_dis
 def test_tunnel_keeps_home_address_loses_no_photo_and_alerts_when_broken(engine, tmp_path):
     project = configure_home_server(engine, copy_source(tmp_path / "clone"), tmp_path)
     project.sh("docker compose up -d --build --wait")
+    project.create_recovery_code()
     tunnel = WebTunnel(engine.network, engine.phone, tmp_path)
     # A real tunnel's certificate is from a public CA.
     shutil.copy(tunnel.certificate.file, project.folder / "data/tunnel.pem")

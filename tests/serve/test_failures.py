@@ -19,7 +19,7 @@ import pytest
 from cloudgrpc.actions.export import schedule
 from cloudgrpc.errors import Exit
 from support.runs.waiting import wait_until
-from support.servers.served import OWNER, PATIENCE_S, RUNNING, served_server
+from support.servers.served import ASKS_FOR_CODE, OWNER, PATIENCE_S, RUNNING, served_server
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -191,8 +191,7 @@ def fill_disk(path: Path) -> None:
 def test_recovery_waits_for_an_answer_about_missing_nodes(server: ServedServer, tmp_path: Path) -> None:
     server.start()
     key = server.sign_in(server.wait_for(LINK))
-    code = json.loads(server.run("secrets", "code", "--json").stdout)["code"]
-    server.run("secrets", "confirm", typed=code)
+    code = server.code
 
     (tmp_path / "join").write_text(server.run("certs", "invite", "remote").stdout)
     words = ["node", "remote", "0", "1", "--join", "join", "--data-dir", "remote", "--exit-with-parent"]
@@ -224,8 +223,7 @@ def test_recovery_into_empty_postgres_ignores_old_sqlite_file(
 ) -> None:
     server.start()
     key = server.sign_in(server.wait_for(LINK))
-    code = json.loads(server.run("secrets", "code", "--json").stdout)["code"]
-    server.run("secrets", "confirm", typed=code)
+    code = server.code
     wait_until(lambda: any(server.disks[0].glob("*/recovery.sealed")), "the sealed kit", PATIENCE_S)
     wait_until(lambda: server.admin("--status")["backup_made_at"], "the first backup", PATIENCE_S)
     assert server.request_file("PUT", "notes.txt", key, b"notes").ok
@@ -240,6 +238,28 @@ def test_recovery_into_empty_postgres_ignores_old_sqlite_file(
     server.wait_for(RUNNING)
     assert server.request_file("GET", "notes.txt", key).content == b"notes"
     server.stop()
+
+
+def test_vanished_server_starts_when_remounted_or_afresh_when_told_to(tmp_path: Path) -> None:
+    with served_server(tmp_path, []) as server:
+        server.start()
+        # Without a separate disk, a recovery code would have nothing to unlock.
+        key = server.sign_in(server.wait_for(LINK))
+        assert ASKS_FOR_CODE not in server.output
+        assert server.request_file("PUT", "notes.txt", key, b"notes").ok
+        server.stop()
+
+        unmounted = server.data.rename(tmp_path / "unmounted")
+        server.start(until="Waiting for it to return")
+        unmounted.rename(server.data)
+        server.wait_for(RUNNING)
+        assert server.request_file("GET", "notes.txt", key).content == b"notes"
+        server.stop()
+
+        shutil.rmtree(server.data)
+        server.start(until="Waiting for it to return")
+        server.paste(server.wait_for(r"rm \S+(?=\n)"))
+        server.wait_for(LINK)
 
 
 def test_recovery_replaces_damaged_database_and_keeps_it(server: ServedServer) -> None:

@@ -5,7 +5,7 @@ import shutil
 import pytest
 import requests
 
-from cloudgrpc.errors import Exit, RecoveryCodeExists, RecoveryCodeWrong
+from cloudgrpc.errors import Exit, RecoveryCodeExists, RecoveryCodeNeeded, RecoveryCodeWrong
 from support.runs.waiting import wait_until
 from support.servers.served import OWNER, PATIENCE_S, RUNNING, served_server
 
@@ -14,7 +14,7 @@ pytestmark = [pytest.mark.story, pytest.mark.linux]
 
 def test_served_files_survive_loss_of_data_folder(tmp_path):
     with served_server(tmp_path, [tmp_path / "disk"]) as server:
-        server.start()
+        server.start(confirms_code=False)
         key = server.sign_in(server.wait_for(r"http://\S+/signin#\S+(?=\n)"))
 
         # The server's own file test isn't shown as activity.
@@ -29,9 +29,16 @@ def test_served_files_survive_loss_of_data_folder(tmp_path):
         for path in ("/", "/admin", "/dav/"):
             assert requests.get(program_url + path, timeout=PATIENCE_S).status_code == 404
 
+        # The server is healthy, but takes no files until the code is confirmed.
+        server.run("serve", "--check")
+        assert server.admin("--status")["warning_codes"].count(RecoveryCodeNeeded.code) == 1
+        rejected = server.request_file("PUT", "early.txt", key, b"early")
+        assert (rejected.status_code, "admin has confirmed a recovery code" in rejected.text) == (503, True)
+
         discarded_code = server.call_console("CreateRecoveryCode").json()["code"]
         code = server.call_console("CreateRecoveryCode").json()["code"]
         assert RecoveryCodeWrong.code in server.call_console("ConfirmRecoveryCode", code=discarded_code).text
+        assert server.request_file("PUT", "early.txt", key, b"early").status_code == 503
         assert server.call_console("ConfirmRecoveryCode", code=code.lower()).ok
         assert RecoveryCodeExists.code in server.call_console("CreateRecoveryCode").text
 
@@ -45,8 +52,15 @@ def test_served_files_survive_loss_of_data_folder(tmp_path):
         assert server.request_file("PUT", "last.txt", key, b"last words").ok
         server.stop()
 
+        # With nothing mounted, it looks like a new server's machine.
         shutil.rmtree(server.data)
-        server.start(until="--recover")
+        (disk,) = server.disks
+        unmounted = disk.rename(tmp_path / "unmounted")
+        disk.mkdir()
+        server.start(until="To start a new, empty server there instead")
+        assert not server.data.exists()
+        unmounted.replace(disk)
+        server.wait_for("is missing that server's keys")
         server.run("serve", "--check", exit_code=Exit.FAILED)
         assert not (server.data / "secrets").exists()
 

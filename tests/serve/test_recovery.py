@@ -40,15 +40,14 @@ class Household:
     def __init__(self, server):
         self.server = server
         self.files = {}
-        server.start()
+        server.start(confirms_code=False)
         self.key = server.sign_in(server.wait_for(LINK))
         self.create_code()
         self.upload("first")
 
     def create_code(self):
         old_kits = read_kits(self.server)
-        self.code = json.loads(self.server.run("secrets", "code", "--json").stdout)["code"]
-        self.server.run("secrets", "confirm", typed=self.code)
+        self.code = self.server.create_code()
         wait_until(lambda: read_kits(self.server) != old_kits, "the sealed kit", PATIENCE_S)
 
     def upload(self, name, expected_folder=""):

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import shutil
 import site
@@ -70,8 +69,7 @@ def test_sudo_acts_as_folders_owner_unless_server_is_roots(server, user_id):
 
 def test_sudo_recovery_on_a_new_machine_gives_the_server_to_the_user_who_ran_it(server):
     server.start()
-    code = json.loads(server.run("secrets", "code", "--json").stdout)["code"]
-    server.run("secrets", "confirm", typed=code)
+    code = server.code
     (disk,) = server.disks
     wait_until(lambda: any(disk.glob("*/recovery.sealed")), "the sealed kit", PATIENCE_S)
     server.run("admin", "backups", "--now")

@@ -11,6 +11,7 @@ import pytest
 
 from support.processes import recovery_sheet
 from support.runs.waiting import wait_until
+from support.servers.drive import confirm_first_code
 from support.servers.web_tunnel import TUNNEL_ADDRESS, TUNNEL_HOSTNAME, WebTunnel
 from support.servers.world import ADMIN_EMAIL, KIT, QUICK
 
@@ -49,6 +50,7 @@ def wait(server, predicate):
 
 def add_user(server):
     """Create a second account, and return the curl command that its phone would use to access files."""
+    confirm_first_code(server)
     server.sh("cloudgrpc admin sign-in-link lea@example.org")
     key = server.sh("cloudgrpc admin access-key add lea@example.org phone 2>/dev/null").strip()
     return f"curl -fsS --retry 8 -u lea@example.org:{key}"
@@ -151,6 +153,7 @@ def test_home_server_moves_with_its_disks_and_then_enables_tunnel(booted_world):
     old.add_disks(*DISKS)
     output = old.sh(f"sudo cloudgrpc setup --yes --sells no --email {ADMIN_EMAIL} {QUICK}")
     assert f"sign-in-link {ADMIN_EMAIL}" in output
+    assert "No one can upload files until you've confirmed it" in output
     assert "#" not in output.rpartition("is running at")[2]
     curl = add_user(old)
     customer.sh(f"head -c 9000000 /dev/urandom > photo; {curl} -T photo http://{world.rented.address}/dav/photo")
@@ -185,8 +188,7 @@ def recover_in_place(server, curl):
     """Run `setup --recover` on a healthy server, an older snapshot, and a data folder that a power cut has damaged."""
     data = "/var/lib/cloudgrpc/cloudgrpc-data"
     stop, start = "systemctl stop cloudgrpc-gateway", "systemctl start cloudgrpc-gateway"
-    code = json.loads(server.sh("cloudgrpc secrets code --json 2>/dev/null"))["code"]
-    server.sh("cloudgrpc secrets confirm", code)
+    code = json.loads(server.sh("cloudgrpc secrets code --json --confirm 2>/dev/null"))["code"]
     wait(server, lambda: server.sh(f"find {DISKS[0]} -name recovery.sealed"))
     assert "nothing to recover" in run_setup(server, "--recover", [])
 
@@ -219,6 +221,7 @@ def test_tunnel_keeps_home_address_loses_no_photo_and_alerts_when_broken(booted_
     server = booted_world.machine(home)
     server.add_disks(*DISKS)
     server.sh(f"sudo cloudgrpc setup --yes --sells no --email {ADMIN_EMAIL} {QUICK}")
+    confirm_first_code(server)
     tunnel = WebTunnel(home.inside, booted_world.internet.add_phone(home), tmp_path)
     # A real tunnel has a public hostname, and a certificate from a public CA.
     server.write_hosts(f"{TUNNEL_ADDRESS} {TUNNEL_HOSTNAME}\n")

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from support.runs.waiting import wait_until
+from support.servers.drive import confirm_first_code
 from support.servers.world import ACME, DOMAIN, KIT, QUICK
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
@@ -21,6 +22,7 @@ def set_up_cluster(world):
     assert "points to this server" in output
     remote_node = world.machine(world.internet.host(nat=True))
     remote_node.sh("sudo cloudgrpc setup node --yes", old.sh("cloudgrpc certs invite home 2>/dev/null"))
+    confirm_first_code(old)
     old.sh("cloudgrpc admin user add alice@example.org Alice --yes")
     key = old.sh("cloudgrpc admin access-key add alice@example.org phone 2>/dev/null").strip()
     curl = f"curl -fsS --retry 7 --retry-all-errors -u alice@example.org:{key}"

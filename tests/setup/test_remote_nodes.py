@@ -13,7 +13,7 @@ from cloudgrpc import __version__
 from cloudgrpc.core.nodes import join_code
 from cloudgrpc.setup.releases import LOCK_FILE
 from support.processes.installed_programs import installed
-from support.servers.drive import Drive
+from support.servers.drive import Drive, confirm_first_code
 from support.servers.machines import ROOT
 from support.servers.world import DOMAIN
 
@@ -100,6 +100,7 @@ def test_remote_nodes_behind_nat_upgrade_one_by_one_and_roll_back_on_failure(dri
     assert "home is running" in home.sh(command)
     assert "shop is running" in shop.sh(drive.invite("shop", "--line"))
 
+    confirm_first_code(server)
     server.sh("cloudgrpc admin user add alice@example.org Alice --yes")
     key = server.sh("cloudgrpc admin access-key add alice@example.org phone 2>/dev/null").strip()
     curl = f"curl -fsS -u alice@example.org:{key} https://{DOMAIN}/dav/photo"

@@ -10,6 +10,7 @@ import pytest
 from support.faults.namespaces import HOME_ADDRESS
 from support.processes.installed_programs import installed
 from support.runs.waiting import wait_until
+from support.servers.drive import confirm_first_code
 from support.servers.virtual_machines import PATIENCE_S, VirtualMachine
 from support.servers.world import ADMIN_EMAIL
 
@@ -24,6 +25,7 @@ def set_up(server):
     for name, device in DEVICES.items():
         server.sh(f"mount --mkdir {device} /mnt/{name}")
     server.sh(f"sudo cloudgrpc setup --sells no --email {ADMIN_EMAIL} --yes")
+    confirm_first_code(server)
     written = server.sh(f"grep . {DROP_INS}; rm {DROP_INS}")
     server.sh("sudo cloudgrpc upgrade --yes")
     assert server.sh(f"grep . {DROP_INS}") == written

@@ -11,12 +11,16 @@ import pexpect
 import pytest
 
 from cloudgrpc.actions.nodes.recovery_kit_delivery import RecoveryKitDelivery
-from cloudgrpc.errors import Exit
+from cloudgrpc.errors import Exit, LocalFile
 from cloudgrpc.serve import settings
 from cloudgrpc.trust import recovery_kit_sealing, sealed_recovery_kit, secrets_backup
 from cloudgrpc.trust.newer_codes import CodeReport, NewerCodes
 from cloudgrpc.trust.sealing_keys import SealingKeys
 from support.clients.admin_cli import admin_json, warning_codes
+from support.clients.dav_client import DavClient
+from support.clients.file_transfers import CHUNK, content, new_user
+from support.clients.grpc_user import rejected
+from support.processes.program import free_port
 from support.processes.recovery_sheet import CODE_PATTERN, GROUP_PROMPT, copy_code
 from support.servers.remote_nodes import read_node_kit, run_secrets, set_up_recovery_code, start_remote_node
 
@@ -229,3 +233,31 @@ def test_manual_restore_extracts_settings_without_applying_them(tmp_path, monkey
     assert "port = 4433" in restored.read_text()
     assert restored.stat().st_mode & 0o077 == 0
     assert not settings.exists()
+
+
+def test_one_command_confirms_code_unless_its_sheet_is_in_the_data_folder(tmp_path):
+    data = tmp_path / "data"
+    run_secrets(data, "add", "master")
+    keys = SealingKeys(data / "secrets")
+    keys.require_code()
+    run_secrets(data, "code", "--confirm", "--sheet", data / "sheet.txt", exit_code=Exit.USAGE)
+    run_secrets(data, "code", "--confirm", "--sheet", tmp_path / "missing/sheet.txt", exit_code=LocalFile.exit_code)
+    assert keys.is_code_awaited()
+    code = json.loads(run_secrets(data, "code", "--confirm", "--json"))["code"]
+    assert not keys.is_code_awaited()
+    run_secrets(data, "confirm", typed=code)
+
+
+def test_uploads_by_every_route_wait_for_first_code_unless_server_was_restored(make_cluster):
+    cluster = make_cluster(nodes=1, web_port=free_port())
+    anna = new_user(cluster)
+    SealingKeys(cluster.data / "secrets").require_code()
+    for size in (0, 100, CHUNK + 1):
+        with rejected("UNAVAILABLE", "recovery_code_needed"):
+            anna.upload("file", content(size))
+    DavClient(anna)("PUT", "/file", 503, b"notes")
+    assert admin_json(cluster, "--status")["can_write"]
+
+    cluster.change("INSERT INTO last_restore (restored_at, are_payments_compared) VALUES (1, false)")
+    anna.upload("file", b"notes")
+    assert "recovery_code_needed" not in warning_codes(cluster)

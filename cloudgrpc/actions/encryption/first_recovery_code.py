@@ -8,21 +8,50 @@ from __future__ import annotations
 
 import asyncio
 import logging
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.encryption import recovery_code
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import RecoveryCodeExists
+from cloudgrpc.meta.encryption import first_code, sealing
 from cloudgrpc.trust import secrets_backup
 from cloudgrpc.trust.sealing_keys import SealingKeys
-from cloudgrpc.trust.secrets import secrets_folder
+from cloudgrpc.trust.secrets import ADMIN, secret_path, secrets_folder
 
 if TYPE_CHECKING:
     from pathlib import Path
 
     from cloudgrpc.actions.nodes.recovery_kit_delivery import RecoveryKitDelivery
     from cloudgrpc.config import Config
+    from cloudgrpc.meta.db import Database
 
 log = logging.getLogger(__name__)
+
+
+async def is_code_awaited(database: Database) -> bool:
+    """Return whether uploads are waiting for the first code. Only a new server needs a query to tell."""
+    return sealing.is_code_awaited() and await database.read(first_code.is_awaited)
+
+
+@dataclass(frozen=True)
+class RecoveryCodeStep:
+    """How a user can get the first code. Both fields are empty unless they're the server's admin."""
+
+    command: str = ""
+    # Also empty if the admin console is turned off.
+    admin_key_path: str = ""
+
+
+async def find_step(database: Database, config: Config, email: str) -> RecoveryCodeStep | None:
+    """Return what to show this user while uploads are waiting for the first code, or None if they aren't."""
+    if not await is_code_awaited(database):
+        return None
+    if email.casefold() not in map(str.casefold, config.alerts.emails):
+        return RecoveryCodeStep()
+    key_path = secret_path(config, ADMIN)
+    location = str(key_path.absolute()) if key_path else "[admin] key"
+    return RecoveryCodeStep(format_command("secrets code"), location if config.web.admin else "")
 
 
 class FirstRecoveryCode:

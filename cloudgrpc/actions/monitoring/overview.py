@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import asdict, dataclass, replace
 from typing import TYPE_CHECKING
 
+from cloudgrpc.actions.encryption.first_recovery_code import is_code_awaited
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.monitoring import cluster_health, trends
 from cloudgrpc.core.monitoring.admin_warnings import ServerMoveInProgress, ServerReplaced
@@ -187,6 +188,7 @@ class StatusCollector:
             payments_attention=totals.payments_attention,
             restored_at=totals.restored_at,
             is_key_unsaved=self.is_key_unsaved(),
+            is_code_awaited=await is_code_awaited(self._db),
             expiring_certificates=await self._certificate_expiry.list_expiring(),
             nodes=[await self._collect_node_facts(node) for node in nodes],
             has_other_gateways=self._has_other_gateways(),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from contextlib import redirect_stdout
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.secrets.backup import write_for_admin
@@ -29,6 +30,8 @@ def create(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
     sheet = args.sheet and invocation.folder / args.sheet
     if not (sheet or args.json or terminal.can_ask()):
         raise UsageWrong(reason=tr("use --sheet FILE or --json when running without a terminal"))
+    if args.confirm and sheet and sheet.resolve().is_relative_to(config.data_folder.resolve()):
+        raise UsageWrong(reason=tr("the sheet would be lost with the data folder, so choose another place for it"))
     if sheet and sheet.exists():
         raise NameTaken.with_message(tr("{sheet} already exists.", sheet=sheet))
     with invocation.as_service():
@@ -45,7 +48,13 @@ def create(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
         _print_stderr(tr("Print {sheet}, then delete the file.", sheet=sheet))
     if args.json:
         render.print_json({"code": code})
-    _remind_to_confirm()
+    if args.confirm:
+        # Don't confirm a code that couldn't be written.
+        sys.stdout.flush()
+        with redirect_stdout(sys.stderr):
+            _confirm(config, invocation, code)
+    else:
+        _remind_to_confirm()
     return Exit.OK
 
 

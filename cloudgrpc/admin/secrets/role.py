@@ -67,9 +67,16 @@ def _add_code(actions: SubcommandSet) -> None:
         "Get a recovery code that unlocks the encrypted recovery kit on each node. Once confirmed, it replaces the "
         "previous code."
     )
-    code = actions.add("code", lambda _: None, help_text, f"{PROG} code\n{PROG} code --sheet /media/stick/sheet.txt")
+    code = actions.add(
+        "code",
+        lambda _: None,
+        help_text,
+        f"{PROG} code\n{PROG} code --sheet /media/stick/sheet.txt\n{PROG} code --json --confirm",
+    )
     code.set_defaults(module="code", handler="create")
     code.add_argument("--sheet", metavar="FILE", type=Path, help="save the code to a new file for printing")
+    help_text = "with --sheet or --json, also confirm the code; your script must store it away from this machine"
+    code.add_argument("--confirm", action="store_true", help=help_text)
     common.add_json(code)
     help_text = "Confirm a new recovery code, or check your recovery sheet. The code is read from standard input."
     confirm = actions.add("confirm", lambda _: None, help_text, f"{PROG} confirm\n{PROG} confirm --language fr")

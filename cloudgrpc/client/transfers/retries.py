@@ -19,6 +19,7 @@ from cloudgrpc.errors import (
     NotSignedIn,
     Overloaded,
     PeerSilent,
+    RecoveryCodeNeeded,
     TooManyCalls,
     Unavailable,
 )
@@ -37,7 +38,7 @@ RETRY_PAUSES_S = (0.2, 0.5, 1.0, 2.0, 4.0)
 AWAY: tuple[type[CloudError], ...] = (Unavailable,)
 AWAY_OR_SLOW: tuple[type[CloudError], ...] = (Unavailable, PeerSilent, CallTooSlow)
 # Errors that would make every remaining file fail the same way, each after its own long wait.
-HOPELESS = (GatewayUnreachable, NodesTooFew, NotSignedIn, AccessKeyReadOnly, AccessKeyFolderGone)
+HOPELESS = (GatewayUnreachable, NodesTooFew, RecoveryCodeNeeded, NotSignedIn, AccessKeyReadOnly, AccessKeyFolderGone)
 
 # Errors that a dropped connection can cause.
 LINE_FAULTS = (GatewayUnreachable, GatewayStopping, PeerSilent, CallTooSlow)

@@ -701,6 +701,12 @@ class MasterKeyNotBackedUp(AdminWarning):
     )
 
 
+class RecoveryCodeNeededWarning(AdminWarning):
+    code = "recovery_code_needed"
+    words = "No one can upload files until you confirm a recovery code."
+    hint = "To get one, run this on the server: {cloudgrpc:secrets code}"
+
+
 class RecoveryCodeOutdatedWarning(AdminWarning):
     code = "recovery_code_outdated"
     words = RecoveryCodeOutdated.words

@@ -111,6 +111,8 @@ class ClusterHealthInputs:
     # Warnings reported by other components.
     others: Sequence[AdminWarning] = ()
     awaits_backup: bool = False
+    # A new server is rejecting uploads until its recovery code is confirmed.
+    is_code_awaited: bool = False
     disk: PoolUsage = field(default_factory=PoolUsage)
     # The current target number of copies. Lower than `copies_promised` while there are too few nodes.
     copies_wanted: int = 1
@@ -232,7 +234,9 @@ def _iter_warnings(inputs: ClusterHealthInputs) -> Iterator[AdminWarning]:
             count=inputs.missing, copies=inputs.copies_missing, size_bytes=inputs.bytes_missing
         )
     yield from (warning for warning in inputs.others if not isinstance(warning, admin_warnings.ServerDiskFull))
-    if inputs.is_key_unsaved:
+    if inputs.is_code_awaited:
+        yield admin_warnings.RecoveryCodeNeededWarning()
+    elif inputs.is_key_unsaved:
         yield admin_warnings.MasterKeyNotBackedUp()
     yield from map(admin_warnings.from_certificate_expiry, inputs.expiring_certificates)
     used = inputs.used_bytes

@@ -32,8 +32,11 @@ if TYPE_CHECKING:
 class _KeyringCache:
     """Caches the keyring for the current master keys, and rebuilds it when they change."""
 
-    def __init__(self, source: Callable[[], MasterKeys], *, seals_new: bool, digest_key: str) -> None:
+    def __init__(
+        self, source: Callable[[], MasterKeys], *, seals_new: bool, digest_key: str, is_code_awaited: Callable[[], bool]
+    ) -> None:
         self._source = source
+        self.is_code_awaited = is_code_awaited
         self._spare_key = hmac.digest(digest_key.encode(), b"cloudgrpc spare master key", "sha256")
         self.spare_cipher = ContentCipher(hmac.digest(digest_key.encode(), b"cloudgrpc spare data key", "sha256"))
         self._made_for_index: tuple[MasterKeys, Keyring] | None = None
@@ -67,14 +70,27 @@ _EMPTY_KEYRING = Keyring({}, "")
 _bound: _KeyringCache | None = None
 
 
-def bind(source: Callable[[], MasterKeys] | None, *, seals_new: bool = True, digest_key: str = "") -> None:
+def bind(
+    source: Callable[[], MasterKeys] | None,
+    *,
+    seals_new: bool = True,
+    digest_key: str = "",
+    is_code_awaited: Callable[[], bool] = bool,
+) -> None:
     """Set the function that returns this process's master keys. Pass None if it has no keys.
 
     `source` is called on every use, because keys can be rotated while the process is running. With `seals_new=False`,
     new content isn't encrypted, but encrypted content can still be read. For `digest_key`, see `index_keyring`.
     """
     global _bound  # noqa: PLW0603 - a process has one keyring, as it has one metadata database
-    _bound = _KeyringCache(source, seals_new=seals_new, digest_key=digest_key) if source else None
+    _bound = source and _KeyringCache(
+        source, seals_new=seals_new, digest_key=digest_key, is_code_awaited=is_code_awaited
+    )
+
+
+def is_code_awaited() -> bool:
+    """Return whether this process's keys are waiting for their first recovery code. See `first_code`."""
+    return _bound is not None and _bound.is_code_awaited()
 
 
 def keyring() -> Keyring:

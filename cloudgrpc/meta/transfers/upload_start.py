@@ -15,7 +15,7 @@ from cloudgrpc.errors import CloudError, RequestIdReused
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import locked, now
-from cloudgrpc.meta.encryption import sealing
+from cloudgrpc.meta.encryption import first_code, sealing
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.links import visitor_uploads
 from cloudgrpc.meta.prepared import batch_inserts
@@ -74,7 +74,7 @@ def begin_all(
     open, it's an earlier attempt that lost its connection, and the new upload replaces it.
 
     Errors: Missing (the folder), ReadOnlyShare, NameTaken (by a folder), TooDeep, PathTooLong, VersionMoved,
-    QuotaExceeded, RequestIdReused, MasterKeyMissing, LinkEnded, LinkFull, TooManyItems.
+    QuotaExceeded, RequestIdReused, MasterKeyMissing, LinkEnded, LinkFull, TooManyItems, RecoveryCodeNeeded.
     """
     access_errors = lock_drives([upload.request for upload in planned_uploads])
     accessible = [upload for upload, error in zip(planned_uploads, access_errors, strict=True) if error is None]
@@ -224,6 +224,7 @@ def _validate(
     `get_wrapped_key` returns an account's wrapped key, which is used to wrap the upload's new data key.
     """
     request = upload.request
+    first_code.check_can_upload(request.principal.email)
     earlier = find_earlier(request)
     name = request.name
     if earlier is not None:

@@ -6,11 +6,12 @@ because gRPC only exposes a client's certificate on a port that requires one fro
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING
 
 import grpc
 
-from cloudgrpc.actions.encryption.first_recovery_code import FirstRecoveryCode
+from cloudgrpc.actions.encryption.first_recovery_code import FirstRecoveryCode, find_step
 from cloudgrpc.api.calls import CredentialGuard, GuardedRpc, RequestRunner
 from cloudgrpc.api.grpc.admin.service import AdminService
 from cloudgrpc.api.grpc.handlers import add_rpcs
@@ -87,7 +88,11 @@ def build_services(components: GatewayComponents) -> list[GuardedRpc]:
             components.public_links.sharing_previews,
             file_components.folder_transfers,
         ),
-        StorageService(file_components.files, file_components.cleanup),
+        StorageService(
+            file_components.files,
+            file_components.cleanup,
+            partial(find_step, components.dependencies.database, components.dependencies.config),
+        ),
         PaymentService(
             components.payment_components.payments,
             components.payment_components.shop,

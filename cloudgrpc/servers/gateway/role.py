@@ -44,6 +44,7 @@ from cloudgrpc.servers.tls_failures import METHOD, watch_handshakes
 from cloudgrpc.system.machine_clocks import can_call_adjtimex
 from cloudgrpc.trust import private_files, secrets_backup
 from cloudgrpc.trust.gateway_credentials import open_authority
+from cloudgrpc.trust.sealing_keys import SealingKeys
 from cloudgrpc.trust.secrets import (
     ADMIN,
     DIGEST,
@@ -52,6 +53,7 @@ from cloudgrpc.trust.secrets import (
     ensure_cluster_secret,
     ensure_shared_secret,
     secret_path,
+    secrets_folder,
     watch_master_keys,
 )
 
@@ -338,7 +340,10 @@ async def _load_keys(config: Config, database: db.Database) -> None:
     keys = watch_master_keys(config)
     # `sealing` is encryption at rest. It gets a function so that it always sees the current keys.
     sealing.bind(
-        lambda: keys.value, seals_new=config.encryption.at_rest, digest_key=ensure_shared_secret(config, DIGEST)
+        lambda: keys.value,
+        seals_new=config.encryption.at_rest,
+        digest_key=ensure_shared_secret(config, DIGEST),
+        is_code_awaited=SealingKeys(secrets_folder(config)).is_code_awaited,
     )
     await database.read(sealing.check_master_keys)
     try:

@@ -60,8 +60,7 @@ class ComposeProject:
         return wait_until(poll, seconds=PATIENCE_S, describe=self.engine.logs)
 
     def create_recovery_code(self) -> str:
-        code: str = json.loads(self.cloudgrpc("secrets code --json"))["code"]
-        self.cloudgrpc("secrets confirm", code)
+        code: str = json.loads(self.cloudgrpc("secrets code --json --confirm"))["code"]
         return code
 
     def request(self, path: str, options: str = "", text: str = "") -> str:

@@ -28,6 +28,12 @@ if sys.argv[1:4] == ["admin", "user", "add"]:
 """
 
 
+def confirm_first_code(server):
+    """Confirm a recovery code if the server is waiting for one, as an installer would."""
+    if "recovery_code_needed" in server.sh("cloudgrpc admin --status --json 2>/dev/null || true"):
+        server.sh("cloudgrpc secrets code --json --confirm")
+
+
 class Drive:
     """A server and its customer.
 
@@ -60,6 +66,7 @@ class Drive:
 
     def add_customer(self):
         """Add an account with a device and the file "first"."""
+        confirm_first_code(self.server)
         self.server.sh(f"cloudgrpc admin user add {EMAIL} Alice --no-mail --yes")
         self.key = self.device("phone")
         self.wait(lambda: self.put("first"))

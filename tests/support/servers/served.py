@@ -24,6 +24,7 @@ if TYPE_CHECKING:
 
 OWNER = "anna@example.org"
 RUNNING = "CloudGrpc is running at"
+ASKS_FOR_CODE = "One step left"
 # Start-up runs half a dozen processes in turn, each of which is slow on a busy machine.
 PATIENCE_S = 240.0
 
@@ -42,7 +43,8 @@ class ServedServer:
         self._log_offset = 0
         self._seen: set[psutil.Process] = set()
 
-    def start(self, *words: str, until: str = RUNNING) -> None:
+    def start(self, *words: str, until: str = RUNNING, confirms_code: bool = True) -> None:
+        """Start the server. If it asks for its first recovery code, confirm one and keep it in `code`."""
         arguments = ["--url", self.url, "--owner", OWNER, "--set", f"gateway.port={self.program_port + 1}", *words]
         arguments += [f"--disk={disk}" for disk in self.disks]
         with self._log.open("ab") as log:
@@ -57,6 +59,12 @@ class ServedServer:
             )
         self._seen.add(psutil.Process(self.process.pid))
         self.wait_for(until)
+        if confirms_code and ASKS_FOR_CODE in self.output:
+            self.create_code()
+
+    def create_code(self) -> str:
+        self.code = str(json.loads(self.run("secrets", "code", "--json", "--confirm").stdout)["code"])
+        return self.code
 
     @property
     def output(self) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import asdict
 from typing import TYPE_CHECKING
 
 from cloudgrpc.api.grpc.services.cleanup import CleanupRpcs
@@ -9,13 +10,19 @@ from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable
+
+    from cloudgrpc.actions.encryption.first_recovery_code import RecoveryCodeStep
     from cloudgrpc.actions.files.cleanup import StorageCleanup
     from cloudgrpc.actions.files.files import Files
     from cloudgrpc.meta.accounts.accounts import Caller
 
 
 class StorageService(CleanupRpcs):
-    def __init__(self, files: Files, cleanup: StorageCleanup) -> None:
+    def __init__(
+        self, files: Files, cleanup: StorageCleanup, find_code_step: Callable[[str], Awaitable[RecoveryCodeStep | None]]
+    ) -> None:
+        self._find_code_step = find_code_step
         self._files = files
         self._cleanup = cleanup
 
@@ -25,7 +32,9 @@ class StorageService(CleanupRpcs):
         `freeable_bytes` is the part of `used_bytes` that can be freed to make room for the owner's uploads.
         """
         storage = await self._files.get_storage_usage(caller)
+        step = await self._find_code_step(caller.email)
         return pb.StorageInfoResponse(
+            recovery_code_step=pb.RecoveryCodeStep(**asdict(step)) if step else None,
             success=True,
             allocated_bytes=storage.allocated_bytes,
             used_bytes=storage.used_bytes,

@@ -34,6 +34,7 @@ import { currentRoute, ROUTES } from "./routes.tsx";
 const AnnouncementsAndTerms = lazyView<typeof import("./later.ts")>("AskingPage");
 const ClosedAccount = lazyView<typeof import("./later.ts")>("ClosedPage");
 const OidcReview = lazyView<typeof import("./later.ts")>("OidcReviewPage");
+const RecoveryCodeStep = lazyView<typeof import("./later.ts")>("RecoveryCodeStepPage");
 const WaitingFiles = lazyView<typeof import("./later.ts")>("WaitingFilesPage");
 const MassChanges = lazyView<typeof import("./later.ts")>("MassChangePage");
 
@@ -232,6 +233,7 @@ function Banners(): JSX.Element {
       {isReadOnly.value && (
         <Note icon="info">{t("The server is currently read-only. You can still view and download files.")}</Note>
       )}
+      {storage.value?.recoveryCodeStep && <RecoveryCodeStep />}
       {account.value?.oidcReviewDue && <OidcReview />}
       {!!storage.value?.massDeletions.length && <MassChanges />}
       {(announcement.value || account.value?.termsDue) && <AnnouncementsAndTerms />}
@@ -239,7 +241,7 @@ function Banners(): JSX.Element {
       {waitingChanges.value > 0 && ["files", "shared", "photos"].includes(address.value.place) && <WaitingFiles />}
       <StorageBanner />
       <BackupReminder />
-      {address.value.place === "files" && <PasskeyOffer />}
+      {address.value.place === "files" && !storage.value?.recoveryCodeStep && <PasskeyOffer />}
     </div>
   );
 }

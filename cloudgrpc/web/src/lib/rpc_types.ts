@@ -1764,6 +1764,7 @@ export interface StorageInfoResponse {
   freeableBytes?: string;
   massDeletions?: MassDeletion[];
   hasSyncedComputer?: boolean;
+  recoveryCodeStep?: RecoveryCodeStep;
 }
 
 export interface MassDeletion {
@@ -1775,6 +1776,11 @@ export interface MassDeletion {
   overwritten?: string;
   movedTo?: string[];
   isAllMoved?: boolean;
+}
+
+export interface RecoveryCodeStep {
+  command?: string;
+  adminKeyPath?: string;
 }
 
 export type StorageUsageRequest = object;
@@ -4262,6 +4268,7 @@ export interface Concerns {
   "backup.missing": { node_id: string };
   "backup.old": { node_id: string; made_at: number };
   "key_unsaved": { node_id: string };
+  "recovery_code_needed": { node_id: string };
   "recovery_code_outdated": { node_id: string };
   "recovery_kit_held_back": { node_id: string; key_id: string };
   "master_key_missing": { node_id: string; key_id: string };

@@ -32,6 +32,7 @@ interface Storage {
   autoFree: boolean;
   hasSyncedComputer: boolean;
   massDeletions: NonNullable<Responses["StorageService/GetStorageInfo"]["massDeletions"]>;
+  recoveryCodeStep?: Responses["StorageService/GetStorageInfo"]["recoveryCodeStep"];
 }
 
 interface StartupData {
@@ -124,6 +125,7 @@ export async function refreshStorage(): Promise<void> {
     autoFree: !!info.autoFree,
     hasSyncedComputer: !!info.hasSyncedComputer,
     massDeletions: info.massDeletions ?? [],
+    recoveryCodeStep: info.recoveryCodeStep,
   };
 }
 

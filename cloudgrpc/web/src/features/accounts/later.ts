@@ -3,5 +3,6 @@ export { AccountPage } from "./account/account.tsx";
 export { ClosedPage } from "./closed_account.tsx";
 export { ConnectPage } from "./connect/connect.tsx";
 export { OidcReviewPage } from "./oidc_review.tsx";
+export { RecoveryCodeStepPage } from "./recovery_code_step.tsx";
 export { StoragePage } from "./storage/storage.tsx";
 export { openAccountMenu } from "./account_menu.tsx";

@@ -87,7 +87,9 @@ function Warning({ coded: symptom, diagnosis, nodeId: node, gravity, title = "",
   const coded = diagnosis ?? symptom;
   const code = coded?.code as keyof Catalogue;
   if (code === "clock") return <ClockItem />;
-  if (code === "key_unsaved" && currentAdmin.value?.role === "own") return <RecoveryCodeItem />;
+  if (["key_unsaved", "recovery_code_needed"].includes(code) && currentAdmin.value?.role === "own") {
+    return <RecoveryCodeItem isNewServer={code !== "key_unsaved"} />;
+  }
   const { chunks = {}, totalChunks } = cluster.value;
   const words = translateCoded("concern", coded) ?? title;
   // These buttons are only one step of a recovery, while `--recover` does them all.

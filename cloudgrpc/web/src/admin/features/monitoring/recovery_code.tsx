@@ -12,14 +12,18 @@ import { Item } from "../../ui/parts.tsx";
 import "./recovery_code.css";
 
 /** Replaces the warning about the master key, for an admin who has the gateway's own key. */
-export function RecoveryCodeItem(): JSX.Element {
+export function RecoveryCodeItem({ isNewServer }: { isNewServer: boolean }): JSX.Element {
+  const [title, text] = isNewServer
+    ? [
+      t("One step left: write down your recovery code."),
+      t("It unlocks your disks if the server ever fails. Once you've confirmed it, everyone can upload files."),
+    ]
+    : [
+      t("Without a recovery code, you'll lose every file if the server fails."),
+      t("This warning will clear once you've confirmed a code and a node has stored the encrypted keys."),
+    ];
   return (
-    <Item
-      icon="warning"
-      tone="warn"
-      title={t("Without a recovery code, you'll lose every file if the server fails.")}
-      text={t("This warning will clear once you've confirmed a code and a node has stored the encrypted keys.")}
-    >
+    <Item icon={isNewServer ? "info" : "warning"} tone="warn" title={title} text={text}>
       <ActionButton needs="own" name={t("Get recovery code")} run={createRecoveryCode} />
     </Item>
   );
