@@ -308,7 +308,7 @@ class AdminClient:
             reopen=reopen,
             revoke_credentials=revoke_credentials,
         )
-        return self._gateway.call(self._admin.SetUserDisabled, request)
+        return self._gateway.call(self._admin.SetUserDisabled, request, COUNT_TIMEOUT_S)
 
     # Nodes
 
@@ -547,11 +547,12 @@ class AdminClient:
         )
         return self._gateway.call(self._admin.OfferUserFolder, request, COUNT_TIMEOUT_S).offer
 
-    def remove_user(self, user: pb.UserInfo, if_match: str = "") -> None:
+    def remove_user(self, user: pb.UserInfo, if_match: str = "", *, permanent: bool) -> str:
+        """Return when the account will be deleted, or "" if it has been."""
         request = pb.RemoveUserRequest(
-            admin_key=self._key, user=user.user_id, confirmation=user.email, if_match=if_match
+            admin_key=self._key, user=user.user_id, confirmation=user.email, if_match=if_match, permanent=permanent
         )
-        self._gateway.call(self._admin.RemoveUser, request, COUNT_TIMEOUT_S)
+        return self._gateway.call(self._admin.RemoveUser, request, COUNT_TIMEOUT_S).closes_at
 
     def invite(self, emails: Sequence[str], *, notify: bool) -> pb.InviteUsersResponse:
         request = pb.InviteUsersRequest(admin_key=self._key, emails=emails, notify=notify)
@@ -564,7 +565,8 @@ class AdminClient:
 
     def list_waiting(self) -> list[pb.WaitingPerson]:
         request = pb.ListInvitationsRequest(admin_key=self._key, with_waiting=True)
-        return list(self._gateway.call(self._admin.ListInvitations, request, VIEW_TIMEOUT_S).waiting)
+        reply = self._gateway.call(self._admin.ListInvitations, request, VIEW_TIMEOUT_S)
+        return [*reply.waiting, *reply.left_out]
 
     def revoke_invitation(self, email: str) -> None:
         request = pb.RevokeInvitationRequest(admin_key=self._key, email=email)

@@ -157,6 +157,10 @@ class AccountReopened(UserEvent):
 class AccountReopenedByAdmin(UserEvent):
     code = "account.reopened/by_operator"
     words = "the closed account {email} was reopened"
+class AccountRemovalScheduledEvent(UserEvent):
+    code = "account.closed/by_operator"
+    words = "the account {email} was scheduled for deletion"
+    closes_at: int
 class AccountRemoved(UserEvent, SizeEvent):
     code = "account.removed"
     words = "the account {email} was removed"

@@ -88,6 +88,16 @@ class EmailTaken(Exists):
     email: str
 
 
+class AccountNameDiffers(Exists):
+    code = "account_name_differs"
+    words = "{email} already belongs to {existing_name}, so no link was created for {name}."
+    hint = "For a different person, use another email address or username. For the same person, leave out the name."
+    shown_in = Shown.CONSOLE
+    email: str
+    existing_name: str
+    name: str
+
+
 class AccessKeyTaken(Exists):
     code = "access_key_taken"
     words = "An access key named {name} already exists."

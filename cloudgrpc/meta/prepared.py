@@ -60,7 +60,7 @@ _ID_LIST_MARKER = "\0"
 # Larger INSERTs aren't prepared, because each row count needs a separate statement.
 MAX_PREPARED_ROWS = 4
 
-_INSERT = re.compile(r"(INSERT .* VALUES )(\([^()]*\))(?: RETURNING .*)?")
+_INSERT = re.compile(r"(?!.* ON CONFLICT)(INSERT .* VALUES )(\(.*?\))(?: RETURNING .*)?")
 
 
 def rows(kind: TypeForm[Row]) -> Callable[[Callable[P, peewee.Query]], PreparedQuery[P, list[Row]]]:

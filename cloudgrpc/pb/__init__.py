@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: b39f962bf9ccf82c41294df1488959064d3388bf1687b98d5a89c7d645680c39
+# sha256 of the proto: c891c93f8ab6470d74ab9beb115b2a0a841d72e591e20bf8629582f82c335211

@@ -5323,6 +5323,7 @@ class TrashEntry(_message.Message):
     CHANGE_TOKEN_FIELD_NUMBER: _builtins.int
     DELETED_BY_EMAIL_FIELD_NUMBER: _builtins.int
     DELETED_BY_NAME_FIELD_NUMBER: _builtins.int
+    IS_BY_REMOVED_ACCOUNT_FIELD_NUMBER: _builtins.int
     IS_REPLACED_FIELD_NUMBER: _builtins.int
     OWNER_NAME_FIELD_NUMBER: _builtins.int
     file_id: _builtins.str
@@ -5346,6 +5347,8 @@ class TrashEntry(_message.Message):
     deleted_by_email: _builtins.str
     """the member who deleted it; "" if the caller did, or if that account is gone"""
     deleted_by_name: _builtins.str
+    is_by_removed_account: _builtins.bool
+    """the member who deleted it no longer has an account"""
     is_replaced: _builtins.bool
     """For a kept item: the file was replaced, not deleted. Restoring it without a target or a new name makes the replaced
     content the file's latest version again, unless the file has since been deleted, shared or given a link.
@@ -5366,12 +5369,13 @@ class TrashEntry(_message.Message):
         change_token: _builtins.str = ...,
         deleted_by_email: _builtins.str = ...,
         deleted_by_name: _builtins.str = ...,
+        is_by_removed_account: _builtins.bool = ...,
         is_replaced: _builtins.bool = ...,
         owner_name: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["change_token", b"change_token", "deleted_at", b"deleted_at", "deleted_by_email", b"deleted_by_email", "deleted_by_name", b"deleted_by_name", "ends_at", b"ends_at", "file_id", b"file_id", "file_size", b"file_size", "is_folder", b"is_folder", "is_replaced", b"is_replaced", "name", b"name", "owner_email", b"owner_email", "owner_name", b"owner_name", "path", b"path"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["change_token", b"change_token", "deleted_at", b"deleted_at", "deleted_by_email", b"deleted_by_email", "deleted_by_name", b"deleted_by_name", "ends_at", b"ends_at", "file_id", b"file_id", "file_size", b"file_size", "is_by_removed_account", b"is_by_removed_account", "is_folder", b"is_folder", "is_replaced", b"is_replaced", "name", b"name", "owner_email", b"owner_email", "owner_name", b"owner_name", "path", b"path"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -6100,6 +6104,7 @@ class VersionEntry(_message.Message):
     CREATED_AT_FIELD_NUMBER: _builtins.int
     MADE_BY_EMAIL_FIELD_NUMBER: _builtins.int
     MADE_BY_NAME_FIELD_NUMBER: _builtins.int
+    IS_BY_REMOVED_ACCOUNT_FIELD_NUMBER: _builtins.int
     IS_NEWEST_FIELD_NUMBER: _builtins.int
     IS_EXTRA_FIELD_NUMBER: _builtins.int
     ATTRIBUTES_FIELD_NUMBER: _builtins.int
@@ -6114,6 +6119,8 @@ class VersionEntry(_message.Message):
     """the author's current email address; "" for a link visitor or a deleted account"""
     made_by_name: _builtins.str
     """the author's current name, if they have an email address above"""
+    is_by_removed_account: _builtins.bool
+    """the author no longer has an account, or their address is hidden by a block"""
     is_newest: _builtins.bool
     is_extra: _builtins.bool
     """true if kept beyond the version limit while there's free storage; doesn't count towards the quota"""
@@ -6135,6 +6142,7 @@ class VersionEntry(_message.Message):
         created_at: _builtins.str = ...,
         made_by_email: _builtins.str = ...,
         made_by_name: _builtins.str = ...,
+        is_by_removed_account: _builtins.bool = ...,
         is_newest: _builtins.bool = ...,
         is_extra: _builtins.bool = ...,
         attributes: Global___FileAttributes | None = ...,
@@ -6143,7 +6151,7 @@ class VersionEntry(_message.Message):
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "change_token", b"change_token", "checksum", b"checksum", "created_at", b"created_at", "file_size", b"file_size", "is_extra", b"is_extra", "is_newest", b"is_newest", "is_unpublished", b"is_unpublished", "made_by_email", b"made_by_email", "made_by_name", b"made_by_name", "mime_type", b"mime_type", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "change_token", b"change_token", "checksum", b"checksum", "created_at", b"created_at", "file_size", b"file_size", "is_by_removed_account", b"is_by_removed_account", "is_extra", b"is_extra", "is_newest", b"is_newest", "is_unpublished", b"is_unpublished", "made_by_email", b"made_by_email", "made_by_name", b"made_by_name", "mime_type", b"mime_type", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -6690,6 +6698,7 @@ class HistoryEntry(_message.Message):
     MESSAGE_FIELD_NUMBER: _builtins.int
     DETAILS_FIELD_NUMBER: _builtins.int
     BY_EMAIL_FIELD_NUMBER: _builtins.int
+    IS_BY_REMOVED_ACCOUNT_FIELD_NUMBER: _builtins.int
     CODED_FIELD_NUMBER: _builtins.int
     BY_NAME_FIELD_NUMBER: _builtins.int
     event_type: _builtins.str
@@ -6698,7 +6707,8 @@ class HistoryEntry(_message.Message):
     details: _builtins.str
     """JSON"""
     by_email: _builtins.str
-    """the person who caused the event; "" if it was the cluster itself"""
+    """the person who caused the event; "" if it was the cluster itself or a removed account"""
+    is_by_removed_account: _builtins.bool
     by_name: _builtins.str
     """that person's current name; in the account's history, only set for other people"""
     @_builtins.property
@@ -6713,12 +6723,13 @@ class HistoryEntry(_message.Message):
         message: _builtins.str = ...,
         details: _builtins.str = ...,
         by_email: _builtins.str = ...,
+        is_by_removed_account: _builtins.bool = ...,
         coded: Global___Coded | None = ...,
         by_name: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["coded", b"coded"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["by_email", b"by_email", "by_name", b"by_name", "coded", b"coded", "details", b"details", "event_type", b"event_type", "message", b"message", "timestamp", b"timestamp"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["by_email", b"by_email", "by_name", b"by_name", "coded", b"coded", "details", b"details", "event_type", b"event_type", "is_by_removed_account", b"is_by_removed_account", "message", b"message", "timestamp", b"timestamp"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -14014,9 +14025,11 @@ class SetUserDisabledRequest(_message.Message):
     reason: _builtins.str
     """shown to the user"""
     reopen: _builtins.bool
-    """Reopen the account if its owner has closed it, so that it isn't deleted. Such a request never enables an account."""
+    """Cancel the deletion of an account that was closed or removed. Such a request never enables an account."""
     revoke_credentials: _builtins.bool
-    """Also revoke the account's sessions, access keys, passkeys and link to an identity provider."""
+    """Also revoke the account's sessions, access keys, passkeys and link to an identity provider. Enabling a disabled
+    account always does this.
+    """
     def __init__(
         self,
         *,
@@ -14187,7 +14200,7 @@ class MakeSignInLinkRequest(_message.Message):
     email: _builtins.str
     """or a username such as "lea", which is short for lea@no-mail.invalid"""
     full_name: _builtins.str
-    """new accounts only; if "", the part before the @ is used"""
+    """must match an existing account's name; if "", a new one gets the part before the @"""
     def __init__(
         self,
         *,
@@ -14315,12 +14328,15 @@ class RemoveUserRequest(_message.Message):
     USER_FIELD_NUMBER: _builtins.int
     CONFIRMATION_FIELD_NUMBER: _builtins.int
     IF_MATCH_FIELD_NUMBER: _builtins.int
+    PERMANENT_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     user: _builtins.str
     confirmation: _builtins.str
     """the account's email address"""
     if_match: _builtins.str
     """the change_token of the UserInfo that the admin saw"""
+    permanent: _builtins.bool
+    """delete the account and its files now, which can't be undone"""
     def __init__(
         self,
         *,
@@ -14328,10 +14344,11 @@ class RemoveUserRequest(_message.Message):
         user: _builtins.str = ...,
         confirmation: _builtins.str = ...,
         if_match: _builtins.str = ...,
+        permanent: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "confirmation", b"confirmation", "if_match", b"if_match", "user", b"user"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "confirmation", b"confirmation", "if_match", b"if_match", "permanent", b"permanent", "user", b"user"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -14339,20 +14356,22 @@ Global___RemoveUserRequest: _TypeAlias = RemoveUserRequest  # noqa: Y015
 
 @_typing.final
 class RemoveUserResponse(_message.Message):
-    """The account cannot be reopened."""
-
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
+    CLOSES_AT_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
+    closes_at: _builtins.str
+    """when the account will be deleted; "" if it has been"""
     def __init__(
         self,
         *,
         success: _builtins.bool = ...,
+        closes_at: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["closes_at", b"closes_at", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -14523,6 +14542,7 @@ class ListInvitationsResponse(_message.Message):
     INVITATIONS_FIELD_NUMBER: _builtins.int
     NEXT_PAGE_TOKEN_FIELD_NUMBER: _builtins.int
     WAITING_FIELD_NUMBER: _builtins.int
+    LEFT_OUT_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     next_page_token: _builtins.str
     @_builtins.property
@@ -14531,6 +14551,10 @@ class ListInvitationsResponse(_message.Message):
     def waiting(self) -> _containers.RepeatedCompositeFieldContainer[Global___WaitingPerson]:
         """only with with_waiting: the first 1,000, sorted by email address"""
 
+    @_builtins.property
+    def left_out(self) -> _containers.RepeatedCompositeFieldContainer[Global___WaitingPerson]:
+        """those of them who shouldn't be invited in bulk; they aren't in `waiting`"""
+
     def __init__(
         self,
         *,
@@ -14538,10 +14562,11 @@ class ListInvitationsResponse(_message.Message):
         invitations: _abc.Iterable[Global___InvitationInfo] | None = ...,
         next_page_token: _builtins.str = ...,
         waiting: _abc.Iterable[Global___WaitingPerson] | None = ...,
+        left_out: _abc.Iterable[Global___WaitingPerson] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["invitations", b"invitations", "next_page_token", b"next_page_token", "success", b"success", "waiting", b"waiting"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["invitations", b"invitations", "left_out", b"left_out", "next_page_token", b"next_page_token", "success", b"success", "waiting", b"waiting"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -14555,7 +14580,10 @@ class WaitingPerson(_message.Message):
 
     EMAIL_FIELD_NUMBER: _builtins.int
     SHARED_BY_EMAILS_FIELD_NUMBER: _builtins.int
+    LEFT_OUT_REASON_FIELD_NUMBER: _builtins.int
     email: _builtins.str
+    left_out_reason: _builtins.str
+    """"revoked" (their invitation), "removed" (their account), "blocked_domain" or "" """
     @_builtins.property
     def shared_by_emails(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
@@ -14563,10 +14591,11 @@ class WaitingPerson(_message.Message):
         *,
         email: _builtins.str = ...,
         shared_by_emails: _abc.Iterable[_builtins.str] | None = ...,
+        left_out_reason: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["email", b"email", "shared_by_emails", b"shared_by_emails"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["email", b"email", "left_out_reason", b"left_out_reason", "shared_by_emails", b"shared_by_emails"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -19590,6 +19619,8 @@ class UserInfo(_message.Message):
     DISABLED_AT_FIELD_NUMBER: _builtins.int
     DISABLED_REASON_FIELD_NUMBER: _builtins.int
     CLOSES_AT_FIELD_NUMBER: _builtins.int
+    IS_REMOVAL_PENDING_FIELD_NUMBER: _builtins.int
+    IS_DELETION_PAUSED_FIELD_NUMBER: _builtins.int
     RESERVED_BYTES_FIELD_NUMBER: _builtins.int
     SESSIONS_FIELD_NUMBER: _builtins.int
     CHANGE_TOKEN_FIELD_NUMBER: _builtins.int
@@ -19606,6 +19637,11 @@ class UserInfo(_message.Message):
     disabled_at: _builtins.str
     disabled_reason: _builtins.str
     closes_at: _builtins.str
+    """when the account will be deleted; "" if it's open, or if is_deletion_paused is set"""
+    is_removal_pending: _builtins.bool
+    """an admin removed the account; enabling it before closes_at undoes that"""
+    is_deletion_paused: _builtins.bool
+    """the owner closed the account, but it isn't deleted while it's disabled"""
     reserved_bytes: _builtins.int
     """reserved for unfinished uploads"""
     sessions: _builtins.int
@@ -19629,6 +19665,8 @@ class UserInfo(_message.Message):
         disabled_at: _builtins.str = ...,
         disabled_reason: _builtins.str = ...,
         closes_at: _builtins.str = ...,
+        is_removal_pending: _builtins.bool = ...,
+        is_deletion_paused: _builtins.bool = ...,
         reserved_bytes: _builtins.int = ...,
         sessions: _builtins.int = ...,
         change_token: _builtins.str = ...,
@@ -19637,7 +19675,7 @@ class UserInfo(_message.Message):
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["change_token", b"change_token", "closes_at", b"closes_at", "created_at", b"created_at", "disabled_at", b"disabled_at", "disabled_reason", b"disabled_reason", "email", b"email", "file_count", b"file_count", "free_bytes", b"free_bytes", "last_login", b"last_login", "name", b"name", "paid_bytes", b"paid_bytes", "reserved_bytes", b"reserved_bytes", "sessions", b"sessions", "storage_allocated", b"storage_allocated", "storage_used", b"storage_used", "user_id", b"user_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["change_token", b"change_token", "closes_at", b"closes_at", "created_at", b"created_at", "disabled_at", b"disabled_at", "disabled_reason", b"disabled_reason", "email", b"email", "file_count", b"file_count", "free_bytes", b"free_bytes", "is_deletion_paused", b"is_deletion_paused", "is_removal_pending", b"is_removal_pending", "last_login", b"last_login", "name", b"name", "paid_bytes", b"paid_bytes", "reserved_bytes", b"reserved_bytes", "sessions", b"sessions", "storage_allocated", b"storage_allocated", "storage_used", b"storage_used", "user_id", b"user_id"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -19968,6 +20006,7 @@ class UserDetailsResponse(_message.Message):
     UNREDEEMED_GIFTS_FIELD_NUMBER: _builtins.int
     PASSKEYS_FIELD_NUMBER: _builtins.int
     OIDC_LINK_FIELD_NUMBER: _builtins.int
+    REMOVAL_AT_FIELD_NUMBER: _builtins.int
     IS_NEW_EMAIL_INVITED_FIELD_NUMBER: _builtins.int
     WAITING_SHARES_FIELD_NUMBER: _builtins.int
     WAITING_SHARE_COUNT_FIELD_NUMBER: _builtins.int
@@ -19977,6 +20016,8 @@ class UserDetailsResponse(_message.Message):
     folder_count: _builtins.int
     dependent_folder_count: _builtins.int
     dependent_item_count: _builtins.int
+    removal_at: _builtins.str
+    """when the account would be deleted if it were removed now, without `permanent`"""
     is_new_email_invited: _builtins.bool
     """The remaining fields describe the request's new_email."""
     waiting_share_count: _builtins.int
@@ -20038,13 +20079,14 @@ class UserDetailsResponse(_message.Message):
         unredeemed_gifts: _abc.Iterable[Global___UnredeemedGift] | None = ...,
         passkeys: _abc.Iterable[Global___PasskeyInfo] | None = ...,
         oidc_link: Global___OidcLinkInfo | None = ...,
+        removal_at: _builtins.str = ...,
         is_new_email_invited: _builtins.bool = ...,
         waiting_shares: _abc.Iterable[Global___WaitingShare] | None = ...,
         waiting_share_count: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["oidc_link", b"oidc_link", "user", b"user"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["dependent_folder_count", b"dependent_folder_count", "dependent_folders", b"dependent_folders", "dependent_item_count", b"dependent_item_count", "dependent_items", b"dependent_items", "events", b"events", "files", b"files", "folder_count", b"folder_count", "is_new_email_invited", b"is_new_email_invited", "oidc_link", b"oidc_link", "paid_sources", b"paid_sources", "passkeys", b"passkeys", "payments", b"payments", "sessions", b"sessions", "success", b"success", "trash_bytes", b"trash_bytes", "unredeemed_gifts", b"unredeemed_gifts", "user", b"user", "version_bytes", b"version_bytes", "waiting_share_count", b"waiting_share_count", "waiting_shares", b"waiting_shares"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dependent_folder_count", b"dependent_folder_count", "dependent_folders", b"dependent_folders", "dependent_item_count", b"dependent_item_count", "dependent_items", b"dependent_items", "events", b"events", "files", b"files", "folder_count", b"folder_count", "is_new_email_invited", b"is_new_email_invited", "oidc_link", b"oidc_link", "paid_sources", b"paid_sources", "passkeys", b"passkeys", "payments", b"payments", "removal_at", b"removal_at", "sessions", b"sessions", "success", b"success", "trash_bytes", b"trash_bytes", "unredeemed_gifts", b"unredeemed_gifts", "user", b"user", "version_bytes", b"version_bytes", "waiting_share_count", b"waiting_share_count", "waiting_shares", b"waiting_shares"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -7678,7 +7678,7 @@ class AdminServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def SetUserDisabled(self, request, context):
-        """Disable, re-enable or reopen an account. Disabling keeps its files, but doesn't stop a closed account's deletion.
+        """Disable, re-enable or reopen an account. Enabling revokes its credentials, suspends its links and undoes a removal.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -7715,7 +7715,7 @@ class AdminServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def RemoveUser(self, request, context):
-        """Delete an account and its files immediately and permanently. Its payments are kept.
+        """Disable an account, and delete it and its files after a waiting time unless it's enabled. Its payments are kept.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -2498,7 +2498,7 @@ class AdminServiceStub:
     Change an account's quota.
     """
     SetUserDisabled: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetUserDisabledRequest, _cloud_storage_pb2.SetUserDisabledResponse]
-    """Disable, re-enable or reopen an account. Disabling keeps its files, but doesn't stop a closed account's deletion."""
+    """Disable, re-enable or reopen an account. Enabling revokes its credentials, suspends its links and undoes a removal."""
     CreateUser: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateUserRequest, _cloud_storage_pb2.CreateUserResponse]
     """Create an account, regardless of the sign-up policy. Its owner signs in with a code."""
     MakeSignInLink: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.MakeSignInLinkRequest, _cloud_storage_pb2.MakeSignInLinkResponse]
@@ -2512,7 +2512,7 @@ class AdminServiceStub:
     keys.
     """
     RemoveUser: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RemoveUserRequest, _cloud_storage_pb2.RemoveUserResponse]
-    """Delete an account and its files immediately and permanently. Its payments are kept."""
+    """Disable an account, and delete it and its files after a waiting time unless it's enabled. Its payments are kept."""
     OfferUserFolder: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.OfferUserFolderRequest, _cloud_storage_pb2.OfferUserFolderResponse]
     """Offer a disabled account's folder to one of its members, or withdraw the offer."""
     InviteUsers: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.InviteUsersRequest, _cloud_storage_pb2.InviteUsersResponse]
@@ -2733,7 +2733,7 @@ class AdminServiceAsyncStub(AdminServiceStub):
     Change an account's quota.
     """
     SetUserDisabled: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetUserDisabledRequest, _cloud_storage_pb2.SetUserDisabledResponse]  # type: ignore[assignment]
-    """Disable, re-enable or reopen an account. Disabling keeps its files, but doesn't stop a closed account's deletion."""
+    """Disable, re-enable or reopen an account. Enabling revokes its credentials, suspends its links and undoes a removal."""
     CreateUser: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateUserRequest, _cloud_storage_pb2.CreateUserResponse]  # type: ignore[assignment]
     """Create an account, regardless of the sign-up policy. Its owner signs in with a code."""
     MakeSignInLink: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.MakeSignInLinkRequest, _cloud_storage_pb2.MakeSignInLinkResponse]  # type: ignore[assignment]
@@ -2747,7 +2747,7 @@ class AdminServiceAsyncStub(AdminServiceStub):
     keys.
     """
     RemoveUser: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RemoveUserRequest, _cloud_storage_pb2.RemoveUserResponse]  # type: ignore[assignment]
-    """Delete an account and its files immediately and permanently. Its payments are kept."""
+    """Disable an account, and delete it and its files after a waiting time unless it's enabled. Its payments are kept."""
     OfferUserFolder: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.OfferUserFolderRequest, _cloud_storage_pb2.OfferUserFolderResponse]  # type: ignore[assignment]
     """Offer a disabled account's folder to one of its members, or withdraw the offer."""
     InviteUsers: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.InviteUsersRequest, _cloud_storage_pb2.InviteUsersResponse]  # type: ignore[assignment]
@@ -3163,7 +3163,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.SetUserDisabledRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.SetUserDisabledResponse, _abc.Awaitable[_cloud_storage_pb2.SetUserDisabledResponse]]:
-        """Disable, re-enable or reopen an account. Disabling keeps its files, but doesn't stop a closed account's deletion."""
+        """Disable, re-enable or reopen an account. Enabling revokes its credentials, suspends its links and undoes a removal."""
 
     @_abc_1.abstractmethod
     def CreateUser(
@@ -3207,7 +3207,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.RemoveUserRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.RemoveUserResponse, _abc.Awaitable[_cloud_storage_pb2.RemoveUserResponse]]:
-        """Delete an account and its files immediately and permanently. Its payments are kept."""
+        """Disable an account, and delete it and its files after a waiting time unless it's enabled. Its payments are kept."""
 
     @_abc_1.abstractmethod
     def OfferUserFolder(

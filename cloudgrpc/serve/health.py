@@ -111,4 +111,4 @@ class FileTest:
         with open_admin_client(self._config) as client:
             for user in list(client.users(smoke_test_account.DOMAIN)):
                 if smoke_test_account.is_smoke_test_address(user.email):
-                    client.remove_user(user)
+                    client.remove_user(user, permanent=True)

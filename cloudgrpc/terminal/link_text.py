@@ -15,7 +15,7 @@ STATE_LABELS = {
     "expired": "expired",
     "used_up": "limit reached",
     "trashed": "in the trash",
-    "suspended": "suspended after a restore or because its key was revoked; the owner can resume it with: links change",
+    "suspended": "suspended after a restore or to protect the account; the owner can resume it with: links change",
     "taken_down": "taken down by an admin",
     "all_suspended": "an admin has suspended this account's links",
     "blocked": "the account is closed or disabled",

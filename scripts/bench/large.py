@@ -163,7 +163,9 @@ def _folder_operations(cluster: LocalCluster, options: argparse.Namespace) -> It
     yield "delete it permanently", partial(files.DeleteFile, delete, timeout=TIMEOUT_S)
 
     _trash_each_file(recipient, "/moved")
-    remove = pb.RemoveUserRequest(admin_key=admin_key(cluster), user=recipient.email, confirmation=recipient.email)
+    remove = pb.RemoveUserRequest(
+        admin_key=admin_key(cluster), user=recipient.email, confirmation=recipient.email, permanent=True
+    )
     yield "delete an account with such a trash", partial(cluster.admin.RemoveUser, remove, timeout=TIMEOUT_S)
 
 

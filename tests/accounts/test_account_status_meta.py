@@ -47,7 +47,7 @@ def test_admin_reopening_stops_deletion_and_keeps_account_disabled(database, ali
     assert list_emails(database, alice) == ["account_reopened"]
 
 
-def test_enabling_with_revocation_removes_every_way_in(database, alice, bob):
+def test_enabling_removes_every_way_in(database, alice, bob):
     for person in (alice, bob):
         add_credentials(database, person)
         identity = {"issuer": "https://id.example", "subject": person.email, "email": "", "made_in": ""}
@@ -57,8 +57,7 @@ def test_enabling_with_revocation_removes_every_way_in(database, alice, bob):
     assert (len(details.passkeys), details.oidc_link.subject) == (1, alice.email)
     proof = database.verify_email(alice.email)
 
-    change_status(database, alice, is_disabled=False, revokes_credentials=True)
-    change_status(database, bob, is_disabled=False)
+    change_status(database, alice, is_disabled=False)
     for table in ("access_key", "passkey", "oidc_link"):
         assert database.rows(f"SELECT account_id FROM {table}") == [(bob.account_id,)], table
     with pytest.raises(ProofMissing):
@@ -76,7 +75,7 @@ def test_unused_proof_does_not_open_next_account_at_its_address(database, alice,
         database.run(account_admin.rename, bob.email, "", email, "boss", visitor())
     else:
         if handover == "removed":
-            database.run(account_admin.remove, email, email, "boss", visitor())
+            database.run(account_admin.remove, email, email, "boss", visitor(), is_permanent=True)
         else:
             database.run(account_admin.rename, email, "", "new@example.org", "boss", visitor())
         database.run(accounts.create, email, "Next Owner", 0)

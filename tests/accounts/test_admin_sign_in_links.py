@@ -110,7 +110,7 @@ def test_link_is_invalidated_when_account_is_disabled(drive, email):
 def test_link_of_removed_account_does_not_open_new_account_with_same_email(drive, email):
     link = make_link(drive, email)
     drive.admin.RemoveUser(
-        pb.RemoveUserRequest(admin_key=admin_key(drive), user=email, confirmation=email), timeout=CALL_S
+        pb.RemoveUserRequest(admin_key=admin_key(drive), user=email, confirmation=email, permanent=True), timeout=CALL_S
     )
     drive.admin.CreateUser(
         pb.CreateUserRequest(admin_key=admin_key(drive), email=email, full_name="Next"), timeout=CALL_S

@@ -91,7 +91,7 @@ def test_removed_account_leaves_no_access_or_reserved_storage(any_db_cluster):
     alice.begin("unfinished", 1000, his)
     with rejected("INVALID_ARGUMENT"):
         cluster.admin.RemoveUser(pb.RemoveUserRequest(admin_key=admin_key(cluster), user=alice.email))
-    admin(cluster, "user", "remove", alice.email, "--yes")
+    admin(cluster, "user", "remove", alice.email, "--permanent", "--yes")
 
     with rejected("UNAUTHENTICATED"):
         alice.ls()
@@ -108,7 +108,7 @@ def test_admin_actions_send_emails_and_removed_account_rows_are_deleted(make_clu
         admin(cluster, "invite", "add", "invited@example.org", "--yes")
         admin(cluster, "user", "add", "old@example.org", "Somebody", "--yes")
         admin(cluster, "user", "rename", "old@example.org", "--email", "new@example.org", "--yes")
-        admin(cluster, "user", "remove", "new@example.org", "--yes")
+        admin(cluster, "user", "remove", "new@example.org", "--permanent", "--yes")
         cluster.wait(lambda: not cluster.rows("SELECT email FROM notice UNION SELECT email FROM account"))
         assert "https://drive.example.org/" in server.mail_to("invited@example.org").part("plain")
         assert len(server.received) == 5

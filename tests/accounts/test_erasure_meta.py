@@ -18,7 +18,7 @@ pytestmark = pytest.mark.quick
 
 
 def remove(database, person):
-    database.run(account_admin.remove, person.email, person.email, "boss", visitor())
+    database.run(account_admin.remove, person.email, person.email, "boss", visitor(), is_permanent=True)
 
 
 def test_removal_erases_keys_trash_and_personal_data_of_only_that_account(database, alice, bob):

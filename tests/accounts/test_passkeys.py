@@ -177,7 +177,9 @@ def test_lost_phone_cannot_sign_in_again_after_being_signed_out(drive, account, 
             call(laptop, "CloseAccount", verification_token=drive.verify_email(account.email))
         case "removed":
             drive.admin.RemoveUser(
-                pb.RemoveUserRequest(admin_key=admin_key(drive), user=account.email, confirmation=account.email)
+                pb.RemoveUserRequest(
+                    admin_key=admin_key(drive), user=account.email, confirmation=account.email, permanent=True
+                )
             )
     with expect_rejected():
         phone.log_in(drive)

@@ -46,7 +46,7 @@ def test_invitation_lets_only_its_email_sign_up_once(server):
     assert server.rows("SELECT email FROM notice WHERE kind = 'invited'") == [("ann@example.org",)]
     server.enroll("ann@example.org")
     assert "already has an account" in admin(server, "invite", "add", "ann@example.org", "--yes")
-    admin(server, "user", "remove", "ann@example.org", "--yes")
+    admin(server, "user", "remove", "ann@example.org", "--permanent", "--yes")
     assert_cannot_join(server, "ann@example.org", "ben@example.org", "cleo@example.org")
 
 

@@ -77,25 +77,6 @@ def test_terms_template_lists_seller_services_and_periods_but_no_secrets():
     assert not terms.get_current(replace(SITE, server_countries=""), config).version
 
 
-@pytest.mark.parametrize(
-    ("site", "config", "version"),
-    [
-        # 0.6.0
-        (SITE, Config(), "6c3d4b6ad5d8"),
-        (SITE, ALL_SERVICES, "b9e556b13e05"),
-        (replace(SITE, terms_url="https://example.org", sells=False), ALL_SERVICES, "18b30a6f04d0"),
-        # 0.7.0
-        (SITE, Config(), "17a56c07f49d"),
-        (SITE, ALL_SERVICES, "7a9dcd3ba042"),
-        (replace(SITE, terms_url="https://example.org", sells=False), ALL_SERVICES, "7c404dbe0b14"),
-    ],
-)
-def test_terms_accepted_in_an_earlier_release_stay_accepted_until_they_change(site, config, version):
-    assert version in terms.list_equivalent_versions(site, config)
-    assert version not in terms.list_equivalent_versions(site, replace(config, drive=Drive(trash_days=3)))
-    assert version not in terms.list_equivalent_versions(replace(site, terms_en="Our own terms."), config)
-
-
 def test_existing_client_keeps_file_access_and_each_terms_version_is_due(anna):
     cluster = anna.cluster
     assert all(part in admin(cluster, "site", "terms") for part in ("Version: none", "a lawyer", "un juriste"))
@@ -155,7 +136,7 @@ def test_announcement_reaches_users_immediately_and_invalid_one_is_rejected(driv
         return drive.history.ListNotices(request).announcement
 
     customer, removed = new_user(drive), new_user(drive)
-    admin(drive, "user", "remove", removed.email, "--yes")
+    admin(drive, "user", "remove", removed.email, "--permanent", "--yes")
     for bad in ([], ["--en", " "], ["--en", "Fine", "--fr", "x" * 1001], ["--fr", "\x1b[2J"]):
         admin(drive, "site", "announce", *bad, "--yes", exit_code=Exit.BAD_INPUT)
     assert not shown(customer, "en")

@@ -67,3 +67,23 @@ def test_class_list_may_have_a_header_row(first_row, is_header):
     parsed = email_lists.parse(f"{first_row}\nLea Ndi,lea@example.org\n", "EMAIL")
     assert parsed.emails == ["lea@example.org"]
     assert bool(parsed.unclear) != is_header
+
+
+def test_invite_all_leaves_out_revoked_removed_and_blocked_addresses(database, alice, bob):
+    settings = SiteSettings(join="invitation", blocked_domains=("spam.example",))
+    invite = partial(database.run, invitations.invite, ["gone@example.org"], settings, "boss", notify=False)
+    database.run(account_admin.remove, bob.email, bob.email, "boss", visitor(), is_permanent=True)
+    share(database, alice, "Class", "gone@example.org", "x@mail.spam.example", bob.email, "lea@example.org")
+    for _ in range(2):
+        invite()
+        database.run(invitations.revoke, "gone@example.org", "boss")
+    database.sql("DELETE FROM revocation")
+    reasons = {person.email: person.left_out_reason for person in database.read(invitations.list_waiting, settings, 9)}
+    assert reasons == {
+        "gone@example.org": "revoked",
+        "x@mail.spam.example": "blocked_domain",
+        bob.email: "removed",
+        "lea@example.org": "",
+    }
+    invite()
+    assert not database.rows("SELECT 1 FROM revoked_invitation")

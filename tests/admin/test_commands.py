@@ -454,7 +454,7 @@ def test_admin_key_is_printed_once_and_grants_its_role_until_revoked(
 
 def test_user_remove_keeps_account_that_changed_during_confirmation(site: LocalCluster, tmp_path: Path) -> None:
     user = site.enroll("returning@example.org")
-    prompt = start_in_terminal(site, tmp_path, "user", "remove", user.email)
+    prompt = start_in_terminal(site, tmp_path, "user", "remove", user.email, "--permanent")
     prompt.expect_exact("to remove it:")
     user.upload("unseen", b"x")
     prompt.sendline(user.email)

@@ -44,7 +44,7 @@ def test_yes_prints_warnings_to_stderr_before_the_result(user):
     assert "will get all of this account's files" in stderr
     assert stdout.startswith("The account is now")
 
-    stdout, stderr = admin_streams(user.cluster, "user", "remove", f"new-{user.email}", "--yes")
+    stdout, stderr = admin_streams(user.cluster, "user", "remove", f"new-{user.email}", "--permanent", "--yes")
     assert "Other people were using these items" in stderr
     assert "/Class" in stderr
     assert stdout == f"Removed new-{user.email} and deleted their files.\n"

@@ -193,7 +193,7 @@ def test_recovered_server_starts_new_chain_and_survives_second_loss(make_cluster
 def test_erased_account_leaves_nodes_within_eight_days_on_idle_server(make_backed_up_cluster):
     cluster, alice = make_backed_up_cluster(nodes=1, movable=True)
     upload_and_log(alice, "private")
-    admin(cluster, "user", "remove", alice.email, "--yes")
+    admin(cluster, "user", "remove", alice.email, "--permanent", "--yes")
     cluster.wait(
         lambda: cluster.run_round("purged trash", "closed accounts") or not cluster.rows("SELECT 1 FROM entry")
     )

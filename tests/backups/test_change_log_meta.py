@@ -106,7 +106,7 @@ def test_log_tracks_files_payments_and_erasure_even_after_merging(database, log,
     database.run(changes.trash, alice, database.put(alice, "draft", 5))
     buy(database, alice)
     assert not log.ship(meanwhile=lambda: database.put(alice, "during the segment", 7)).has_erasures
-    database.run(account_admin.remove, bob.email, bob.email, "boss", visitor())
+    database.run(account_admin.remove, bob.email, bob.email, "boss", visitor(), is_permanent=True)
     database.sweep()
     assert log.ship().has_erasures
     assert not database.read(change_marks.count)

@@ -149,7 +149,7 @@ def test_recovery_copies_only_missing_files_privately_and_over_quota(launch_clus
     alice, bob = cluster.login(alice.email), cluster.login(bob.email)
     alice.upload("synced again", b"synced")
     alice.delete(purged_id, permanent=True)
-    admin(cluster, "user", "remove", erased.email, "--yes")
+    admin(cluster, "user", "remove", erased.email, "--permanent", "--yes")
     admin(cluster, "quota", alice.email, "1MB", "--yes")
     before = read_drive(alice)
     twice, evader = cluster.enroll("twice@example.org"), cluster.enroll("evader@example.org")

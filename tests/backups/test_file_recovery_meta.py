@@ -122,7 +122,7 @@ def test_file_deleted_after_timelines_split_is_not_missing(database, alice):
 
 def test_erased_accounts_file_is_not_missing_even_after_its_row_is_deleted(database, alice):
     timeline = strand_photo(database, alice)
-    database.run(account_admin.remove, alice.email, alice.email, "boss", visitor())
+    database.run(account_admin.remove, alice.email, alice.email, "boss", visitor(), is_permanent=True)
     database.sweep()
     database.run(closed_accounts.delete_emptied, 10)
     assert not database.rows("SELECT 1 FROM account")
@@ -198,7 +198,7 @@ def test_recovered_file_stays_foreign_and_names_its_author_unless_erased(databas
     timeline = back_up(database)
     purge(database, alice, file_id)
     if is_erased:
-        database.run(account_admin.remove, bob.email, bob.email, "boss", visitor())
+        database.run(account_admin.remove, bob.email, bob.email, "boss", visitor(), is_permanent=True)
     recover(database, alice, timeline)
     query = "SELECT entry.is_foreign, version.is_foreign, version.made_by FROM entry JOIN version USING (version_id)"
     assert database.rows(query) == [(True, True, "" if is_erased else bob.email)]
@@ -221,7 +221,7 @@ def test_erased_account_stays_erased_if_other_timeline_has_a_later_revocation(da
     database.run(account_admin.disable, alice.email, "fraud", "boss", visitor())
     database.sql("UPDATE account SET disabled_at = NULL")
     timeline = strand_photo(database, alice)
-    database.run(account_admin.remove, alice.email, alice.email, "boss", visitor())
+    database.run(account_admin.remove, alice.email, alice.email, "boss", visitor(), is_permanent=True)
     database.sweep()
     database.run(closed_accounts.delete_emptied, 10)
     database.sql("UPDATE revocation SET recorded_at = 1")

@@ -78,7 +78,7 @@ def test_replay_recreates_lost_customer_with_restrictions_but_not_removed_one(da
     database.sql(
         "UPDATE account SET closes_at = 1, disabled_at = 2, disabled_reason = 'fraud', are_links_suspended = TRUE"
     )
-    database.run(account_admin.remove, bob.email, bob.email, "boss", visitor())
+    database.run(account_admin.remove, bob.email, bob.email, "boss", visitor(), is_permanent=True)
     query = "SELECT quota_bytes, created_at, closes_at, disabled_at, disabled_reason, are_links_suspended FROM account"
     expected = database.rows(f"{query} WHERE root_id <> ''")
     records = lose_payments(database)

@@ -242,7 +242,7 @@ def test_customer_removed_after_newest_backup_stays_removed_in_older_restore(mak
     cluster.payments.RedeemVoucher(pb.RedeemVoucherRequest(session_token=bob.token, code=voucher["code"]))
     cluster.run_round("change log")
     admin(cluster, "backups", "--now")
-    admin(cluster, "user", "remove", bob.email, "--yes")
+    admin(cluster, "user", "remove", bob.email, "--permanent", "--yes")
     cluster.run_round("change log")
     lose_database(cluster)
     admin(cluster, "backups", "--restore", older, "--yes")

@@ -388,7 +388,7 @@ def test_replay_from_late_node_does_not_undo_decision_made_after_restore(databas
 def test_account_removed_after_backup_is_restored_as_disabled(database, restored_from):
     alice = database.enroll()
     data = back_up(database)
-    database.run(account_admin.remove, alice.email, alice.email, "boss", visitor())
+    database.run(account_admin.remove, alice.email, alice.email, "boss", visitor(), is_permanent=True)
     records = journal_records(database)
     with restored_from(data) as restored:
         restored.run(revocation_replay.replay, records)
@@ -659,3 +659,30 @@ def test_revocation_is_newer_than_the_previous_one_even_if_clock_went_back(datab
     database.run(revocations.store, Revocation, kind="link", subject="link", recorded_at=tomorrow)
     database.run(revocations.record, RevocationKind.LINK, "link")
     assert database.run(revocations.get_recorded_at, RevocationKind.LINK, "link") > tomorrow
+
+
+@pytest.mark.parametrize("is_replayed", [False, True])
+def test_restore_does_not_erase_account_whose_removal_was_undone(database, restored_from, alice, is_replayed):
+    link_id = link_folder(database, alice, "planted")
+    database.run(account_admin.remove, alice.email, alice.email, "boss", visitor())
+    database.age("account", "closes_at", 31 * DAY_US)
+    data = back_up(database)
+    database.run(account_admin.enable, alice.email, "boss", visitor())
+    with restored_from(data) as restored:
+        if is_replayed:
+            restored.run(revocation_replay.replay, journal_records(database))
+            assert restored.rows("SELECT closes_at, disabled_at FROM account") == [(None, None)]
+            assert restored.rows("SELECT link_id FROM link WHERE is_suspended") == [(link_id,)]
+        assert not restored.run(closed_accounts.remove, alice.account_id)
+
+
+@pytest.mark.parametrize("is_permanent", [False, True])
+def test_replayed_removal_erases_account_after_new_waiting_time(database, restored_from, alice, is_permanent):
+    data = back_up(database)
+    database.run(account_admin.remove, alice.email, alice.email, "boss", visitor(), is_permanent=is_permanent)
+    database.age("account", "closes_at", 31 * DAY_US)
+    with restored_from(data) as restored:
+        restored.run(revocation_replay.replay, journal_records(database))
+        assert not restored.run(closed_accounts.remove, alice.account_id)
+        restored.age("account", "closes_at", 31 * DAY_US)
+        assert restored.run(closed_accounts.remove, alice.account_id)

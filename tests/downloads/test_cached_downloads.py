@@ -117,7 +117,10 @@ def test_account_removal_deletes_key_immediately_and_evicts_collected_chunks(cac
     assert is_upright(requests.get(url).content)
     caching_cluster.admin.RemoveUser(
         pb.RemoveUserRequest(
-            admin_key=admin_key(caching_cluster), user=removed_user.email, confirmation=removed_user.email
+            admin_key=admin_key(caching_cluster),
+            user=removed_user.email,
+            confirmation=removed_user.email,
+            permanent=True,
         )
     )
     assert requests.get(url).status_code in {404, 410}

@@ -128,4 +128,4 @@ def _finish(history: ModelHistory) -> None:
     drive.start_nodes(*(box for box in NODE_IDS if box not in drive.running_nodes))
     history.invariants.check_cluster_consistency()
     for user in drive.call_as_admin("ListAllUsers").users:
-        drive.call_as_admin("RemoveUser", user=user.email, confirmation=user.email)
+        drive.call_as_admin("RemoveUser", user=user.email, confirmation=user.email, permanent=True)

@@ -243,7 +243,9 @@ def test_stalled_copy_is_discarded_and_cannot_continue(database: Meta, alice: Ca
 
 
 def test_removing_account_during_copy_leaves_no_rows(database: Meta, alice: Caller) -> None:
-    remove = partial(database.run, account_admin.remove, alice.email, alice.email, "admin", visitor())
+    remove = partial(
+        database.run, account_admin.remove, alice.email, alice.email, "admin", visitor(), is_permanent=True
+    )
     with pytest.raises(Missing):
         copy(database, alice, make_folder(database, alice, TWO_STEPS), remove)
     database.sweep()
@@ -337,7 +339,7 @@ def test_removed_account_with_large_trash_is_erased_in_steps(database: Meta, ali
         """INSERT INTO former_state (entry_id, ended_at, account_id, name, created_at)
         SELECT entry_id, 1, account_id, name, 1 FROM entry"""
     )
-    database.run(account_admin.remove, alice.email, alice.email, "admin", visitor())
+    database.run(account_admin.remove, alice.email, alice.email, "admin", visitor(), is_permanent=True)
     assert count(database, "entry WHERE trashed_at IS NOT NULL") == ROWS_PER_STEP
     run_maintenance(database)
     database.sweep()

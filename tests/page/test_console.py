@@ -352,8 +352,10 @@ def test_account_management_in_french_on_phone(shop, console):
     expect(tab.page.locator(".events [lang=en]")).to_have_count(0)
     tab.assert_accessible()
     tab.page.reload()  # the account has changed since the page loaded it
-    tab.press("Delete")
-    tab.answer("Delete", {"Type {name} to continue": "aicha@example.cm"}, name="aicha@example.cm")
+    tab.press("Remove account")
+    tab.answer("Remove account")
+    tab.press("Delete now")
+    tab.answer("Delete now", {"Type {name} to continue": "aicha@example.cm"}, name="aicha@example.cm")
     with rejected("NOT_FOUND"):
         shop.login("aicha@example.cm")
 

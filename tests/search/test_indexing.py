@@ -79,7 +79,7 @@ def test_transferred_folder_is_findable_without_any_node(user):
     finally:
         cluster.resume(*node_ids)
 
-    admin(cluster, "user", "remove", user.email, "--yes")
+    admin(cluster, "user", "remove", user.email, "--permanent", "--yes")
     assert not cluster.rows(f"SELECT 1 FROM search_key WHERE account_id = '{user.user_id}'")
     assert find(editor, "tenant") == ["lease.txt"]
 

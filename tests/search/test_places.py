@@ -119,7 +119,7 @@ def test_location_survives_transfer_erasure_and_restore_without_the_original(mak
     owner.share(folder, editor.email, "write")
     editor.answer(owner.email)
     editor.answer_offer(owner.offer_folder(folder, editor.email).offer_id)
-    admin(cluster, "user", "remove", owner.email, "--yes")
+    admin(cluster, "user", "remove", owner.email, "--permanent", "--yes")
     admin(cluster, "backup", tmp_path / "drive.backup")
     cluster.stop_gateway()
     lose_database(cluster)

@@ -160,7 +160,7 @@ def test_listing_shows_authors_and_omits_email_of_removed_account(anna, ben, fol
     page = requests.get(anna.link(folder).url, timeout=CALL_S).text
     assert "notes" in page
     assert "@example.org" not in page
-    admin(anna.cluster, "user", "remove", ben.email, "--yes")
+    admin(anna.cluster, "user", "remove", ben.email, "--permanent", "--yes")
     assert version_authors(anna, notes) == ["", anna.email]
     assert folder_history(anna, folder)[-1] == ("changed", "notes", "")
 

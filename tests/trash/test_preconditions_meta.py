@@ -217,7 +217,7 @@ def test_album_deletion_rejects_album_changed_since_view(database: Meta, alice: 
 
 @pytest.mark.parametrize("change", ["folder", "quota"])
 def test_account_removal_rejects_account_changed_since_view(database: Meta, alice: Caller, change: str) -> None:
-    remove = partial(database.run, account_admin.remove, alice.email, alice.email, "boss", visitor())
+    remove = partial(database.run, account_admin.remove, alice.email, alice.email, "boss", visitor(), is_permanent=True)
     stale = database.read(users.get_user, alice.account_id)
     if change == "folder":
         database.mkdir(alice, "work")
@@ -242,7 +242,7 @@ def test_deletion_notices_change_earlier_in_same_commit(database: Meta, alice: C
         )
     else:
         token = database.read(users.get_user, alice.account_id).change_token
-        delete = partial(account_admin.remove, alice.email, alice.email, "boss", visitor(), token)
+        delete = partial(account_admin.remove, alice.email, alice.email, "boss", visitor(), token, is_permanent=True)
 
     def change_and_delete() -> None:
         changes.make_folder(alice, folder_id, "unseen", LIMITS)
@@ -277,4 +277,6 @@ def test_account_removal_rejects_status_change_since_view(database: Meta, alice:
     stale = database.read(users.get_user, alice.account_id)
     database.sql(f"UPDATE account SET {column} = {database.run(now)}")
     with pytest.raises(PreconditionFailed):
-        database.run(account_admin.remove, alice.email, alice.email, "boss", visitor(), stale.change_token)
+        database.run(
+            account_admin.remove, alice.email, alice.email, "boss", visitor(), stale.change_token, is_permanent=True
+        )

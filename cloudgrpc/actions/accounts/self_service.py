@@ -94,10 +94,10 @@ class AccountSelfService:
         return await self._db.run(closed_accounts.reopen, caller, CURRENT_PEER.get())
 
     async def clean_up(self) -> None:
-        """Delete expired records, and closed accounts past their grace period. Called on every maintenance run."""
+        """Delete expired records, and accounts whose waiting time is over. Called on every maintenance run."""
         await self._db.run(accounts.sweep)
         for account_id in await self._db.read(closed_accounts.list_due, REMOVAL_BATCH_SIZE):
             if await self._db.run(closed_accounts.remove, account_id):
-                log.info("deleted a closed account after its grace period")
+                log.info("deleted a closed or removed account after its waiting time")
         while await self._db.run(closed_accounts.delete_emptied, REMOVAL_BATCH_SIZE):
             pass

@@ -35,7 +35,6 @@ class IssuedSignInLink:
     code: str
     expires_at: int
     is_new_account: bool
-    # The name on the account, which an existing account keeps.
     full_name: str
 
 
@@ -53,10 +52,10 @@ class SignInLinks:
     async def create(self, who: str, full_name: str, admin: AdminIdentity) -> IssuedSignInLink:
         """Create a link for an email address or username, creating the account too if it doesn't exist.
 
-        Raises: InvalidField, AccountDisabled, PoolPromised.
+        Raises: InvalidField, AccountNameDiffers, AccountDisabled, PoolPromised.
         """
         email = rules.parse_address(who)
-        name = check_full_name(full_name or email.partition("@")[0])
+        name = full_name and check_full_name(full_name)
         code = rules.encode_secret(secrets.token_bytes(rules.SECRET_BYTES))
         store = partial(sign_in_links.create, operator=admin.name, peer=CURRENT_PEER.get())
         stored = await self._db.run(store, email, name, self._digest(code), self._policy)

@@ -12,7 +12,7 @@ from cloudgrpc.core import field_errors
 from cloudgrpc.core.accounts.otp import check_email
 from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.errors import InvalidField, ListTooLong
-from cloudgrpc.meta.accounts import account_admin, email_change, overcommit, shared_quotas, users
+from cloudgrpc.meta.accounts import account_admin, email_change, overcommit, shared_quotas, users, waiting_time
 from cloudgrpc.text.invisible_characters import is_one_line
 
 if TYPE_CHECKING:
@@ -133,6 +133,9 @@ class UserAdmin:
         if len(reason) > MAX_REASON_LENGTH or not is_one_line(reason):
             raise InvalidField(field="reason", reason=field_errors.BadOptionalText(maximum=MAX_REASON_LENGTH))
         checked = replace(change, reason=reason)
+        is_enabling = not change.is_disabled and not change.reopens
+        while is_enabling and await self._db.run(account_admin.suspend_some_links, user):
+            pass
         account_id = await self._db.run(account_admin.change_status, user, checked, admin.name, CURRENT_PEER.get())
         return await self._db.read(users.get_user, account_id)
 
@@ -165,9 +168,19 @@ class UserAdmin:
         account_id = await self._db.run(account_admin.rename, user, name, address, admin.name, CURRENT_PEER.get())
         return await self._db.read(users.get_user, account_id)
 
-    async def remove(self, user: str, confirmation: str, admin: AdminIdentity, if_match: str = "") -> None:
-        """Remove an account permanently. Raises: InvalidField, UserUnknown, PreconditionFailed, PaymentOpen."""
-        await self._db.run(account_admin.remove, user, confirmation, admin.name, CURRENT_PEER.get(), if_match)
+    async def remove(
+        self, user: str, confirmation: str, admin: AdminIdentity, if_match: str = "", *, is_permanent: bool = False
+    ) -> int | None:
+        """Remove an account, and return when it will be erased, or None if it has been.
+
+        Raises: InvalidField, UserUnknown, PreconditionFailed, PaymentOpen.
+        """
+        remove = partial(account_admin.remove, is_permanent=is_permanent)
+        return await self._db.run(remove, user, confirmation, admin.name, CURRENT_PEER.get(), if_match)
+
+    async def compute_removal_time(self) -> int:
+        """Return when an account would be erased if it were removed now."""
+        return await self._db.read(waiting_time.compute_end)
 
 
 def _check_quota(quota_bytes: int) -> None:

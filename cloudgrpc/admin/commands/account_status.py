@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.commands import common, folder_offers
+from cloudgrpc.admin.commands import common, folder_offers, sign_in_links
 from cloudgrpc.admin.views.user_text import describe_closing, format_user, format_view_command
 from cloudgrpc.core.accounts.sign_in_links import has_no_mailbox
 from cloudgrpc.core.units import format_size
 from cloudgrpc.deployment import format_command
-from cloudgrpc.terminal import dependents, render, terminal
+from cloudgrpc.errors import NotAllowed
+from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.client_names import format_client_name
 
 if TYPE_CHECKING:
@@ -17,8 +18,6 @@ if TYPE_CHECKING:
 
     from cloudgrpc.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
-
-CREDENTIALS_RETURN = "The following will work again, including any that an intruder may have added:"
 
 
 def disable(client: AdminClient, args: argparse.Namespace) -> None:
@@ -41,51 +40,74 @@ def disable(client: AdminClient, args: argparse.Namespace) -> None:
 
 
 def format_disable_preview(user: pb.UserInfo) -> list[str]:
-    kept = "" if user.closes_at else " Its files will be kept."
-    return [
+    kept = "" if user.is_removal_pending else " Its files will be kept."
+    lines = [
         f"{format_user(user)}: {format_size(user.storage_used)} in {render.count(user.file_count, 'file')}",
         f"Disabling this account will sign out {render.count(user.sessions, 'session')} and block sign-in.{kept}",
-        *describe_closing(user),
+        "When you enable it again, its access keys, apps and passkeys will be revoked, and its links suspended.",
     ]
+    if user.closes_at and not user.is_removal_pending:
+        lines.append("The owner closed this account. Its deletion will be paused, and they'll be notified.")
+    return lines
 
 
 def enable(client: AdminClient, args: argparse.Namespace) -> None:
-    """Enable an account after listing what will work again. --revoke also works if it's already enabled."""
+    """Enable an account after listing what will be revoked. With --revoke, it needn't be disabled."""
     terminal.check_can_ask(args)
     details = client.user(args.who)
     before = details.user
     if not before.disabled_at and not args.revoke:
         common.print_status(f"{format_user(before)} isn't disabled.")
         return
-    credentials = list_credentials(client, details)
-    heading = "These will be revoked:" if args.revoke else CREDENTIALS_RETURN
-    warnings = _describe_shared_items(details) if before.disabled_at else []
-    warnings += [heading, *credentials] if credentials else []
     question = "Re-enable this account?" if before.disabled_at else "Sign this account out everywhere?"
+    warnings = format_enable_preview(client, details)
     if not common.confirm_unless_yes(args, [_format_status(before)], question, warnings=warnings):
         return
-    should_revoke = args.revoke
-    if credentials and not args.revoke and not args.yes:
-        should_revoke = terminal.confirm("Revoke its keys, apps and passkeys first? Do this if it was taken over.")
 
-    user = client.set_disabled(before.user_id, False, "", revoke_credentials=should_revoke).user
+    user = client.set_disabled(before.user_id, False, "", revoke_credentials=True).user
     outcome = "can sign in again" if before.disabled_at else "has been signed out everywhere"
     common.print_status(f"{user.email} {outcome}.")
-    if has_no_mailbox(user.email) or client.site().has_no_codes:
-        command = format_command("admin sign-in-link", user.email)
-        common.print_status(f"They can't receive a sign-in code. To give them a link, run: {command}")
+    common.print_statuses(describe_closing(user))
     print(f"View the account with: {format_view_command(user)}")
-    if credentials and not should_revoke:
-        command = format_command("admin user enable", user.email, "--revoke")
-        common.print_status(f"Kept {render.count(len(credentials), 'credential')}. To revoke them all, run: {command}")
-    elif credentials:
-        common.print_status(f"Revoked {render.count(len(credentials), 'credential')}.")
-    if user.closes_at:
-        deletion = render.local_time(user.closes_at)
-        print(f"The account is still closed. Unless it's reopened, its files will be deleted on {deletion}.")
+    advice = advise_sign_in_link(client, user)
+    if advice and (args.yes or not _offer_sign_in_link(client, user)):
+        common.print_status(advice)
 
 
-def list_credentials(client: AdminClient, details: pb.UserDetailsResponse) -> list[str]:
+def format_enable_preview(client: AdminClient, details: pb.UserDetailsResponse) -> list[str]:
+    user = details.user
+    credentials = _list_credentials(client, details)
+    lines = ["These will be revoked:", *credentials] if credentials else []
+    if user.disabled_at:
+        lines.append("Its shares will work again. Each link will be suspended until the owner turns it back on.")
+    if user.is_removal_pending:
+        lines.append("Its removal will be undone.")
+    if user.is_deletion_paused:
+        lines.append("The owner closed this account, so the waiting time before its deletion will start again.")
+    return lines
+
+
+def advise_sign_in_link(client: AdminClient, user: pb.UserInfo) -> str:
+    """Return how to let someone in who can't receive a sign-in code, or "" if they can."""
+    if not has_no_mailbox(user.email) and not client.site().has_no_codes:
+        return ""
+    command = format_command("admin sign-in-link", user.email)
+    return f"They can't receive a sign-in code. To give them a link, run: {command}"
+
+
+def _offer_sign_in_link(client: AdminClient, user: pb.UserInfo) -> bool:
+    """Ask whether to create a sign-in link, and return whether one was shown."""
+    if not terminal.confirm("They can't receive a sign-in code. Create a sign-in link for them?"):
+        return False
+    try:
+        sign_in_links.print_link(client.make_sign_in_link(user.email, ""))
+    except NotAllowed as error:
+        common.print_warnings([str(error)])
+        return False
+    return True
+
+
+def _list_credentials(client: AdminClient, details: pb.UserDetailsResponse) -> list[str]:
     """Return an indented line for each way into an account that needs no sign-in code."""
     credentials: list[tuple[str, pb.AccessKeyInfo | pb.PasskeyInfo | pb.OidcLinkInfo]] = [
         (f"{'App' if key.for_device else 'Access key'}: {key.name}", key)
@@ -99,18 +121,6 @@ def list_credentials(client: AdminClient, details: pb.UserDetailsResponse) -> li
     return [render.printable(f"  {name} (added {render.local_time(info.created_at)})") for name, info in credentials]
 
 
-def _describe_shared_items(details: pb.UserDetailsResponse) -> list[str]:
-    listed = dependents.format_lines(details)
-    if not listed:
-        return []
-    command = format_command("admin links end --user", details.user.email)
-    return [
-        "Other people will have access to these items:",
-        *listed,
-        f"To disable the account's public links, run: {command}",
-    ]
-
-
 def _format_status(user: pb.UserInfo) -> str:
     if not user.disabled_at:
         return f"{format_user(user)} isn't disabled."
@@ -121,12 +131,12 @@ def _format_status(user: pb.UserInfo) -> str:
 def reopen(client: AdminClient, args: argparse.Namespace) -> int | None:
     terminal.check_can_ask(args)
     before = client.account(args.who)
-    if not before.closes_at:
+    if not before.closes_at and not before.is_deletion_paused:
         common.print_status(f"{format_user(before)} isn't closed.")
         return None
-    lines = [f"{format_user(before)}: closed, files will be deleted on {render.local_time(before.closes_at)}"]
+    lines = describe_closing(before)[:1]
     effect = "It will stay disabled." if before.disabled_at else "Its shares, links and access keys will work again."
-    warnings = [f"The owner closed this account, and will be notified that you reopened it. {effect}"]
+    warnings = [f"The owner will be notified that you reopened this account. {effect}"]
     if not common.confirm_unless_yes(args, lines, "Reopen this account?", warnings=warnings):
         return None
     user = client.set_disabled(before.user_id, disabled=False, reason="", reopen=True).user

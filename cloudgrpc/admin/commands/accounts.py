@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.admin.commands import account_status, common, folder_offers, sign_in_links
 from cloudgrpc.admin.views.user_text import format_user, format_view_command
 from cloudgrpc.core.units import format_size
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.languages import placeholders
 from cloudgrpc.terminal import dependents, render, terminal
@@ -126,14 +127,18 @@ def _build_user_parser() -> CommandParser:
     disable = _add_action(actions, "disable", description, f'{prog} disable alice@example.org --reason "unpaid bill"')
     disable.set_defaults(handler=account_status.disable)
     disable.add_argument("--reason", metavar="TEXT", default="", help="reason to show the user")
-    enable = _add_action(actions, "enable", "Enable a disabled account.", f"{prog} enable alice@example.org")
+    description = (
+        "Enable a disabled or removed account. This revokes its access keys, apps, passkeys and single sign-on, and "
+        "suspends its links until the owner turns them back on."
+    )
+    enable = _add_action(actions, "enable", description, f"{prog} enable alice@example.org")
     enable.set_defaults(handler=account_status.enable)
     enable.add_argument(
         "--revoke",
         action="store_true",
-        help="revoke its access keys, apps, passkeys and single sign-on; use this if someone took over the account",
+        help="sign the account out and revoke its credentials even if it isn't disabled",
     )
-    description = "Reopen a closed account so that it isn't deleted. A disabled account stays disabled."
+    description = "Cancel the deletion of a closed or removed account. A disabled account stays disabled."
     reopen = _add_action(actions, "reopen", description, f"{prog} reopen alice@example.org")
     reopen.set_defaults(handler=account_status.reopen)
     description = (
@@ -156,8 +161,10 @@ def _build_user_parser() -> CommandParser:
     rename.set_defaults(handler=_rename)
     rename.add_argument("--name", metavar="NAME", default="", help="new name")
     rename.add_argument("--email", metavar="EMAIL", default="", help="new email address; signs the user out everywhere")
-    description = "Delete an account and its files immediately. This can't be undone."
-    _add_action(actions, "remove", description, f"{prog} remove alice@example.org").set_defaults(handler=_remove)
+    description = "Disable an account, and delete it and its files after 30 days (by default) unless you enable it."
+    remove = _add_action(actions, "remove", description, f"{prog} remove alice@example.org")
+    remove.set_defaults(handler=_remove)
+    remove.add_argument("--permanent", action="store_true", help="delete it now, which can't be undone")
     return parser
 
 
@@ -274,6 +281,8 @@ def _remove(client: AdminClient, args: argparse.Namespace) -> None:
     terminal.check_can_ask(args)
     details = client.user(args.who)
     user = details.user
+    if not args.permanent and not details.removal_at:
+        raise UsageWrong(reason="this gateway can only delete an account immediately; upgrade it, or add --permanent")
     summary = f"{format_user(user)}: {_format_usage(user)}, {render.count(user.file_count, 'file')}"
     if args.yes:
         lost = dependents.format_lines(details)
@@ -285,14 +294,23 @@ def _remove(client: AdminClient, args: argparse.Namespace) -> None:
             print(line)
         for line in (summary, *_describe_purchases(details)):
             common.print_status(line)
-        print(
-            "This account's files, shares, links and quota will be permanently deleted. To keep them, use `user "
-            "disable` instead."
-        )
-        if not terminal.confirm_by_name("Type the account's email address to remove it: ", user.email):
+        if not _confirm_removal(details, is_permanent=args.permanent):
             return
-    client.remove_user(user, if_match="" if args.yes else user.change_token)
-    common.print_status(f"Removed {user.email} and deleted their files.")
+    closes_at = client.remove_user(user, if_match="" if args.yes else user.change_token, permanent=args.permanent)
+    if closes_at:
+        common.print_status(f"Removed {user.email}. Their files will be deleted on {render.local_time(closes_at)}.")
+        common.print_status(f"To undo this before then, run: {format_command('admin user enable', user.email)}")
+    else:
+        common.print_status(f"Removed {user.email} and deleted their files.")
+
+
+def _confirm_removal(details: pb.UserDetailsResponse, *, is_permanent: bool) -> bool:
+    if is_permanent:
+        print("This account's files, shares, links and quota will be deleted now. This can't be undone.")
+        return terminal.confirm_by_name("Type the account's email address to remove it: ", details.user.email)
+    deletion = render.local_time(details.removal_at)
+    print(f"This account will be disabled now, and permanently deleted on {deletion} unless you enable it.")
+    return terminal.confirm("Remove this account?")
 
 
 def _describe_purchases(details: pb.UserDetailsResponse) -> list[str]:

@@ -89,5 +89,4 @@ def _run(client: AdminClient, args: argparse.Namespace) -> None:
             f"Offered {path} ({format_size(offer.size_bytes)}) to {offer.recipient_email}. They can accept it under "
             f"Shared in the web app until {render.local_time(offer.expires_at)}."
         )
-        common.print_status(f"Don't remove {offer.owner_email} before then, or the folder will be deleted.")
         common.print_statuses(closing)

@@ -21,8 +21,10 @@ if TYPE_CHECKING:
     import argparse
 
     from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 PROG = "cloudgrpc admin invite"
+LEFT_OUT_REASONS = {"revoked": "invitation revoked", "removed": "account deleted", "blocked_domain": "blocked domain"}
 
 
 def build_parser(_subcommand: str) -> CommandParser:
@@ -48,7 +50,11 @@ def build_parser(_subcommand: str) -> CommandParser:
         f"{PROG} waiting\n{PROG} waiting --invite",
     )
     waiting.set_defaults(handler=_list_or_invite_waiting)
-    waiting.add_argument("--invite", action="store_true", help="invite them all")
+    waiting.add_argument(
+        "--invite",
+        action="store_true",
+        help="invite them all, except revoked addresses, deleted accounts and blocked domains",
+    )
     common.add_no_email(waiting)
     common.add_json(waiting)
     add_yes(waiting)
@@ -85,12 +91,14 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
 def _list_or_invite_waiting(client: AdminClient, args: argparse.Namespace) -> None:
     if args.invite and args.json:
         raise UsageWrong(reason="--invite can't be combined with --json")
-    people = client.list_waiting()
+    everyone = client.list_waiting()
+    people = [person for person in everyone if not person.left_out_reason]
+    common.print_warnings([_describe_left_out(person) for person in everyone if person.left_out_reason])
     if args.json:
         render.print_json_list({"email": person.email, "shared_by": list(person.shared_by_emails)} for person in people)
         return
     if not people:
-        common.print_status("No one is waiting for an invitation.")
+        common.print_status(f"No one {'else ' if everyone else ''}is waiting for an invitation.")
         return
     # Inviting someone who can't receive a sign-in code would only take them off this list.
     has_no_codes = client.site().has_no_codes
@@ -109,6 +117,12 @@ def _list_or_invite_waiting(client: AdminClient, args: argparse.Namespace) -> No
             "People who can't get a code by email need a sign-in link instead. For each one, run: "
             f"{format_command('admin sign-in-link EMAIL')}"
         )
+
+
+def _describe_left_out(person: pb.WaitingPerson) -> str:
+    reason = LEFT_OUT_REASONS.get(person.left_out_reason, person.left_out_reason)
+    command = format_command("admin invite add", person.email)
+    return f"Left out {person.email} ({reason}). To invite them anyway, run: {command}"
 
 
 def _add(client: AdminClient, args: argparse.Namespace) -> None:

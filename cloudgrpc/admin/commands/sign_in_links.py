@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING
 from cloudgrpc.admin.commands import common
 from cloudgrpc.terminal import qr_code, render
 from cloudgrpc.terminal.parser import CommandParser
-from cloudgrpc.text.collation import fold
 
 if TYPE_CHECKING:
     import argparse
@@ -35,14 +34,13 @@ def build_parser(_subcommand: str) -> CommandParser:
     )
     parser.set_defaults(handler=_create)
     parser.add_argument("who", metavar="ADDRESS", help="email address, or a username for someone without one")
-    parser.add_argument("--name", metavar="NAME", default="", help="user's name, if the account is new")
+    parser.add_argument("--name", metavar="NAME", default="", help="user's name; fails if the account has another name")
     common.add_json(parser)
     return parser
 
 
 def _create(client: AdminClient, args: argparse.Namespace) -> None:
     link = client.make_sign_in_link(args.who, args.name)
-    common.print_warnings(_describe_name_mismatch(link, args.name))
     if args.json:
         render.print_json(
             {
@@ -55,7 +53,11 @@ def _create(client: AdminClient, args: argparse.Namespace) -> None:
                 "name": link.full_name,
             }
         )
-        return
+    else:
+        print_link(link)
+
+
+def print_link(link: pb.MakeSignInLinkResponse) -> None:
     account = f"{link.email} ({link.full_name})" if link.full_name else link.email
     if link.is_new_account:
         common.print_status(f"Created the account {account}.")
@@ -68,15 +70,3 @@ def _create(client: AdminClient, args: argparse.Namespace) -> None:
     # This comes last because the QR code pushes earlier lines off a small screen.
     opened = f"the new account {account}" if link.is_new_account else f"the existing account {account} and its files"
     common.print_status(f"This link opens {opened}. Only share it with that person.")
-
-
-def _describe_name_mismatch(link: pb.MakeSignInLinkResponse, typed_name: str) -> list[str]:
-    """Return a warning if the admin seems to have meant someone other than the account's owner."""
-    name = " ".join(typed_name.split())
-    if link.is_new_account or not name or fold(name) == fold(link.full_name):
-        return []
-    warning = (
-        f"Warning: {link.email} already belongs to {link.full_name or 'an existing user'}, so no account was created "
-        f"for {name}. If they're different people, don't share this link. Create one with another address or username."
-    )
-    return [warning]

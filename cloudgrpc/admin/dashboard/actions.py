@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING
 from cloudgrpc.admin.commands import account_status, accounts, nodes, payments
 from cloudgrpc.admin.views.node_text import OFFLINE
 from cloudgrpc.core.payments.payment_states import PaymentState
-from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import NodeNotEmpty
 from cloudgrpc.terminal import receipt
 
@@ -127,11 +126,12 @@ def _ask_quota(client: AdminClient, user: pb.UserInfo, *errors: str) -> Step:
 
 
 def _enable(client: AdminClient, user: pb.UserInfo) -> Step:
-    lines = [user.email]
-    if credentials := account_status.list_credentials(client, client.user(user.user_id)):
-        command = format_command("admin user enable", user.email, "--revoke")
-        lines += [account_status.CREDENTIALS_RETURN, *credentials, f"To revoke them, run this instead: {command}"]
-    return _confirm([*lines, "Re-enable this account?"], lambda: client.set_disabled(user.user_id, False, "").message)
+    def enable() -> str:
+        message = client.set_disabled(user.user_id, False, "", revoke_credentials=True).message
+        return f"{message} {account_status.advise_sign_in_link(client, user)}".strip()
+
+    preview = account_status.format_enable_preview(client, client.user(user.user_id))
+    return _confirm([user.email, *preview, "Re-enable this account?"], enable)
 
 
 def _disable(client: AdminClient, user: pb.UserInfo, reason: str) -> Step:

@@ -31,14 +31,19 @@ def format_view_command(user: pb.UserInfo) -> str:
 
 
 def describe_closing(user: pb.UserInfo) -> list[str]:
-    """Return the lines that say when a closed account will be deleted and how to stop that. An open one has none."""
+    """Return the lines that say if and when an account will be deleted, and how to stop that."""
+    if user.is_deletion_paused:
+        return [f"{user.email} closed this account. Its deletion is paused while it's disabled."]
     if not user.closes_at:
         return []
+    deletion = f"Its files will be permanently deleted on {local_time(user.closes_at)}."
+    if user.is_removal_pending:
+        return [
+            f"The account {user.email} has been removed. {deletion}",
+            f"To undo this, run: {format_command('admin user enable', user.email)}",
+        ]
     return [
-        (
-            f"{user.email} closed this account. Its files will be permanently deleted on {local_time(user.closes_at)}, "
-            "and they can't reopen it while it's disabled."
-        ),
+        f"{user.email} closed this account. {deletion}",
         f"To keep the files, run: {format_command('admin user reopen', user.email)}",
     ]
 
@@ -66,7 +71,10 @@ def iter_notes(user: pb.UserInfo) -> Iterator[str]:
             f": {printable(user.disabled_reason)}" if user.disabled_reason else ""
         )
     if user.closes_at:
-        yield f"closed, files will be deleted on {local_time(user.closes_at)}"
+        status = "removed" if user.is_removal_pending else "closed"
+        yield f"{status}, files will be deleted on {local_time(user.closes_at)}"
+    if user.is_deletion_paused:
+        yield "closed, deletion paused"
     if user.storage_used > user.storage_allocated:
         yield "over quota, read-only"
     if user.storage_allocated < user.paid_bytes:
@@ -121,4 +129,6 @@ def to_json(user: pb.UserInfo) -> dict[str, object]:
         "disabled_at": user.disabled_at or None,
         "disabled_reason": user.disabled_reason or None,
         "closes_at": user.closes_at or None,
+        "is_removal_pending": user.is_removal_pending,
+        "is_deletion_paused": user.is_deletion_paused,
     }

@@ -843,6 +843,37 @@ class AccountReopenedNotification(Notification):
     email: str
 
 
+class AccountDeletionPaused(Notification):
+    code = "deletion_paused"
+    words = "{email}"
+    subject = "The deletion of your account is paused"
+    closing = (
+        "An admin disabled the account that you closed. Its files won't be deleted while it's disabled. If you still "
+        "want them deleted, contact the admin."
+    )
+    email: str
+
+
+class AccountRemovalScheduled(Notification):
+    code = "removal_scheduled"
+    words = "Your account and its files will be permanently deleted on {closes_at:day}."
+    subject = "An admin removed your account"
+    closing = "You can't sign in any more. If this is a mistake, or you need your files, contact the admin before then."
+    closes_at: int
+
+
+class AccountEnabledNotification(Notification):
+    code = "account_enabled"
+    words = "{email}"
+    page = "/shared?by=me"
+    subject = "An admin enabled your account"
+    closing = (
+        "To protect your account, its apps, access keys, passkeys and single sign-on were disconnected, and its links "
+        "were suspended. Check what you're sharing, and turn the links that you need back on."
+    )
+    email: str
+
+
 class AccountRemovedNotification(Notification):
     code = "removed"
     words = "{email}"

@@ -9,6 +9,8 @@ from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core import field_errors
 from cloudgrpc.core.accounts.notifications import (
     AccountCreatedNotification,
+    AccountEnabledNotification,
+    AccountRemovalScheduled,
     AccountRemovedNotification,
     PaidStorageReduced,
 )
@@ -34,6 +36,7 @@ from cloudgrpc.meta.backups import revocations
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import preconditions
+from cloudgrpc.meta.links import links
 from cloudgrpc.meta.payments import paid_storage
 from cloudgrpc.meta.payments.models import Payment
 
@@ -48,7 +51,7 @@ class StatusChange:
 
     is_disabled: bool
     reason: str = ""
-    # Whether to cancel the owner's closing of the account. A disabled account then stays disabled.
+    # Whether to cancel the account's closing or removal. A disabled account then stays disabled.
     reopens: bool = False
     revokes_credentials: bool = False
 
@@ -110,11 +113,12 @@ def rename(user: str, full_name: str, email: str, operator: str, peer: PeerInfo)
     return str(account.account_id)
 
 
-def remove(user: str, confirmation: str, operator: str, peer: PeerInfo, if_match: str = "") -> None:
-    """Remove an account and the shares it has received.
+def remove(
+    user: str, confirmation: str, operator: str, peer: PeerInfo, if_match: str = "", *, is_permanent: bool = False
+) -> int | None:
+    """Disable an account and return when it will be erased, or erase it now and return None if `is_permanent`.
 
-    Unlike when the owner closes the account, there's no grace period. `confirmation` is the account's email address,
-    which the admin types to avoid removing the wrong account.
+    `confirmation` is the account's email address, which guards against removing the wrong account.
 
     Raises: UserUnknown, InvalidField, PreconditionFailed, PaymentOpen.
     """
@@ -132,8 +136,21 @@ def remove(user: str, confirmation: str, operator: str, peer: PeerInfo, if_match
         .exists()
     ):
         raise PaymentOpen(user=account.email)
-    closed_accounts.erase(account, **_make_audit_fields(operator, peer))
-    notifications.add(account.email, AccountRemovedNotification(email=account.email))
+    cause = _make_audit_fields(operator, peer)
+    # The file test can't ask for a permanent removal, because `upgrade` also runs it with another release's `admin`.
+    if is_permanent or is_smoke_test_address(account.email):
+        closed_accounts.erase(account, **cause)
+        notifications.add(account.email, AccountRemovedNotification(email=account.email))
+        return None
+
+    closes_at = closed_accounts.schedule_removal(account)
+    if not account.is_removal_pending:
+        disable(account.account_id, account.disabled_reason, operator, peer)
+        revocations.record(RevocationKind.ACCOUNT, account.account_id)
+        scheduled = kinds.AccountRemovalScheduledEvent(email=account.email, closes_at=closes_at)
+        events.record(scheduled, account_id=account.account_id, **cause)
+        notifications.add(account.email, AccountRemovalScheduled(closes_at=closes_at))
+    return closes_at
 
 
 def set_quota(
@@ -176,22 +193,21 @@ def change_status(user: str, change: StatusChange, operator: str, peer: PeerInfo
     """Apply all parts of a change together, and return the account's ID. Raises: UserUnknown."""
     account = _lock_account(user)
     cause = _make_audit_fields(operator, peer)
-    if change.revokes_credentials:
-        _revoke_credentials(account, cause)
     if change.reopens:
         closed_accounts.reopen_as_admin(account, **cause)
     if change.is_disabled:
         disable(account.account_id, change.reason, operator, peer)
     elif not change.reopens:
         enable(account.account_id, operator, peer)
+    if change.revokes_credentials:
+        _revoke_credentials(account, cause)
     return str(account.account_id)
 
 
 def disable(user: str, reason: str, operator: str, peer: PeerInfo) -> str:
     """Disable an account, signing out its sessions and rejecting all sign-ins. Return the account's ID.
 
-    The account's credentials, shares and links work again once it's re-enabled. Its files are kept, but a closed
-    account is still deleted on its date. If the account is already disabled, only the reason is updated.
+    Its files are kept, even if its owner has closed it. If the account is already disabled, only the reason is updated.
 
     Raises: UserUnknown.
     """
@@ -210,21 +226,40 @@ def disable(user: str, reason: str, operator: str, peer: PeerInfo) -> str:
     revocations.record(RevocationKind.ACCOUNT, account.account_id)
     disabled = kinds.AccountDisabledEvent(email=account.email, reason=reason, sessions_ended=session_count)
     events.record(disabled, account_id=account.account_id, peer=peer, operator=operator)
+    if account.disabled_at is None and account.closes_at is not None and not account.is_removal_pending:
+        closed_accounts.announce_pause(account)
     return str(account.account_id)
 
 
-def enable(user: str, operator: str, peer: PeerInfo) -> str:
-    """Re-enable a disabled account and return its ID. Raises: UserUnknown."""
+def suspend_some_links(user: str) -> bool:
+    """Run one step of suspending a disabled account's links. Return whether to call this again. Raises: UserUnknown."""
     account = _lock_account(user)
-    if account.disabled_at is not None:
-        # These sessions are the tombstones left by `disable`.
-        Session.delete().where(Session.account == account.account_id).execute()
-        Account.update(disabled_at=None, disabled_reason="").where(Account.account_id == account.account_id).execute()
-        # Enabling is journalled just like disabling, so that restoring an earlier backup doesn't undo it.
-        revocations.record(RevocationKind.ACCOUNT, account.account_id)
-        events.record(
-            kinds.AccountEnabled(email=account.email), account_id=account.account_id, peer=peer, operator=operator
-        )
+    return account.disabled_at is not None and links.suspend_some(account.account_id)
+
+
+def enable(user: str, operator: str, peer: PeerInfo) -> str:
+    """Re-enable a disabled account, undo its removal, and return its ID.
+
+    An intruder may have added any of its credentials or links, so they don't start working again. To keep this
+    transaction small, run `suspend_some_links` first.
+
+    Raises: UserUnknown.
+    """
+    account = _lock_account(user)
+    if account.disabled_at is None:
+        return str(account.account_id)
+    cause = _make_audit_fields(operator, peer)
+    while links.suspend_some(account.account_id):
+        pass
+    _revoke_credentials(account, cause)
+    # These sessions are the tombstones left by `disable`.
+    Session.delete().where(Session.account == account.account_id).execute()
+    Account.update(disabled_at=None, disabled_reason="").where(Account.account_id == account.account_id).execute()
+    # Enabling is journalled just like disabling, so that restoring an earlier backup doesn't undo it.
+    revocations.record(RevocationKind.ACCOUNT, account.account_id)
+    events.record(kinds.AccountEnabled(email=account.email), account_id=account.account_id, **cause)
+    notifications.add(account.email, AccountEnabledNotification(email=account.email))
+    closed_accounts.resume(account)
     return str(account.account_id)
 
 

@@ -1,18 +1,24 @@
-"""Close accounts at their owners' request, and delete their contents after a grace period."""
+"""Close accounts for their owners or an admin, and delete their contents after a waiting time."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Unpack
 
-from peewee import ModelSelect, ModelUpdate, fn
+from peewee import ColumnBase, ModelSelect, ModelUpdate, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.mailboxes import hash_email
-from cloudgrpc.core.accounts.notifications import AccountClosedNotification, AccountReopenedNotification
+from cloudgrpc.core.accounts.notifications import (
+    AccountClosedNotification,
+    AccountDeletionPaused,
+    AccountRemovalScheduled,
+    AccountRemovedNotification,
+    AccountReopenedNotification,
+)
 from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.core.payments.offers import TRANSFER
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import notifications, quota, sessions
+from cloudgrpc.meta.accounts import notifications, quota, sessions, waiting_time
 from cloudgrpc.meta.accounts.accounts import revoke_proofs, use_proof
 from cloudgrpc.meta.accounts.models import (
     AccessKey,
@@ -41,7 +47,7 @@ from cloudgrpc.meta.payments.incoming import reversals, transactions
 from cloudgrpc.meta.payments.models import Countdown, Payment, Plan, RejectedSale
 from cloudgrpc.meta.search import index_rows
 from cloudgrpc.meta.sharing import contacts, past_transfers, share_names
-from cloudgrpc.meta.sharing.models import Share
+from cloudgrpc.meta.sharing.models import FolderOffer, Share
 from cloudgrpc.meta.transfers import uploads
 from cloudgrpc.meta.transfers.models import Original, Upload
 from cloudgrpc.meta.webdav.models import DavLock
@@ -76,14 +82,16 @@ def close(caller: Caller, proof: str, grace_us: int, peer: PeerInfo) -> int:
 
 def reopen(caller: Caller, peer: PeerInfo) -> bool:
     """Reopen a closed account. Return False if it was not closed."""
-    if not _cancel_closing(caller.account_id, caller.email):
+    # An admin may have removed the account since the caller's session was checked.
+    account = locked(Account.select().where(Account.account_id == caller.account_id)).first()
+    if account is None or account.is_removal_pending or not _cancel_closing(caller.account_id, caller.email):
         return False
     events.record(kinds.AccountReopened(email=caller.email), account_id=caller.account_id, peer=peer)
     return True
 
 
 def reopen_as_admin(account: Account, **cause: Unpack[events.EventCause]) -> None:
-    """Reopen a locked account if it's closed, and tell its owner, who expects the files to be deleted."""
+    """Reopen a locked account if it's closed or removed, and tell its owner, who expects the files to be deleted."""
     if _cancel_closing(account.account_id, account.email):
         events.record(kinds.AccountReopenedByAdmin(email=account.email), account_id=account.account_id, **cause)
         notifications.add(account.email, AccountReopenedNotification(email=account.email))
@@ -92,26 +100,85 @@ def reopen_as_admin(account: Account, **cause: Unpack[events.EventCause]) -> Non
 def _cancel_closing(account_id: str, email: str) -> bool:
     """Stop an account's deletion, and any unsent email that announces it. Return False if it wasn't closed."""
     is_closed = (Account.account_id == account_id) & Account.closes_at.is_null(False) & _HAS_ROOT_FOLDER
-    if not Account.update(closes_at=None).where(is_closed).execute():
+    if (
+        not Account.update(closes_at=None, is_removal_pending=False, was_closed_by_owner=False)
+        .where(is_closed)
+        .execute()
+    ):
         return False
     revocations.record(RevocationKind.ACCOUNT, account_id)
-    Notice.delete().where(Notice.email == email, Notice.kind == AccountClosedNotification.code).execute()
+    _cancel_emails(email)
     return True
 
 
+def _cancel_emails(email: str) -> None:
+    """Delete any unsent email about a deletion, because its date is about to change."""
+    outdated = (AccountClosedNotification, AccountDeletionPaused, AccountRemovalScheduled)
+    Notice.delete().where(Notice.email == email, Notice.kind.in_([each.code for each in outdated])).execute()
+
+
+def schedule_removal(account: Account) -> int:
+    """Start the waiting time of an account that the caller is disabling, and return when it ends.
+
+    `account` is the row from before. A removal that's already pending keeps its date.
+    """
+    if account.is_removal_pending and account.closes_at:
+        return account.closes_at
+    closes_at = waiting_time.compute_end()
+    Account.update(
+        closes_at=closes_at, is_removal_pending=True, was_closed_by_owner=account.closes_at is not None
+    ).where(Account.account_id == account.account_id).execute()
+    _cancel_emails(account.email)
+    return closes_at
+
+
+def announce_pause(account: Account) -> None:
+    """Tell the owner of a closed account that disabling it has paused its deletion."""
+    _cancel_emails(account.email)
+    notifications.add(account.email, AccountDeletionPaused(email=account.email))
+
+
+def resume(account: Account) -> None:
+    """Undo the removal of a locked account that's being enabled. If its owner closed it, restart its waiting time."""
+    if account.closes_at is None:
+        return
+    if account.is_removal_pending and not account.was_closed_by_owner:
+        _cancel_closing(account.account_id, account.email)
+        return
+    closes_at = waiting_time.compute_end()
+    Account.update(closes_at=closes_at, is_removal_pending=False, was_closed_by_owner=False).where(
+        Account.account_id == account.account_id
+    ).execute()
+    _cancel_emails(account.email)
+    notifications.add(account.email, AccountClosedNotification(closes_at=closes_at))
+
+
 def list_due(limit: int) -> list[str]:
-    """Return the IDs of closed accounts whose grace period is over."""
+    """Return the IDs of closed and removed accounts whose waiting time is over."""
     return _list_due_ids(confirmed_now(), limit)
 
 
 def remove(account_id: str) -> bool:
-    """Remove an account whose grace period is over. Return False if it was reopened in the meantime."""
-    is_due = (Account.account_id == account_id) & (Account.closes_at <= confirmed_now()) & _HAS_ROOT_FOLDER
+    """Remove an account whose waiting time is over. Return False if that has changed in the meantime."""
+    is_due = (Account.account_id == account_id) & _is_due(confirmed_now())
     account = locked(Account.select().where(is_due)).first()
     if account is None:
         return False
-    erase(account)
+    erase(account, by="")
+    if account.is_removal_pending:
+        notifications.add(account.email, AccountRemovedNotification(email=account.email))
     return True
+
+
+def _is_due(moment: int) -> ColumnBase:
+    # Erasing the account would delete a folder that an admin has offered to one of its members.
+    open_offers = FolderOffer.select(FolderOffer.offer_id).where(
+        FolderOffer.account == Account.account_id,
+        FolderOffer.is_by_operator,
+        FolderOffer.new_entry_id == "",
+        (FolderOffer.until_at > moment) | (FolderOffer.running_until_at > moment),
+    )
+    return (Account.closes_at <= moment) & _HAS_ROOT_FOLDER & ~waiting_time.IS_PAUSED & ~fn.EXISTS(open_offers)
 
 
 def erase(account: Account, **cause: Unpack[events.EventCause]) -> None:
@@ -200,7 +267,7 @@ _HAS_ROOT_FOLDER = Account.root_id != ""
 
 @prepared.rows(str)
 def _list_due_ids(moment: int, limit: int) -> ModelSelect[Account]:
-    query = Account.select(Account.account_id).where(Account.closes_at <= moment, _HAS_ROOT_FOLDER)
+    query = Account.select(Account.account_id).where(_is_due(moment))
     return query.order_by(Account.closes_at).limit(limit)
 
 

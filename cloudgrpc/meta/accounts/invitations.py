@@ -7,13 +7,15 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
+from cloudgrpc.core.accounts.mailboxes import hash_email
 from cloudgrpc.core.accounts.notifications import InvitationNotification
 from cloudgrpc.core.accounts.site import CLOSED, OPEN
 from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.errors import JoiningClosed, Missing, NotInvited
 from cloudgrpc.meta.accounts import notifications, overcommit, site
-from cloudgrpc.meta.accounts.models import Account, Invitation, Notice
+from cloudgrpc.meta.accounts.models import Account, Invitation, Notice, RevokedInvitation
 from cloudgrpc.meta.backups import revocations
+from cloudgrpc.meta.backups.models import ErasedAccount
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files.ancestry import Ancestry
@@ -31,6 +33,8 @@ class WaitingPerson:
 
     email: str
     shared_by_emails: list[str]
+    # Why inviting everyone leaves this person out: "revoked", "removed" or "blocked_domain". Otherwise "".
+    left_out_reason: str = ""
 
 
 def check_can_sign_up(email: str, configured: SiteSettings) -> None:
@@ -59,6 +63,7 @@ def invite(emails: Sequence[str], configured: SiteSettings, operator: str, *, no
     invited = [email for email in emails if not Account.select().where(Account.email == email).exists()]
     for email in invited:
         if not is_invited(email):
+            RevokedInvitation.delete().where(RevokedInvitation.email == email).execute()
             Invitation.create(email=email, created_at=now(), created_by=operator)
             events.record(kinds.UserInvited(email=email), operator=operator)
         if notify:
@@ -95,20 +100,41 @@ def list_waiting(configured: SiteSettings, limit: int) -> list[WaitingPerson]:
         is_live = ancestry.get_relative_names(entry_id, root_id) is not None
         if is_live and not settings.can_sign_up(email, is_invited=False):
             owners[email].add(owner_email)
-    return [WaitingPerson(email, sorted(owners[email])) for email in sorted(owners)[:limit]]
+    emails = sorted(owners)[:limit]
+    reasons = _find_left_out_reasons(emails, settings)
+    return [WaitingPerson(email, sorted(owners[email]), reasons.get(email, "")) for email in emails]
+
+
+def _find_left_out_reasons(emails: Sequence[str], settings: SiteSettings) -> dict[str, str]:
+    """Return the addresses that any user could otherwise get invited against an admin's decision, with the reason."""
+    reasons = {email: "blocked_domain" for email in emails if settings.is_blocked(email)}
+    revoked = RevokedInvitation.select(RevokedInvitation.email).where(RevokedInvitation.email.in_(emails))
+    reasons |= {email: "revoked" for (email,) in rows(revoked)}
+    emails_by_hash = {hash_email(email): email for email in emails}
+    erased = ErasedAccount.select(ErasedAccount.email_hash).where(ErasedAccount.email_hash.in_(list(emails_by_hash)))
+    return reasons | {emails_by_hash[email_hash]: "removed" for (email_hash,) in rows(erased)}
 
 
 def revoke(email: str, operator: str) -> None:
     """Revoke an invitation. Raises: Missing."""
     overcommit.lock_quotas()
-    if not discard(email):
+    if not withdraw(email):
         raise Missing(what=f"An invitation for {email}")
     revocations.record(RevocationKind.INVITATION, email)
     events.record(kinds.InvitationRevoked(email=email), operator=operator)
 
 
+def withdraw(email: str) -> bool:
+    """Discard an invitation, and remember that it was revoked. Return False if there was no invitation."""
+    if not discard(email):
+        return False
+    RevokedInvitation.create(email=email)
+    return True
+
+
 def discard(email: str) -> bool:
-    """Delete an invitation and its unsent email. Return False if there was no invitation."""
+    """Delete an invitation, its unsent email and any record of revoking one. Return False if there was none."""
+    RevokedInvitation.delete().where(RevokedInvitation.email == email).execute()
     _cancel_email(email)
     return bool(Invitation.delete().where(Invitation.email == email).execute())
 

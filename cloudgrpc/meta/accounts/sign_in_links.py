@@ -8,11 +8,12 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.notifications import NewSignInLinkNotification, SignInLinkUsedNotification
 from cloudgrpc.core.accounts.sign_in_links import VALID_US
-from cloudgrpc.errors import OperatorLinkEnded
+from cloudgrpc.errors import AccountNameDiffers, OperatorLinkEnded
 from cloudgrpc.meta.accounts import account_admin, accounts, notifications, overcommit
 from cloudgrpc.meta.accounts.models import Account, OperatorLink
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
+from cloudgrpc.text.collation import fold
 
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import PeerInfo
@@ -31,15 +32,18 @@ def create(
 ) -> StoredSignInLink:
     """Store a sign-in link, replacing the account's previous one.
 
-    If the account doesn't exist, create it with `full_name`.
+    If the account doesn't exist, create it with `full_name`, or else the first part of its address. An existing account
+    with another name is probably someone else's.
 
-    Raises: AccountDisabled, PoolPromised.
+    Raises: AccountNameDiffers, AccountDisabled, PoolPromised.
     """
     overcommit.lock_quotas()
     is_new_account = _lock_account(email) is None
     if is_new_account:
-        account_admin.create(email, full_name, policy, operator, peer, notify=False)
+        account_admin.create(email, full_name or email.partition("@")[0], policy, operator, peer, notify=False)
     account = Account.get(Account.email == email)
+    if full_name and fold(full_name).split() != fold(account.full_name).split():
+        raise AccountNameDiffers(email=email, existing_name=account.full_name, name=full_name)
     accounts.check_enabled(account.disabled_at, account.disabled_reason)
     moment = now()
     accounts.revoke_sign_in_link(account.account_id)

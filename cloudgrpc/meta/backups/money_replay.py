@@ -20,7 +20,7 @@ from cloudgrpc.core.payments.paid_storage import QuotaParts
 from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
 from cloudgrpc.core.payments.reasons import PaymentUsedTwice
 from cloudgrpc.errors import BackupUnreadable
-from cloudgrpc.meta.accounts import accounts, overcommit, sms
+from cloudgrpc.meta.accounts import accounts, overcommit, sms, waiting_time
 from cloudgrpc.meta.accounts.models import Account, SiteSetting
 from cloudgrpc.meta.backups import journal, restoring
 from cloudgrpc.meta.db import disable_timeouts, now, rows
@@ -290,7 +290,9 @@ def recreate_account(account_id: str, records: JournalRecords) -> None:
     )
     Account.update(
         created_at=theirs["created_at"],
-        closes_at=theirs["closes_at"],
+        closes_at=waiting_time.compute_end() if theirs["is_removal_pending"] else theirs["closes_at"],
+        is_removal_pending=theirs["is_removal_pending"],
+        was_closed_by_owner=theirs["was_closed_by_owner"],
         disabled_at=theirs["disabled_at"],
         disabled_reason=theirs["disabled_reason"],
         are_links_suspended=theirs["are_links_suspended"],

@@ -16,7 +16,7 @@ from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.backups import money_replay, revocations
 from cloudgrpc.meta.backups.models import RecoveredVersion
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import actors, changes, tree
+from cloudgrpc.meta.files import actors, authors, changes, tree
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.photos import hidden_filter, received_photos
 from cloudgrpc.meta.transfers import upload_commit
@@ -143,7 +143,8 @@ def commit(
         Version.update(is_hidden_on_arrival=True).where(Version.version_id == version_id).execute()
     if origin.made_by != file.owner.email:
         # Don't bring back the address of an author whose account has been erased.
-        made_by = origin.made_by if Account.get_or_none(Account.email == origin.made_by) else ""
+        is_known = not origin.made_by or Account.get_or_none(Account.email == origin.made_by)
+        made_by = origin.made_by if is_known else authors.REMOVED_AUTHOR
         Version.update(made_by=made_by).where(Version.version_id == version_id).execute()
     return result
 

@@ -17,7 +17,7 @@ from cloudgrpc.core.backups.backup_format import BackupHeader
 from cloudgrpc.core.backups.revocations import earlier_expiry, intersect_link_options, stricter_permission
 from cloudgrpc.core.files.link_policy import LinkOptions
 from cloudgrpc.errors import BackupAwaited, BackupUnreadable, NotRestored
-from cloudgrpc.meta.accounts import overcommit, users
+from cloudgrpc.meta.accounts import overcommit, users, waiting_time
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.backups import backup, journal, restoring, sign_up_replay
 from cloudgrpc.meta.db import locked, now, rows
@@ -49,7 +49,15 @@ TERMS = {
         "is_key_revoked",
     ),
     "album_member": ("member_id",),
-    "account": ("account_id", "email", "closes_at", "disabled_at", "disabled_reason", "are_links_suspended"),
+    "account": (
+        "account_id",
+        "email",
+        "closes_at",
+        "disabled_at",
+        "disabled_reason",
+        "are_links_suspended",
+        "is_removal_pending",
+    ),
 }
 
 
@@ -145,6 +153,7 @@ def set_suspended(selection: AccessSelection, operator: str, *, is_suspended: bo
         elif is_suspended:
             change = Account.update(disabled_at=now(), disabled_reason=SUSPENDED_REASON)
         else:
+            waiting_time.restart(condition)
             change = Account.update(disabled_at=None, disabled_reason="")
         changed[f"{kind}s"] = change.where(condition).execute()
     if any(changed.values()):
@@ -198,6 +207,7 @@ def apply_later_backup(later: LaterBackup, operator: str) -> AccessCounts:
         raise BackupUnreadable(reason="it isn't newer than the restored backup")
     try:
         sign_up_replay.tighten_rule(later.records)
+        _cancel_undone_removals(later)
         account_count = _disable_changed_accounts(later)
         account_count += sum(sign_up_replay.keep_suspension(key, later.records) for key in later.rows["account"])
         revoked = AccessCounts(
@@ -278,6 +288,19 @@ def _remove_members(later: LaterBackup) -> None:
         AlbumMember.delete().where(AlbumMember.member_id.in_(batch)).execute()
 
 
+def _cancel_undone_removals(later: LaterBackup) -> None:
+    """Keep the files of accounts whose removal was undone in the later backup. The accounts stay disabled."""
+    for (account_id,) in rows(
+        Account.select(Account.account_id).where(Account.is_removal_pending, users.IS_NOT_REMOVED)
+    ):
+        later_row = later.rows["account"].get(account_id)
+        if later_row and not later_row["is_removal_pending"]:
+            change = Account.update(
+                closes_at=later_row["closes_at"], is_removal_pending=False, was_closed_by_owner=False
+            )
+            change.where(Account.account_id == account_id).execute()
+
+
 def _disable_changed_accounts(later: LaterBackup) -> int:
     """Disable accounts that are missing, closed or disabled in the later backup, or have a different email.
 
@@ -312,7 +335,7 @@ def _build_filters(selection: AccessSelection, *, is_suspended: bool | None = No
     filters: dict[str, tuple[Any, Any]] = {}
     if selection.with_accounts:
         active = Account.disabled_at.is_null()
-        suspended = Account.disabled_reason == SUSPENDED_REASON
+        suspended = (Account.disabled_reason == SUSPENDED_REASON) & ~Account.is_removal_pending
         state = {False: active, True: suspended, None: active | suspended}[is_suspended]
         condition = (Account.created_at <= made_at) & users.IS_NOT_REMOVED & state
         filters["account"] = Account, condition & (Account.account_id == owner_id) if owner_id else condition

@@ -14,9 +14,10 @@ from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.errors import BackupUnreadable, GatewayNotEmpty
 from cloudgrpc.meta import schema
-from cloudgrpc.meta.accounts import quota
+from cloudgrpc.meta.accounts import quota, waiting_time
 from cloudgrpc.meta.accounts.models import (
     AccessKey,
+    Account,
     AdminKey,
     ConsoleSignOut,
     Invitation,
@@ -153,8 +154,10 @@ def restore(file: BinaryIO, operator: str, *, with_keys: bool = False, is_move: 
 def skip_lost_changes(lost_us: int, *, has_numbers: bool = True) -> None:
     """Account for a period of lost changes.
 
-    Numbers from that period are never reused, and sync apps are told to keep their newer files.
+    Numbers from that period are never reused, and sync apps are told to keep their newer files. An admin may have
+    undone an account's removal in that period, so they get the time to do it again.
     """
+    waiting_time.restart(Account.is_removal_pending)
     _skip_lost_numbers(lost_us, has_numbers=has_numbers)
     receipt_numbers.skip_lost(lost_us)
     Cluster.update(fingerprint=new_id()).execute()

@@ -29,7 +29,15 @@ from cloudgrpc.core.backups.revocations import (
 from cloudgrpc.core.files.link_policy import LinkOptions
 from cloudgrpc.core.sharing.consent import BLOCKED, WAITING
 from cloudgrpc.errors import BackupUnreadable
-from cloudgrpc.meta.accounts import email_change, invitations, notifications, overcommit, users
+from cloudgrpc.meta.accounts import (
+    closed_accounts,
+    email_change,
+    invitations,
+    notifications,
+    overcommit,
+    users,
+    waiting_time,
+)
 from cloudgrpc.meta.accounts.models import AccessKey, Account, AdminKey, OidcLink, Passkey, Session, SiteSetting
 from cloudgrpc.meta.backups import address_replay, journal, restored_access, restoring, revocations, sign_up_replay
 from cloudgrpc.meta.backups.models import InvitationLimit, ReplayCount, RetiredShare, Revocation
@@ -196,13 +204,18 @@ def _apply_to_account(account_id: str, records: JournalRecords) -> bool:
         return False
     later = records.rows[Account].get(account_id)
     if later is None or not later["root_id"]:
-        # Removing an account is irreversible, and the restore may be meant to bring this one back. Let the admin
-        # decide.
+        # The restore may be meant to bring this account back, so the admin gets the waiting time to enable it.
         _disable(account, REMOVED_REASON)
+        closed_accounts.schedule_removal(account)
         return True
 
     before = _read_access_columns(account_id)
-    change = Account.update(closes_at=later["closes_at"], are_links_suspended=later["are_links_suspended"])
+    change = Account.update(
+        closes_at=waiting_time.compute_end() if later["is_removal_pending"] else later["closes_at"],
+        is_removal_pending=later["is_removal_pending"],
+        was_closed_by_owner=later["was_closed_by_owner"],
+        are_links_suspended=later["are_links_suspended"],
+    )
     change.where(Account.account_id == account_id).execute()
     if later["disabled_at"] is not None:
         _disable(account, later["disabled_reason"])
@@ -223,8 +236,10 @@ def _restrict_account(account_id: str, records: JournalRecords) -> bool:
     if later is None or not later["root_id"]:
         _disable(account, REMOVED_REASON)
         return True
+    # This database may have undone a removal since, so a removed account is only disabled.
+    later_closes_at = None if later["is_removal_pending"] else later["closes_at"]
     Account.update(
-        closes_at=account.closes_at or later["closes_at"],
+        closes_at=account.closes_at or later_closes_at,
         are_links_suspended=account.are_links_suspended or later["are_links_suspended"],
     ).where(Account.account_id == account_id).execute()
     if later["disabled_at"] is not None:
@@ -387,7 +402,7 @@ def _revoke_admin_keys(records: JournalRecords) -> None:
 
 
 def _withdraw_invitation(email: str, _records: JournalRecords) -> bool:
-    return invitations.discard(email)
+    return invitations.withdraw(email)
 
 
 HANDLERS: dict[RevocationKind, Callable[[str, JournalRecords], bool]] = {

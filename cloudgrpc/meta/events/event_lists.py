@@ -6,7 +6,7 @@ import json
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from peewee import JOIN, ModelSelect, fn
+from peewee import ModelSelect, fn
 
 from cloudgrpc.core import event_kinds
 from cloudgrpc.core.accounts.sign_in_links import expand_user_name
@@ -143,8 +143,8 @@ def _select_events() -> ModelSelect[Event]:
         Event.account_id,
         Event.node_id,
         Event.details.alias("packed"),
-        Account.email,
-    ).join(Account, JOIN.LEFT_OUTER, on=(Account.account_id == Event.account_id))
+        Event.actor_email,
+    )
 
 
 def _to_record(
@@ -157,14 +157,14 @@ def _to_record(
     account_id: str,
     node_id: str,
     packed: str,
-    email: str | None,
+    actor_email: str,
 ) -> EventRecord:
     """Convert a row to an event as shown to admins. `packed` contains the details as JSON.
 
-    `email` belongs to the event's account. That account's owner is the actor, unless the details name someone else.
+    `actor_email` is the actor, unless the details name someone else.
     """
     details = json.loads(packed)
-    by = details.pop("by", email or "")
+    by = details.pop("by", actor_email)
     # "seen" and "seen_facts" are the restricted form of the event, for a user who acted in someone else's drive. Admins
     # get the full form, so drop them.
     details.pop("seen", None)

@@ -9,6 +9,7 @@ from peewee import ModelDelete, ModelInsert, ModelSelect, ModelUpdate, Select, f
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.meta import prepared
+from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import event_notifier
@@ -36,7 +37,10 @@ def insert(
     details: str,
     change: str,
 ) -> ModelInsert:
-    return Event.insert(**locals())
+    columns = dict(locals())
+    author_id = fn.COALESCE(fn.NULLIF(actor_id, ""), account_id)
+    author = Account.select(Account.email).where(Account.account_id == author_id, Account.root_id != "")
+    return Event.insert(**columns, actor_email=fn.COALESCE(author, ""))
 
 
 class EventCause(TypedDict, total=False):

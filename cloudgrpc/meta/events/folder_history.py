@@ -87,7 +87,15 @@ def list_events(principal: Principal, folder_id: str, before: int, limit: int) -
             name = (row.full_name or "") if author else ""
             shown.append(
                 HistoryEvent(
-                    row.event_id, row.at, row.kind, message, asdict(visible_change), author, visible_change.action, name
+                    row.event_id,
+                    row.at,
+                    row.kind,
+                    message,
+                    asdict(visible_change),
+                    author,
+                    visible_change.action,
+                    name,
+                    is_by_removed_account=row.email is None,
                 )
             )
     # Truncate the page to fit in one response, based on each event's estimated size.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import heapq
 import json
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from peewee import SQL, ColumnBase, ModelSelect
@@ -44,6 +44,8 @@ class HistoryEvent:
     # The event code, or "" if it's unknown.
     code: str
     by_name: str = ""
+    # If set, `by_email` is "". Only admins can see the address.
+    is_by_removed_account: bool = False
 
 
 def list_events(principal: Principal, before: int, limit: int) -> tuple[list[HistoryEvent], int | None]:
@@ -55,7 +57,7 @@ def list_events(principal: Principal, before: int, limit: int) -> tuple[list[His
     event_rows = list(merged)
     other_ids = sorted({row[-1] for row in event_rows} - {"", principal.account_id})
     names = dict(_select_names(other_ids)) if other_ids else {}
-    visible = [replace(_to_visible_event(principal, row), by_name=names.get(row[-1], "")) for row in event_rows]
+    visible = [_to_visible_event(principal, row, names) for row in event_rows]
     count = min(limit, count_fitting(len(event.message) + 2 * len(json.dumps(event.details)) for event in visible))
     return visible[:count], visible[count - 1].event_id if count < len(visible) else None
 
@@ -96,21 +98,25 @@ def _list_in_other_accounts(before: int, limit: int, account_id: str) -> ModelSe
     return _select_newest((Event.actor_id == account_id) & SQL("actor_id <> ''"), before, limit)
 
 
-def _to_visible_event(principal: Principal, row: _Row) -> HistoryEvent:
+def _to_visible_event(principal: Principal, row: _Row, names: dict[str, str]) -> HistoryEvent:
     """Convert a row to an event, including only what this person is allowed to see.
 
     For an event in someone else's drive, the stored "seen" and "seen_facts" replace the owner's message and facts. The
-    caller's IP address and client are hidden if another user or an admin caused the event.
+    caller's IP address and client are hidden if another user or an admin caused the event. `names` has the other
+    actors' names by account ID, unless their accounts have been removed.
     """
     event_id, at, kind, code, message, packed, account_id, actor_id = row
     details = json.loads(packed)
-    by_email = details.pop("by", principal.email)
+    is_by_other = actor_id not in {"", principal.account_id}
+    by_email = details.pop("by", "" if is_by_other else principal.email)
     seen = details.pop("seen", message)
     seen_facts = details.pop("seen_facts", {})
     if account_id != principal.account_id:
         message = seen
         details = details | seen_facts
     details.pop("for_operators", None)
-    if (actor_id and actor_id != principal.account_id) or by_email == OPERATOR:
+    if is_by_other or by_email == OPERATOR:
         details = {name: value for name, value in details.items() if name not in CALLER_DETAILS}
-    return HistoryEvent(event_id, at, kind, message, details, by_email, code)
+    if is_by_other and actor_id not in names:
+        return HistoryEvent(event_id, at, kind, message, details, "", code, is_by_removed_account=True)
+    return HistoryEvent(event_id, at, kind, message, details, by_email, code, names.get(actor_id, ""))

@@ -7,7 +7,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
-from peewee import JOIN, ModelSelect, Value, fn
+from peewee import JOIN, Case, ModelSelect, Value, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.files import paths
@@ -84,6 +84,7 @@ class TrashRecord:
     # Set if someone else deleted the entry.
     deleted_by_email: str = ""
     deleted_by_name: str = ""
+    is_by_removed_account: bool = False
     # Whether the entry contains the versions of a file that a backup key replaced. See `kept_items`.
     is_replaced: bool = False
 
@@ -102,6 +103,8 @@ class _TrashRow:
     account_id: str
     trashed_from_id: str | None
     stamp: int
+    # The ID of the member who deleted this very entry from the caller's drive, or "".
+    member_id: str
     email: str | None
     full_name: str | None
 
@@ -166,9 +169,8 @@ def list_page(
     folder_path: Any = Entry.trashed_path
     deleted_at: Any = Entry.trashed_at
     is_own = Entry.account == principal.account_id
-    is_deleting_member = (
-        (Account.account_id == Entry.deleted_by) & (Account.root_id != "") & is_own & Entry.trashed_at.is_null(False)
-    )
+    is_own_top = is_own & Entry.trashed_at.is_null(False)
+    is_deleting_member = (Account.account_id == Entry.deleted_by) & (Account.root_id != "") & is_own_top
     sources = [is_own & deleted_at.is_null(False), shared_trash.deleted_by(principal)]
     if folder_id:
         if (top_id := tree.find_trashed_root(principal, folder_id)) is None:
@@ -185,6 +187,7 @@ def list_page(
         )
         .select_extend(Version.size_bytes, Version.mime_type, Entry.entry_number, Entry.total_bytes)
         .select_extend(Entry.account, Entry.trashed_from_id, Entry.stamp, Account.email, Account.full_name)
+        .select_extend(Case(None, [(is_own_top, Entry.deleted_by)], "").alias("member_id"))
         .join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
         .join_from(Entry, Account, JOIN.LEFT_OUTER, on=is_deleting_member)
         .order_by(deleted_at.desc(), Entry.entry_id.desc())
@@ -437,6 +440,7 @@ def _to_list_item(
         owner_email=owner_email,
         deleted_by_email=row.email or "",
         deleted_by_name=row.full_name or "",
+        is_by_removed_account=bool(row.member_id) and row.email is None,
     )
 
 

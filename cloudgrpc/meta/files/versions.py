@@ -65,6 +65,7 @@ class ListedVersion:
     change_token: str = ""
     # The author's name, unless the author is the caller.
     made_by_name: str = ""
+    is_by_removed_account: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -122,6 +123,7 @@ def list_page(
             created_at=version.created_at,
             made_by=authors.get_visible_email(version.made_by, principal),
             made_by_name=names.get(version.made_by, ""),
+            is_by_removed_account=version.made_by == authors.REMOVED_AUTHOR,
             is_newest=version.version_id == file.version_id,
             attributes=_attributes(version),
             is_extra=version.is_extra,

@@ -194,14 +194,25 @@ def continue_ending_key_links(account_id: str, key_id: str, operator: str) -> No
 
 def suspend_for_key(account_id: str, key_id: str) -> int:
     """Suspend the links that were created with a revoked access key, and return how many there are in all."""
+    count = _suspend_some(account_id, Link.key_id == key_id)
+    if count > ITEMS_PER_STEP:
+        continuations.add(Step.SUSPEND_KEY_LINKS, account_id, key_id)
+    return count
+
+
+def suspend_some(account_id: str) -> bool:
+    """Run one step of suspending all of an account's links until their owner resumes them. Return if any are left."""
+    return _suspend_some(account_id) > ITEMS_PER_STEP
+
+
+def _suspend_some(account_id: str, *conditions: ColumnBase) -> int:
+    """Suspend up to `ITEMS_PER_STEP` of the matching links, and return how many needed it."""
     tree.lock([account_id])
-    pending = Link.select(Link.link_id).where(Link.account == account_id, Link.key_id == key_id, ~Link.is_key_revoked)
+    pending = Link.select(Link.link_id).where(Link.account == account_id, ~Link.is_key_revoked, *conditions)
     count = int(pending.count())
     for link in list(pending.limit(ITEMS_PER_STEP)):
         Link.update(is_suspended=True, is_key_revoked=True).where(Link.link_id == link.link_id).execute()
         revocations.record(RevocationKind.LINK, link.link_id)
-    if count > ITEMS_PER_STEP:
-        continuations.add(Step.SUSPEND_KEY_LINKS, account_id, key_id)
     return count
 
 
@@ -269,8 +280,8 @@ def get_state(link: Any, owner: Any, moment: int, *, is_live: bool) -> str:
 
     If there are several reasons why the link doesn't work, the first one wins. "blocked" means that the owner's account
     is closed or disabled. "taken_down" is an admin's decision about this link, and "all_suspended" about all of the
-    account's links. "suspended" is set after a backup is restored or the link's access key is revoked. `is_live` means
-    that the entry hasn't been deleted.
+    account's links. "suspended" is set after a backup is restored, the link's access key is revoked or its account is
+    re-enabled. `is_live` means that the entry hasn't been deleted.
     """
     if owner.closes_at is not None or owner.disabled_at is not None:
         return "blocked"

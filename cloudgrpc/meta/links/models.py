@@ -90,7 +90,8 @@ class Link(Table):
     uploaded_bytes = BigIntegerField(default=0)
     # A suspended link grants no access until it's resumed.
     is_suspended = BooleanField(default=False)
-    # Whether it's suspended because its key was revoked, and not because of a restore. Only the owner can resume it.
+    # Whether it's suspended because its key or all the account's credentials were revoked, and not because of a
+    # restore. Only the owner can resume it.
     is_key_revoked = BooleanField(default=False)
     # If set, the link shows only the album's members, and `entry` is the owner's root folder.
     album = ForeignKeyField(Album, null=True, on_delete="CASCADE")

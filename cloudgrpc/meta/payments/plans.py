@@ -108,8 +108,13 @@ def settle(account_id: str) -> list[PlanPeriod]:
         # Send one reminder whenever more are due than before. The count resets if the expiry date has moved by a day or
         # more.
         reminded = plan.reminders if abs(plan.until_at - period.until_at) < DAY_US else 0
-        # Reminding a customer whose renewal is awaiting admin review would lead them to pay twice.
-        if due_count > reminded and not paid_storage.list_claimed_renewals(account_id):
+        # Reminding a customer whose renewal is awaiting admin review would lead them to pay twice. The owner of
+        # a removed account can't renew at all.
+        if (
+            due_count > reminded
+            and not account.is_removal_pending
+            and not paid_storage.list_claimed_renewals(account_id)
+        ):
             renewal_name = _get_renewal_name(account_id)
             reminder = PlanExpiring(bytes=storage_bytes, until_at=period.until_at, renewal_name=renewal_name)
             notifications.add(account.email, reminder)

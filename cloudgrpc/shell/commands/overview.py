@@ -124,6 +124,8 @@ def _print_history(session: Session, pages: Iterator[list[pb.HistoryEntry]]) -> 
 
 
 def _describe_event(entry: pb.HistoryEntry, own_email: str) -> str:
+    if entry.is_by_removed_account:
+        return render.printable(f"{entry.message} (by a removed account)")
     author = f"{entry.by_name}, {entry.by_email}" if entry.by_name else entry.by_email
     by = "" if entry.by_email in {"", own_email} else f" (by {author})"
     return render.printable(entry.message + by)
@@ -135,7 +137,7 @@ def _event_to_json(entry: pb.HistoryEntry) -> dict[str, object]:
     time
     type        e.g. "file.uploaded"
     message     a human-readable description
-    by          email address of the user who caused the event; null if the cluster caused it
+    by          email address of the user who caused the event; null for the cluster or a removed account
     details     an object whose fields depend on the type
     """
     return {

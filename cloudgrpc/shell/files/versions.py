@@ -121,4 +121,6 @@ def _format_row(version: pb.VersionEntry) -> tuple[str, str, str, str]:
         mark = ""
     created = render.local_time(version.created_at)
     author = f"{version.made_by_name}, {version.made_by_email}" if version.made_by_name else version.made_by_email
+    if version.is_by_removed_account:
+        author = "a removed account"
     return str(version.version), format_size(version.file_size), created, render.printable(author) + mark

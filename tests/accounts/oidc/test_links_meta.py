@@ -323,7 +323,7 @@ def test_admin_changing_address_or_removing_account_removes_link(database, alice
     link(database, alice)
     link(database, bob, "bob")
     database.run(account_admin.rename, alice.email, "", "moved@example.org", "boss", visitor())
-    database.run(account_admin.remove, bob.email, bob.email, "boss", visitor())
+    database.run(account_admin.remove, bob.email, bob.email, "boss", visitor(), is_permanent=True)
     assert not database.rows("SELECT link_id FROM oidc_link")
 
 

@@ -131,7 +131,7 @@ def use_shared_space(history: ModelHistory) -> None:
         history.check(is_full=True)
         _run_everyday_steps(history)
     history.say("the relative leaves, and the drive sells again")
-    drive.call_as_admin("RemoveUser", user=email, confirmation=email)
+    drive.call_as_admin("RemoveUser", user=email, confirmation=email, permanent=True)
     _set_node_limits(history, limit_bytes=0)
     drive.restart_gateway()
     history.check(is_full=True)

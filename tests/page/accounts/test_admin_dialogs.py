@@ -25,7 +25,11 @@ def test_sign_in_link_asks_before_opening_existing_account(server, console):
     tab = console(server, "/people", "phone")
     dialog = tab.page.get_by_role("dialog")
     tab.press("Sign-in link")
-    tab.answer("Create link", {"Email address or username (for example, lea)": "Lea", "Name (optional)": "Lea Martin"})
+    dialog.get_by_label("Email address or username").fill("Lea")
+    dialog.get_by_label("Name (optional)").fill("Lea Martin")
+    dialog.get_by_role("button", name="Create link").click()
+    expect(dialog).to_contain_text("already belongs to Lea Ndi")
+    tab.answer("Create link", {"Name (optional)": ""})
     expect(dialog).to_contain_text("existing account for Lea Ndi")
     assert not server.rows("SELECT 1 FROM operator_link")
     tab.answer("Create link for this account")
@@ -51,8 +55,7 @@ def test_taken_over_account_is_disabled_reopened_and_enabled_without_its_keys(se
     dialog = tab.page.get_by_role("dialog")
 
     tab.press("Disable")
-    expect(dialog).to_contain_text("permanently deleted on")
-    expect(dialog).not_to_contain_text("will be kept")
+    expect(dialog).to_contain_text("Its deletion will be paused")
     tab.answer("Disable")
     tab.press("Reopen account")
     tab.answer("Reopen account")
@@ -60,8 +63,6 @@ def test_taken_over_account_is_disabled_reopened_and_enabled_without_its_keys(se
 
     tab.press("Enable")
     expect(dialog).to_contain_text("Access key: stolen")
-    expect(dialog).not_to_contain_text("permanently deleted")
-    dialog.get_by_label("Revoke all").check()
     tab.answer("Enable")
     assert server.rows(state) == [(True, True)]
     assert not server.rows("SELECT 1 FROM access_key")
@@ -80,21 +81,19 @@ def test_address_change_asks_before_taking_waiting_shares(server, console):
     assert server.rows(address) == [("paul@example.org",)]
 
 
-def test_leaver_who_closed_account_keeps_files_for_handover(server, console):
-    leaver, editor = server.enroll("leaver@example.org"), server.enroll("editor@example.org")
-    leaver.share(leaver.mkdir("Lessons"), editor.email, "write")
-    editor.answer(leaver.email)
-    close_account(server, leaver)
-    admin(server, "user", "disable", leaver.email, "--yes")
-    tab = console(server, f"/people/{leaver.user_id}", "phone")
+def test_removal_is_undone_by_enabling_which_offers_sign_in_link(server, console):
+    admin(server, "sign-in-link", "noe")
+    ((account_id,),) = server.rows("SELECT account_id FROM account WHERE email = 'noe@no-mail.invalid'")
+    state = f"SELECT closes_at IS NULL, disabled_at IS NULL FROM account WHERE account_id = '{account_id}'"
+    tab = console(server, f"/people/{account_id}", "phone")
     dialog = tab.page.get_by_role("dialog")
-    tab.press("Transfer ownership")
-    expect(dialog).to_contain_text("permanently deleted on")
+    tab.press("Remove account")
+    expect(dialog).to_contain_text("unless you enable it")
+    tab.answer("Remove account")
+    assert server.rows(state) == [(False, False)]
 
-    admin(server, "user", "enable", leaver.email, "--yes")
-    tab.page.reload()
-    tab.press("Disable")
-    dialog.get_by_label("Cancel the deletion and keep the files").check()
-    tab.answer("Disable")
-    state = f"SELECT closes_at IS NULL, disabled_at IS NULL FROM account WHERE email = '{leaver.email}'"
-    assert server.rows(state) == [(True, False)]
+    tab.press("Enable")
+    dialog.get_by_role("button", name="Enable").click()
+    dialog.get_by_role("button", name="Create link").click()
+    expect(dialog).to_contain_text("If asked for a code")
+    assert server.rows(state) == [(True, True)]

@@ -163,7 +163,7 @@ def test_class_from_first_invitation_to_teacher_leaving(school):
     # The teacher leaves, and the admin disables their account.
     admin.page.reload()
     admin.press("Marie Abena", "link")
-    admin.press("Delete")
+    admin.press("Remove account")
     school.review(admin, "delete")
     admin.press("Cancel")
     admin.press("Disable")

@@ -261,12 +261,14 @@ def test_office_keeps_its_work_from_first_invitation_to_erased_colleague(visit, 
     review(owner, "close-account-file")
     admin = console(production, f"/people/{awa.user_id}", *how)
     admin.sees("Shared file")
-    admin.press("Delete")
+    admin.press("Remove account")
     expect(top_dialog(admin)).to_contain_text("Budget.xlsx")
     review(admin, "admin-delete-file")
 
     ben.upload("Budget.xlsx", ben.download(awa.resolve("/Budget.xlsx").file.file_id))
-    admin.answer("Delete", {"Type {name} to continue": awa.email}, name=awa.email)
+    admin.answer("Remove account")
+    admin.press("Delete now")
+    admin.answer("Delete now", {"Type {name} to continue": awa.email}, name=awa.email)
     entries = f"SELECT 1 FROM entry WHERE account_id = '{awa.user_id}'"
     production.wait(lambda: production.run_round("purged trash", "closed accounts") or not production.rows(entries))
     member.page.goto(f"/shared/{clients}")
@@ -282,7 +284,7 @@ def test_admin_sees_dependent_folders_and_offers_one_for_a_disabled_account(visi
     ben = add_member(awa, "Ben Etoa", clients)
 
     admin = console(production, f"/people/{awa.user_id}", *how)
-    admin.press("Delete")
+    admin.press("Remove account")
     expect(top_dialog(admin).locator(".body > :first-child")).to_contain_text("Clients")
     confirm(admin, "Cancel")
     admin.press("Disable")

@@ -707,7 +707,7 @@ def test_open_payment_survives_tier_removal_and_blocks_account_removal(buying: S
     with pytest.raises(TierUnknown):
         buying.buy(WAITING, request_id="another")
     with pytest.raises(PaymentOpen):
-        buying.database.run(account_admin.remove, email, email, "ops", ANONYMOUS_VISITOR)
+        buying.database.run(account_admin.remove, email, email, "ops", ANONYMOUS_VISITOR, is_permanent=True)
 
 
 def test_admin_finds_earlier_payments_by_new_email_address(buying: SandboxCustomer) -> None:

@@ -63,7 +63,7 @@ def queued_emails(database):
 
 
 def erase(database, person):
-    database.run(account_admin.remove, person.email, person.email, "boss", visitor())
+    database.run(account_admin.remove, person.email, person.email, "boss", visitor(), is_permanent=True)
 
 
 @pytest.fixture

@@ -272,8 +272,8 @@ def test_account_removal_lists_purchases_and_releases_only_gifts_without_code(da
     assert [gift.has_code for gift in details.unredeemed_gifts] == [True, False]
     assert database.read(overcommit.sum_quota_bytes) == 2070
     with pytest.raises(PreconditionFailed):
-        database.run(account_admin.remove, ann.email, ann.email, "boss", visitor(), stale_token)
-    database.run(account_admin.remove, ann.email, ann.email, "boss", visitor())
+        database.run(account_admin.remove, ann.email, ann.email, "boss", visitor(), stale_token, is_permanent=True)
+    database.run(account_admin.remove, ann.email, ann.email, "boss", visitor(), is_permanent=True)
     assert database.read(overcommit.sum_quota_bytes) == 1000
 
 

@@ -48,7 +48,7 @@ def test_commands_show_paid_storage_before_they_take_it_away(shop):
     refund = admin(shop, "payment", "refund", first, "--reason", "twice", "--yes")
     assert "will have 110.0 MB of storage" in refund
     assert "Without the refund, it would expire on" in refund
-    assert "Month: 100.0 MB until" in admin(shop, "user", "remove", ann.email, "--yes")
+    assert "Month: 100.0 MB until" in admin(shop, "user", "remove", ann.email, "--permanent", "--yes")
 
 
 def test_admin_is_warned_when_customers_cannot_pay_or_storage_is_sold_out(shop):

@@ -248,3 +248,13 @@ def test_admin_can_offer_folder_to_viewer(office, database):
     )
     assert office.accept(offered.offer.offer_id, person=office.viewer).is_own
     assert office.received(office.viewer) == []
+
+
+def test_removed_account_is_not_erased_while_admins_offer_is_open(office, database):
+    owner = office.owner
+    database.run(account_admin.remove, owner.email, owner.email, "boss", visitor())
+    made = asyncio.run(office.actions.offer_as_admin(owner.email, "/Office/Clients", office.editor.email, "boss"))
+    database.age("account", "closes_at", 31 * DAY_US)
+    assert not database.run(closed_accounts.remove, owner.account_id)
+    office.accept(made.offer.offer_id)
+    assert database.run(closed_accounts.remove, owner.account_id)

@@ -53,7 +53,7 @@ def test_files_still_open_for_everyone_after_former_owner_is_erased(anna):
     assert not editor.folder_offers().offers
     assert not viewer.history(accepted.folder_id)
 
-    admin(cluster, "user", "remove", anna.email, "--yes")
+    admin(cluster, "user", "remove", anna.email, "--permanent", "--yes")
     cluster.run_round("purged trash")
     assert not cluster.rows(f"SELECT 1 FROM entry WHERE account_id = '{anna.user_id}'")
     assert editor.download(editor.resolve("/Clients/quote.txt").file.file_id) == CONTENT
@@ -128,7 +128,7 @@ def test_admin_sees_dependent_folders_and_offers_one_for_disabled_account(user):
     assert "/Budget.xlsx (shared file)\n  /Budget.xlsx (public link)" in output
     assert f"FOLDER --user {editor.email}" in output
     assert link.url not in output
-    assert "/Budget.xlsx (shared file)" in admin(cluster, "user", "remove", editor.email, "--yes")
+    assert "/Budget.xlsx (shared file)" in admin(cluster, "user", "remove", editor.email, "--permanent", "--yes")
 
 
 @pytest.mark.slow

@@ -36,7 +36,7 @@ pytestmark = pytest.mark.quick
 
 
 def erase(office, person):
-    office.db.run(account_admin.remove, person.email, person.email, "boss", visitor())
+    office.db.run(account_admin.remove, person.email, person.email, "boss", visitor(), is_permanent=True)
     office.db.sweep()
     office.db.sql(f"DELETE FROM account WHERE account_id = '{person.account_id}'")
 
@@ -318,7 +318,7 @@ def test_report_from_before_transfer_can_still_be_taken_down(office, database, i
     database.run(reports.add, link_id, "/Mbarga/quote.txt", "fraud", [])
     office.transfer()
     if is_erased:
-        database.run(account_admin.remove, office.owner.email, office.owner.email, "boss", visitor())
+        database.run(account_admin.remove, office.owner.email, office.owner.email, "boss", visitor(), is_permanent=True)
     office.moderate(link_id, "take_down")
     assert database.rows("SELECT account_id, size_bytes FROM taken_down") == [(office.editor.account_id, 100)]
 

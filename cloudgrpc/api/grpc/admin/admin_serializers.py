@@ -10,6 +10,7 @@ from cloudgrpc.api.grpc.services import credential_serializers, payment_serializ
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.deployment import SERVER_ROLES, SETUP_ROLES, detect_installation
+from cloudgrpc.meta.accounts import waiting_time
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
@@ -178,6 +179,7 @@ def serialize_node_info(node: NodeView) -> pb.NodeInfo:
 
 def serialize_user_info(user: UserSummary) -> pb.UserInfo:
     account = user.account
+    is_paused = waiting_time.is_paused(account)
     return pb.UserInfo(
         user_id=account.account_id,
         email=account.email,
@@ -189,7 +191,9 @@ def serialize_user_info(user: UserSummary) -> pb.UserInfo:
         file_count=user.files,
         disabled_at=format_rfc3339(account.disabled_at),
         disabled_reason=account.disabled_reason,
-        closes_at=format_rfc3339(account.closes_at),
+        closes_at="" if is_paused else format_rfc3339(account.closes_at),
+        is_removal_pending=account.is_removal_pending,
+        is_deletion_paused=is_paused,
         reserved_bytes=account.reserved_bytes,
         sessions=user.sessions,
         change_token=user.change_token,

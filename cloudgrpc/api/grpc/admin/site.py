@@ -80,8 +80,13 @@ class AdminSite:
             for item in invitations
         ]
         people = await self.site.list_waiting() if request.with_waiting else []
-        waiting = [pb.WaitingPerson(email=person.email, shared_by_emails=person.shared_by_emails) for person in people]
-        return pb.ListInvitationsResponse(success=True, invitations=listed, next_page_token=token, waiting=waiting)
+        reply = pb.ListInvitationsResponse(success=True, invitations=listed, next_page_token=token)
+        for person in people:
+            group = reply.left_out if person.left_out_reason else reply.waiting
+            group.add(
+                email=person.email, shared_by_emails=person.shared_by_emails, left_out_reason=person.left_out_reason
+            )
+        return reply
 
     async def RevokeInvitation(
         self, request: pb.RevokeInvitationRequest, admin: AdminIdentity

@@ -40,6 +40,10 @@ class AdminUsers:
     async def GetUserDetails(self, request: pb.UserDetailsRequest, _admin: AdminIdentity) -> pb.UserDetailsResponse:
         reply = views.serialize_user_details(await self.user_admin.get_details(request.user_id))
         add_dependents(reply, await self.folder_transfers.list_dependent_folders(reply.user.user_id, is_for_admin=True))
+        is_pending = reply.user.is_removal_pending
+        reply.removal_at = (
+            reply.user.closes_at if is_pending else format_rfc3339(await self.user_admin.compute_removal_time())
+        )
         if request.new_email:
             waiting = await self.user_admin.find_waiting_items(reply.user.user_id, request.new_email)
             views.add_waiting_items(reply, waiting)
@@ -71,7 +75,7 @@ class AdminUsers:
         else:
             message = f"{user.email} can now sign in."
         if user.closes_at:
-            message += f" The account is closed, and its files will be deleted on {user.closes_at}."
+            message += f" The account and its files will be deleted on {user.closes_at}."
         return pb.SetUserDisabledResponse(success=True, message=message, user=user)
 
     async def CreateUser(self, request: pb.CreateUserRequest, admin: AdminIdentity) -> pb.CreateUserResponse:
@@ -103,8 +107,10 @@ class AdminUsers:
         return pb.RenameUserResponse(success=True, user=views.serialize_user_info(user))
 
     async def RemoveUser(self, request: pb.RemoveUserRequest, admin: AdminIdentity) -> pb.RemoveUserResponse:
-        await self.user_admin.remove(request.user, request.confirmation, admin, request.if_match)
-        return pb.RemoveUserResponse(success=True)
+        closes_at = await self.user_admin.remove(
+            request.user, request.confirmation, admin, request.if_match, is_permanent=request.permanent
+        )
+        return pb.RemoveUserResponse(success=True, closes_at=format_rfc3339(closes_at))
 
     async def OfferUserFolder(
         self, request: pb.OfferUserFolderRequest, admin: AdminIdentity

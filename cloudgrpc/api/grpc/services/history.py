@@ -204,6 +204,7 @@ def _serialize_trash_entry(entry: TrashedEntry) -> pb.TrashEntry:
         owner_name=trashed.owner_name,
         deleted_by_email=trashed.deleted_by_email,
         deleted_by_name=trashed.deleted_by_name,
+        is_by_removed_account=trashed.is_by_removed_account,
         change_token=trashed.change_token,
         is_replaced=trashed.is_replaced,
     )
@@ -235,6 +236,7 @@ def _serialize_version_entry(version: ListedVersion) -> pb.VersionEntry:
         created_at=format_rfc3339(version.created_at),
         made_by_email=version.made_by,
         made_by_name=version.made_by_name,
+        is_by_removed_account=version.is_by_removed_account,
         is_newest=version.is_newest,
         is_extra=version.is_extra,
         is_unpublished=version.is_unpublished,
@@ -253,4 +255,5 @@ def _serialize_history_entry(event: HistoryEvent) -> pb.HistoryEntry:
         coded=pb.Coded(code=event.code, facts=details) if event.code else None,
         by_email=event.by_email,
         by_name=event.by_name,
+        is_by_removed_account=event.is_by_removed_account,
     )

@@ -15,6 +15,7 @@ const EVENTS: Record<keyof AccountEvents, Message> = {
   "oidc.linked": msg("Sign-in provider linked"),
   "oidc.unlinked": msg("Sign-in provider unlinked"),
   "account.closed": msg("Account closed"),
+  "account.closed/by_operator": msg("Account scheduled for deletion"),
   "account.enrolled": msg("Account created"),
   "account.enrolled/by_operator": msg("Account created"),
   "account.moved": msg("Email address changed from {before} to {email}"),

@@ -1102,6 +1102,7 @@ export interface TrashEntry {
   changeToken?: string;
   deletedByEmail?: string;
   deletedByName?: string;
+  isByRemovedAccount?: boolean;
   isReplaced?: boolean;
   ownerName?: string;
 }
@@ -1248,6 +1249,7 @@ export interface VersionEntry {
   createdAt?: string;
   madeByEmail?: string;
   madeByName?: string;
+  isByRemovedAccount?: boolean;
   isNewest?: boolean;
   isExtra?: boolean;
   attributes?: FileAttributes;
@@ -1308,6 +1310,7 @@ export interface HistoryEntry {
   message?: string;
   details?: string;
   byEmail?: string;
+  isByRemovedAccount?: boolean;
   coded?: Coded;
   byName?: string;
 }
@@ -2403,6 +2406,8 @@ export interface UserInfo {
   disabledAt?: string;
   disabledReason?: string;
   closesAt?: string;
+  isRemovalPending?: boolean;
+  isDeletionPaused?: boolean;
   reservedBytes?: string;
   sessions?: number;
   changeToken?: string;
@@ -2494,6 +2499,7 @@ export interface UserDetailsResponse {
   unredeemedGifts?: UnredeemedGift[];
   passkeys?: PasskeyInfo[];
   oidcLink?: OidcLinkInfo;
+  removalAt?: string;
   isNewEmailInvited?: boolean;
   waitingShares?: WaitingShare[];
   waitingShareCount?: number;
@@ -3036,10 +3042,12 @@ export interface RemoveUserRequest {
   user?: string;
   confirmation?: string;
   ifMatch?: string;
+  permanent?: boolean;
 }
 
 export interface RemoveUserResponse {
   success?: boolean;
+  closesAt?: string;
 }
 
 export interface OfferUserFolderRequest {
@@ -3077,6 +3085,7 @@ export interface ListInvitationsResponse {
   invitations?: InvitationInfo[];
   nextPageToken?: string;
   waiting?: WaitingPerson[];
+  leftOut?: WaitingPerson[];
 }
 
 export interface InvitationInfo {
@@ -3088,6 +3097,7 @@ export interface InvitationInfo {
 export interface WaitingPerson {
   email?: string;
   sharedByEmails?: string[];
+  leftOutReason?: string;
 }
 
 export interface RevokeInvitationRequest {
@@ -4557,6 +4567,7 @@ export interface Events {
   "account.closed": { email: string; closes_at: number };
   "account.reopened": { email: string };
   "account.reopened/by_operator": { email: string };
+  "account.closed/by_operator": { email: string; closes_at: number };
   "account.removed": { email: string; bytes: number };
   "quota.changed": { email: string; before_bytes: number; after_bytes: number };
   "user.disabled": { email: string; reason: string; sessions_ended: number };
@@ -5022,6 +5033,7 @@ export interface AccountEvents {
   "account.closed": { email: string; closes_at: number };
   "account.reopened": { email: string };
   "account.reopened/by_operator": { email: string };
+  "account.closed/by_operator": { email: string; closes_at: number };
   "account.removed": { email: string; bytes: number };
   "quota.changed": { email: string; before_bytes: number; after_bytes: number };
   "user.disabled": { email: string; reason: string; sessions_ended: number };

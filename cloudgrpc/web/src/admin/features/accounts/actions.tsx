@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { isError } from "../../../lib/api.ts";
-import { size } from "../../../lib/format.ts";
+import { day, size } from "../../../lib/format.ts";
 import { plural, t } from "../../../lib/language.ts";
 import { navigate } from "../../../lib/router.ts";
 import type { UserDetailsResponse, UserInfo } from "../../../lib/rpc_types.ts";
@@ -208,10 +208,12 @@ function QuotaField({ user }: { user?: UserInfo }): JSX.Element {
   );
 }
 
+/** Remove an account or, if it has already been removed, delete it without waiting. */
 export function removeUser(user: UserInfo, details: UserDetailsResponse): Promise<unknown> {
+  const permanent = !!user.isRemovalPending;
   const advice = t("To keep their work, transfer or export it first.");
   return confirmAction({
-    title: t("Delete this account?"),
+    title: t(permanent ? "Delete this account now?" : "Remove this account?"),
     warning: (
       <>
         <DependencyWarning of={details} advice={advice} />
@@ -223,21 +225,26 @@ export function removeUser(user: UserInfo, details: UserDetailsResponse): Promis
       t(plural("It has {n} file outside the trash.", "It has {n} files outside the trash."), {
         n: num(user.fileCount),
       }),
-      t("All files in this account will be deleted immediately and permanently."),
+      permanent
+        ? t("All files in this account will be deleted immediately and permanently.")
+        : t("The account will be disabled now, and deleted with its files on {date} unless you enable it.", {
+          date: day(details.removalAt!),
+        }),
       cluster.value.hasNoSales ? undefined : t("Its payment records will be kept."),
     ],
-    typed: user.email,
-    button: t("Delete"),
+    typed: permanent ? user.email : undefined,
+    button: t(permanent ? "Delete now" : "Remove account"),
     isLoss: true,
     submit: async () => {
       try {
-        await call("RemoveUser", { user: user.userId, confirmation: user.email, ifMatch: user.changeToken });
+        const request = { user: user.userId, confirmation: user.email, ifMatch: user.changeToken, permanent };
+        const { closesAt } = await call("RemoveUser", request);
+        if (!closesAt) navigate("/admin/people", { replace: true });
       } catch (error) {
         // This closes the outdated dialog, so that the admin sees the account's new state.
         if (isError(error, "precondition_failed")) return errorText(error);
         throw error;
       }
-      navigate("/admin/people", { replace: true });
     },
   });
 }

@@ -9,7 +9,6 @@ import { call } from "../../lib/api.ts";
 import { formatCount } from "../../lib/texts.ts";
 import { ActionButton, confirmAction } from "../../ui/confirmations.tsx";
 import { Section, Table } from "../../ui/parts.tsx";
-import { ClosingWarning } from "./warnings.tsx";
 
 export type Dependencies = Pick<
   UserDetailsResponse,
@@ -130,10 +129,9 @@ function offerFolder(user: UserInfo, folder: DependentFolder): Promise<unknown> 
   const isObvious = editorEmails.length === 1;
   return confirmAction({
     title: t("Transfer “{name}”?", { name: formatPath(folder) }),
-    warning: <ClosingWarning user={user} />,
     lines: [
       t(
-        "If they accept, the folder ({size}) will move to their drive, and its members and public links will work again. Don't delete this account until then.",
+        "If they accept, the folder ({size}) will move to their drive, and its members and public links will work again.",
         { size: size(folder.sizeBytes) },
       ),
       t(

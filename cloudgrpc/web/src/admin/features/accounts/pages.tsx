@@ -34,6 +34,7 @@ import { WaitingPeople } from "./waiting_people.tsx";
 const MAX_RECENT_FILES = 10;
 
 function userStatus(user: UserInfo): [string, string] {
+  if (user.isRemovalPending) return [t(inContext("account status", "removed")), "bad"];
   if (user.disabledAt) return [t("disabled"), "bad"];
   if (user.closesAt) return [t("closed"), ""];
   return num(user.storageAllocated) < num(user.paidBytes)
@@ -143,8 +144,17 @@ function Person({ user = {}, ...details }: UserDetailsResponse): JSX.Element {
       {user.disabledAt
         ? <ActionButton name={t("Enable")} run={() => enableUser(user.userId)} />
         : <ActionButton name={t("Disable")} run={() => disableUser(user, details)} />}
-      {user.closesAt && <ActionButton name={t("Reopen account")} run={() => reopenUser(user)} />}
-      <ActionButton class="bad" name={t("Delete")} run={() => removeUser(user, details)} />
+      {(user.closesAt || user.isDeletionPaused) && (
+        <ActionButton
+          name={t(user.isRemovalPending ? "Keep account" : "Reopen account")}
+          run={() => reopenUser(user)}
+        />
+      )}
+      <ActionButton
+        class="bad"
+        name={t(user.isRemovalPending ? "Delete now" : "Remove account")}
+        run={() => removeUser(user, details)}
+      />
     </>
   );
   return (
@@ -156,7 +166,12 @@ function Person({ user = {}, ...details }: UserDetailsResponse): JSX.Element {
             [t("Email address"), user.email],
             [t("Status"), state],
             [t("Reason"), user.disabledReason],
-            [t("Permanent deletion"), user.closesAt && formatTimestamp(user.closesAt)],
+            [
+              t("Permanent deletion"),
+              user.isDeletionPaused
+                ? t("Requested by the owner, paused while disabled")
+                : user.closesAt && formatTimestamp(user.closesAt),
+            ],
             [t("Used"), formatUsage(user.storageUsed, user.storageAllocated)],
             [t("Paid storage"), user.paidBytes && size(user.paidBytes)],
             [t("Free storage"), user.paidBytes && size(user.freeBytes)],

@@ -28,7 +28,9 @@ export function createSignInLink(user?: UserInfo): Promise<unknown> {
     button: t("Create link"),
     submit: async ({ email = user?.email, fullName }) => {
       const existing = user?.userId ? undefined : await findAccount(email);
-      return existing ? () => confirmExistingAccount(existing) : makeLink(email, fullName);
+      // The gateway rejects another person's name, so there's nothing to confirm in that case.
+      const mayMatch = !fullName || !fullName.trim().localeCompare(existing?.name ?? "", "en", { sensitivity: "base" });
+      return existing && mayMatch ? () => confirmExistingAccount(existing) : makeLink(email, fullName);
     },
   });
 }

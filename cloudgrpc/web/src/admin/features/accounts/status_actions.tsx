@@ -1,81 +1,61 @@
 /** Disable, enable and reopen accounts, and show what follows from each. */
-import type { JSX } from "preact";
-import { day } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
 import type { AccessKeyInfo, UserDetailsResponse, UserInfo } from "../../../lib/rpc_types.ts";
-import { call } from "../../lib/api.ts";
+import { NO_EMAIL_SUFFIX } from "../../../lib/session.ts";
+import { call, currentAdmin } from "../../lib/api.ts";
 import { formatTimestamp } from "../../lib/texts.ts";
 import { confirmAction } from "../../ui/confirmations.tsx";
-import { Check, ReasonField } from "../../ui/fields.tsx";
+import { ReasonField } from "../../ui/fields.tsx";
 import { userSummary } from "./actions.tsx";
 import { type Dependencies, DependencyWarning } from "./dependent_folders.tsx";
-import { ClosingWarning, ListWarning } from "./warnings.tsx";
+import { createSignInLink } from "./sign_in_links.tsx";
+import { ListWarning } from "./warnings.tsx";
 
 export function disableUser(user: UserInfo, dependencies: Dependencies): Promise<unknown> {
   const advice = t("They'll lose access while the account is disabled.");
   return confirmAction({
     title: t("Disable this account?"),
-    warning: (
-      <>
-        <ClosingWarning user={user} />
-        <DependencyWarning of={dependencies} advice={advice} />
-      </>
-    ),
+    warning: <DependencyWarning of={dependencies} advice={advice} />,
     lines: [
       userSummary(user),
-      t(
-        user.closesAt
-          ? "The user will be signed out everywhere, and won't be able to sign in to reopen the account."
-          : "The user will be signed out everywhere and won't be able to sign in. Their files will be kept.",
-      ),
+      t("The user will be signed out everywhere and won't be able to sign in. Their files will be kept."),
+      user.closesAt && t("The owner closed this account. Its deletion will be paused, and they'll be notified."),
+      t("Once it's enabled again, they'll need to reconnect their apps and turn their links back on."),
     ],
-    fields: (
-      <>
-        <ReasonField />
-        {user.closesAt && <Check name="reopen" label={t("Cancel the deletion and keep the files")} />}
-      </>
-    ),
+    fields: <ReasonField />,
     button: t("Disable"),
     isLoss: true,
-    submit: ({ reason, reopen }) =>
-      call("SetUserDisabled", { user: user.userId, disabled: true, reason, reopen: !!reopen }),
+    submit: ({ reason }) => call("SetUserDisabled", { user: user.userId, disabled: true, reason }),
   });
 }
 
 export async function enableUser(userId?: string): Promise<unknown> {
   // The page's copy of the details may be from before the account was disabled or reopened.
-  const [details, { keys = [] }] = await Promise.all([
+  const [details, { keys = [] }, { hasNoCodes }] = await Promise.all([
     call("GetUserDetails", { userId }),
     call("ListUserKeys", { user: userId }),
+    call("GetSite", {}),
   ]);
   const { user = {} } = details;
-  const credentials = listCredentials(keys, details);
   return confirmAction({
     title: t("Re-enable this account?"),
-    warning: (
-      <>
-        <ClosingWarning user={user} />
-        <DependencyWarning of={details} advice={t("They'll have access again.")} />
-      </>
-    ),
-    lines: [userSummary(user), user.disabledReason],
-    fields: credentials.length > 0 && <RevokeCredentialsField credentials={credentials} />,
+    lines: [
+      userSummary(user),
+      user.disabledReason,
+      user.isRemovalPending && t("Its removal will be undone."),
+      user.isDeletionPaused &&
+      t("The owner closed this account, so the waiting time before its deletion will start again."),
+      t("Its shares will work again. Each link will be suspended until the owner turns it back on."),
+    ],
+    fields: <ListWarning title={t("These will be revoked:")} lines={listCredentials(keys, details)} />,
     button: t("Enable"),
-    submit: ({ revoke }) =>
-      call("SetUserDisabled", { user: user.userId, disabled: false, revokeCredentials: !!revoke }),
+    submit: async () => {
+      await call("SetUserDisabled", { user: user.userId, disabled: false });
+      if (!hasNoCodes && !user.email?.endsWith(NO_EMAIL_SUFFIX)) return;
+      if (currentAdmin.value?.role === "own") return () => createSignInLink(user);
+      return t("The account is enabled. To sign in, they need a link from an admin with the gateway's own key.");
+    },
   });
-}
-
-function RevokeCredentialsField({ credentials }: { credentials: string[] }): JSX.Element {
-  return (
-    <>
-      <ListWarning
-        title={t("The following will work again, including any that an intruder may have added:")}
-        lines={credentials}
-      />
-      <Check name="revoke" label={t("Revoke all (recommended if the account was compromised)")} />
-    </>
-  );
 }
 
 /** Describe each way into an account that needs no sign-in code. */
@@ -96,18 +76,13 @@ function listCredentials(keys: AccessKeyInfo[], { passkeys = [], oidcLink }: Use
 
 export function reopenUser(user: UserInfo): Promise<unknown> {
   return confirmAction({
-    title: t("Reopen this account?"),
+    title: t(user.isRemovalPending ? "Keep this account?" : "Reopen this account?"),
     lines: [
       userSummary(user),
-      t(
-        "Its files are scheduled for deletion on {date}. Reopening the account will cancel the deletion and notify the owner, who closed it.",
-        {
-          date: day(user.closesAt!),
-        },
-      ),
+      t("Its deletion will be cancelled, and the owner will be notified."),
       t(user.disabledAt ? "The account will stay disabled." : "Its shares, links and access keys will work again."),
     ],
-    button: t("Reopen account"),
+    button: t(user.isRemovalPending ? "Keep account" : "Reopen account"),
     submit: () => call("SetUserDisabled", { user: user.userId, reopen: true }),
   });
 }

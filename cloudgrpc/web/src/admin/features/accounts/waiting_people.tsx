@@ -1,6 +1,7 @@
 /** The people whom users have shared with, but who can't sign up until an admin lets them. */
 import type { JSX } from "preact";
-import { t } from "../../../lib/language.ts";
+import { msg, t, translate } from "../../../lib/language.ts";
+import type { WaitingPerson } from "../../../lib/rpc_types.ts";
 import { NO_EMAIL_SUFFIX } from "../../../lib/session.ts";
 import { call } from "../../lib/api.ts";
 import { useLive } from "../../lib/live_updates.ts";
@@ -9,9 +10,15 @@ import { Section, Table } from "../../ui/parts.tsx";
 import { inviteWaiting } from "./actions.tsx";
 import { createSignInLink } from "./sign_in_links.tsx";
 
+const LEFT_OUT_REASONS = new Map([
+  ["revoked", msg("Invitation revoked")],
+  ["removed", msg("Account deleted")],
+  ["blocked_domain", msg("Blocked domain")],
+]);
+
 export function WaitingPeople({ hasNoCodes }: { hasNoCodes: boolean }): JSX.Element | null {
-  const waiting = useLive(() => call("ListInvitations", { withWaiting: true })).data?.waiting;
-  if (!waiting) return null;
+  const { waiting = [], leftOut = [] } = useLive(() => call("ListInvitations", { withWaiting: true })).data ?? {};
+  if (!waiting.length && !leftOut.length) return null;
   // An invitation is no use to someone who can't receive a sign-in code.
   const needsLink = (email: string) => hasNoCodes || email.endsWith(NO_EMAIL_SUFFIX);
   const invitable = waiting.map(({ email = "" }) => email).filter((email) => !needsLink(email));
@@ -28,14 +35,24 @@ export function WaitingPeople({ hasNoCodes }: { hasNoCodes: boolean }): JSX.Elem
     >
       <p class="hint">{t("Users have shared files with these people, who can't sign up yet.")}</p>
       <Table
-        rows={waiting}
+        rows={[...waiting, ...leftOut]}
         id="email"
         columns={[
-          [t("Email address"), ({ email }) => email],
+          [t("Email address"), (person) => <WaitingAddress {...person} />],
           [t("Shared by"), ({ sharedByEmails = [] }) => sharedByEmails.join(", "), "quiet full"],
           ["", ({ email }) => renderButton(email), "num"],
         ]}
       />
     </Section>
+  );
+}
+
+function WaitingAddress({ email, leftOutReason = "" }: WaitingPerson): JSX.Element {
+  const reason = LEFT_OUT_REASONS.get(leftOutReason);
+  return (
+    <>
+      {email}
+      {reason && <div class="hint">{t("{reason}. Not included in Invite all.", { reason: translate(reason) })}</div>}
+    </>
   );
 }

@@ -61,7 +61,7 @@ export function History(): JSX.Element {
 }
 
 function Row(
-  { eventType = "", timestamp = "", message = "", details = "{}", byEmail, coded }: HistoryEvent,
+  { eventType = "", timestamp = "", message = "", details = "{}", byEmail, isByRemovedAccount, coded }: HistoryEvent,
 ): JSX.Element {
   const facts = JSON.parse(details);
   return (
@@ -72,6 +72,7 @@ function Row(
         {eventType === "session.started" && (
           <small>{[deviceName(facts.client), facts.from].filter(Boolean).join(" · ")}</small>
         )}
+        {isByRemovedAccount && <small>{t("by a removed account")}</small>}
         {byEmail && byEmail !== account.value?.email && (
           <small>{byEmail === "operator" ? t("by an admin") : t("by {who}", { who: byEmail })}</small>
         )}

@@ -89,7 +89,7 @@ function History({ folderId }: { folderId: string }): JSX.Element {
 function Row({ eventType, details = "{}", timestamp = "", byEmail, byName }: HistoryEntry): JSX.Element {
   const facts = JSON.parse(details);
   const [icon, sentence] = ACTIONS[facts.action as FolderChange] ?? ACTIONS.changed;
-  const nobody = t(eventType === "link.received" ? "a link visitor" : "a deleted account");
+  const nobody = t(eventType === "link.received" ? "a link visitor" : "a removed account");
   return (
     <li>
       <Icon name={icon} />

@@ -121,7 +121,17 @@ function Versions({ entry, viewed, back, changed }: Props): JSX.Element {
       {({ versions = [] }) => (
         <ul class="items">
           {versions.map((
-            { version: n = 0, createdAt, fileSize, isNewest, isExtra, isUnpublished, madeByEmail, madeByName },
+            {
+              version: n = 0,
+              createdAt,
+              fileSize,
+              isNewest,
+              isExtra,
+              isUnpublished,
+              madeByEmail,
+              madeByName,
+              isByRemovedAccount,
+            },
           ) => (
             <li key={n} aria-current={n === viewed || undefined}>
               <div>
@@ -159,6 +169,7 @@ function Versions({ entry, viewed, back, changed }: Props): JSX.Element {
                   />
                 )}
               </span>
+              {isByRemovedAccount && <small class="author">{t("by a removed account")}</small>}
               {madeByEmail && (
                 <small class="author" title={madeByEmail}>
                   {madeByEmail === account.value?.email

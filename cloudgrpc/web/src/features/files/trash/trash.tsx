@@ -297,6 +297,7 @@ function Row({ entry, change, isPicked, pick }: RowProps): JSX.Element {
             {entry.isReplaced && ` · ${t("replaced")}`}
             {ownerEmail && ` · ${t("shared by {who}", { who: entry.ownerName || ownerEmail })}`}
           </small>
+          {entry.isByRemovedAccount && <small class="author">{t("Deleted by a removed account")}</small>}
           {entry.deletedByEmail && (
             <small class="author" title={entry.deletedByEmail}>
               {t("Deleted by {who}", { who: entry.deletedByName || entry.deletedByEmail })}
