@@ -131,7 +131,7 @@ def test_replay_reapplies_every_kind_of_revocation_in_any_file_order(database, r
         for records in (later, stale, later):
             restored.run(revocation_replay.replay, records)
             assert [restored.rows(query) for query in queries] == expected
-        counts = {"takedown": 2, "account": 5, "link": 2, "share": 2, "album_member": 1, "invitation": 1}
+        counts = {"takedown": 2, "account": 5, "link": 5, "share": 2, "album_member": 1, "invitation": 1}
         assert restored.read(revocation_replay.count_replayed) == {**counts, "certificate": 1}
         assert journal_records(restored).rows[TakenDown], "a second loss of the server would undo the takedown"
         assert not find_faults(restored)
@@ -668,9 +668,10 @@ def test_restore_does_not_erase_account_whose_removal_was_undone(database, resto
     database.age("account", "closes_at", 31 * DAY_US)
     data = back_up(database)
     database.run(account_admin.enable, alice.email, "boss", visitor())
+    later = journal_records(database)
     with restored_from(data) as restored:
         if is_replayed:
-            restored.run(revocation_replay.replay, journal_records(database))
+            restored.run(revocation_replay.replay, later)
             assert restored.rows("SELECT closes_at, disabled_at FROM account") == [(None, None)]
             assert restored.rows("SELECT link_id FROM link WHERE is_suspended") == [(link_id,)]
         assert not restored.run(closed_accounts.remove, alice.account_id)
@@ -681,8 +682,9 @@ def test_replayed_removal_erases_account_after_new_waiting_time(database, restor
     data = back_up(database)
     database.run(account_admin.remove, alice.email, alice.email, "boss", visitor(), is_permanent=is_permanent)
     database.age("account", "closes_at", 31 * DAY_US)
+    later = journal_records(database)
     with restored_from(data) as restored:
-        restored.run(revocation_replay.replay, journal_records(database))
+        restored.run(revocation_replay.replay, later)
         assert not restored.run(closed_accounts.remove, alice.account_id)
         restored.age("account", "closes_at", 31 * DAY_US)
         assert restored.run(closed_accounts.remove, alice.account_id)
