@@ -201,7 +201,7 @@ def test_recovered_file_stays_foreign_and_names_its_author_unless_erased(databas
         database.run(account_admin.remove, bob.email, bob.email, "boss", visitor(), is_permanent=True)
     recover(database, alice, timeline)
     query = "SELECT entry.is_foreign, version.is_foreign, version.made_by FROM entry JOIN version USING (version_id)"
-    assert database.rows(query) == [(True, True, "" if is_erased else bob.email)]
+    assert database.rows(query) == [(True, True, "removed" if is_erased else bob.email)]
 
 
 def test_trashed_file_is_missing_only_if_it_was_trashed_before_timelines_split(database, alice):

@@ -128,7 +128,6 @@ def test_admin_can_offer_only_disabled_accounts_folder_to_existing_member(office
     def offer_to(person):
         return asyncio.run(office.actions.offer_as_admin(office.owner.email, "/Office/Clients", person.email, "boss"))
 
-    link_id = office.link(office.clients)
     with pytest.raises(AccountNotDisabled):
         offer_to(office.editor)
     disable(office, office.owner)
@@ -142,6 +141,7 @@ def test_admin_can_offer_only_disabled_accounts_folder_to_existing_member(office
     with pytest.raises(FolderOfferUnknown):
         office.accept(first.offer_id)
 
+    link_id = office.link(office.clients)
     disable(office, office.owner)
     offer_to(office.editor)
     asyncio.run(office.actions.withdraw_as_admin(office.owner.email, "/Office/Clients", "boss"))
