@@ -1,4 +1,4 @@
-"""Give the whole gateway the retention settings in effect, and warn about lower values that are waiting."""
+"""Give the whole gateway the settings in effect, and warn about lower retention values that are waiting."""
 
 from __future__ import annotations
 
@@ -7,8 +7,10 @@ from typing import TYPE_CHECKING
 
 from msgspec import structs
 
+from cloudgrpc.config.settings import DEFAULT_DAILY_LINK_MB
 from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, RetentionDiffers, RetentionLowerWaiting
 from cloudgrpc.core.retention import SETTINGS
+from cloudgrpc.meta import open_defaults
 from cloudgrpc.meta.retention import losses, settings
 
 if TYPE_CHECKING:
@@ -23,8 +25,9 @@ if TYPE_CHECKING:
 class EffectiveSettings:
     """The source of the gateway's settings.
 
-    `config` is a copy of the configuration whose retention settings are changed in place. Components must therefore
-    keep their section and read these settings when they need them, instead of copying a value in their constructor.
+    `config` is a copy of the configuration whose retention settings and link limit are changed in place. Components
+    must therefore keep their section and read these settings when they need them, instead of copying a value in their
+    constructor.
     """
 
     def __init__(self, database: Database, configured: Config) -> None:
@@ -33,7 +36,9 @@ class EffectiveSettings:
             each: each.to_stored(getattr(getattr(configured, each.section), each.key)) for each in SETTINGS
         }
         sections = {each.section: structs.replace(getattr(configured, each.section)) for each in SETTINGS}
-        self.config = structs.replace(configured, **sections)
+        self._has_default_link_limit = configured.links.daily_mb < 0 and configured.is_reachable
+        links = structs.replace(configured.links, daily_mb=max(configured.links.daily_mb, 0))
+        self.config = structs.replace(configured, links=links, **sections)
 
     async def load(self) -> None:
         """Bring `config` up to date with the database. Raises: DatabaseUnavailable."""
@@ -42,6 +47,9 @@ class EffectiveSettings:
             # A higher value of our own applies even before it's stored, for example while the disk is full.
             value = max(own_value, stored.get(setting, own_value))
             structs.force_setattr(getattr(self.config, setting.section), setting.key, setting.to_configured(value))
+        if self._has_default_link_limit:
+            is_unlimited = await self._db.quick_read(open_defaults.are_kept)
+            structs.force_setattr(self.config.links, "daily_mb", 0 if is_unlimited else DEFAULT_DAILY_LINK_MB)
 
 
 @dataclass(frozen=True)

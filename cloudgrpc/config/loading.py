@@ -164,6 +164,9 @@ def _read_sources(
 def _build_and_validate(raw: Raw) -> tuple[Config, list[str]]:
     errors: list[str] = []
     config = _build_config(_resolve_files(raw, errors), errors)
+    # Anyone who can read a printed code can sign in with it.
+    if ("mail", "print_codes") not in raw and config.is_reachable:
+        config = msgspec.structs.replace(config, mail=msgspec.structs.replace(config.mail, print_codes=False))
     return config, errors + validate_config(config)
 
 

@@ -55,6 +55,9 @@ GIB = 1 << 30
 DEFAULT_COUNTRY = "CM"
 DEFAULT_CURRENCY = "XAF"
 
+# The default for `[links] daily_mb` on a reachable gateway.
+DEFAULT_DAILY_LINK_MB = 102_400
+
 
 def is_home_url(url: str) -> bool:
     """Return whether `url` is plain HTTP to another machine, at an address or name the internet can't reach."""
@@ -65,12 +68,17 @@ def is_home_url(url: str) -> bool:
     try:
         return not ipaddress.ip_address(host).is_global
     except ValueError:
-        return "." not in host or host.endswith((".local", ".lan", ".home", ".home.arpa", ".internal", ".fritz.box"))
+        return is_private_name(host)
+
+
+def is_private_name(host: str) -> bool:
+    """Return whether a hostname can only be resolved on a private network."""
+    return "." not in host or host.endswith((".local", ".lan", ".home", ".home.arpa", ".internal", ".fritz.box"))
 
 
 def is_this_machine(host: str) -> bool:
     try:
-        return host == "localhost" or ipaddress.ip_address(host).is_loopback
+        return host == "localhost" or ipaddress.ip_address(host.strip("[]")).is_loopback
     except ValueError:
         return False
 
@@ -250,6 +258,7 @@ class Mail(Struct, frozen=True, forbid_unknown_fields=True):
     sender_name: Text = "CloudGrpc"
     ca_file: str = ""
     timeout_s: Seconds = 20
+    # `load` makes this false by default on a reachable gateway.
     print_codes: bool = True
 
     @property
@@ -474,7 +483,8 @@ class Links(Struct, frozen=True, forbid_unknown_fields=True):
     default_days: Annotated[int, Meta(ge=0, le=100 * 365)] = 0
     max_days: Annotated[int, Meta(ge=0, le=100 * 365)] = 0
     upload_limit_mb: Rate = 500
-    daily_mb: Annotated[int, Meta(ge=0, le=1_000_000_000)] = 0
+    # `EffectiveSettings` replaces -1 with this server's default.
+    daily_mb: Annotated[int, Meta(ge=-1, le=1_000_000_000)] = -1
     daily_quotas: Annotated[int, Meta(ge=0, le=1000)] = 20
     abuse_email: str = ""
     password_tries_per_hour: Annotated[int, Meta(ge=1, le=600)] = 20
@@ -484,7 +494,7 @@ class Links(Struct, frozen=True, forbid_unknown_fields=True):
 class Site(Struct, frozen=True, forbid_unknown_fields=True):
     """Whether and where the site sells storage, who can sign up, and how the site is presented."""
 
-    join: Annotated[str, Meta(pattern="^(open|invitation|domain|closed)$")] = "open"
+    join: Annotated[str, Meta(pattern="^(open|invitation|domain|closed|)$")] = ""
     domains: Texts = ()
     name: str = ""
     text: str = ""
@@ -589,6 +599,26 @@ class Config(Struct, frozen=True, forbid_unknown_fields=True):
     limits: Limits = Limits()
     upkeep: Upkeep = Upkeep()
     logging: Logging = Logging()
+
+    @property
+    def is_reachable(self) -> bool:
+        """Whether people on other machines can reach the gateway, which then has none of the demo's defaults."""
+        if self.gateway.has_proxy or self.accepts_remote_joins:
+            return True
+        urls = [parse_server_url(url) for url in (self.web.public_url, *self.web.other_urls) if url]
+        hosts = [self.gateway.host, *(url.host if url else "" for url in urls)]
+        if self.web.port:
+            hosts.append(self.web_host)
+        return not all(map(is_this_machine, hosts))
+
+    @property
+    def accepts_remote_joins(self) -> bool:
+        """Whether nodes on other machines join on the gateway's own port, instead of through the proxy."""
+        if not self.cluster.gateway_host:
+            return False
+        # `listen` may not have been validated yet.
+        listen_host = self.cluster.listen.rpartition(":")[0] or self.gateway.host
+        return not (is_this_machine(self.cluster.gateway_host) and is_this_machine(listen_host))
 
     @property
     def data_folder(self) -> Path:

@@ -52,12 +52,6 @@ def run_checks(config: Config) -> Iterator[DoctorFinding]:
             ),
             tr("Set up email or, if users can't choose their address at the provider, set [oidc] trust_emails = true."),
         )
-    if config.site.join == "open" and not config.site.sells:
-        yield make_note(
-            CHECK,
-            tr("with open sign-up, anyone who can sign in to {name} can create an account", name=settings.display_name),
-            tr("If you haven't restricted sign-up yet, run: {cloudgrpc:admin site set --join invitation}"),
-        )
 
 
 def _report_fault(fault: ProviderFault) -> DoctorFinding:

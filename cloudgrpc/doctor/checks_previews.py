@@ -43,10 +43,9 @@ def run_checks(config: Config) -> Iterator[DoctorFinding]:
         )
         yield make_note("previews", tr("not available for videos because ffmpeg isn't installed"), advice)
     if not confinement.can_hide_files():
-        message = tr("this system can't hide the key files from the image decoder process")
-        yield make_note(
-            "previews", message, tr("If you have customers, use Linux 5.13 or later with Landlock enabled.")
-        )
+        if config.is_reachable:
+            message = tr("files that visitors upload through links get no previews, and can only be found by name")
+            yield make_note("previews", message, tr("Use Linux 5.13 or later with Landlock enabled."))
     elif any(config.data_folder.resolve().is_relative_to(folder) for folder in confinement.READABLE_PATHS):
         message = tr("the data folder is inside a system program folder, which the image decoder process can read")
         yield make_note("previews", message, tr("Move the data folder, for example to /var/lib/cloudgrpc."))

@@ -261,7 +261,10 @@ class DatabaseUnavailable(Unavailable):
 class PostgresUnreachable(Unavailable):
     code = "postgres_unreachable"
     words = "The database is unavailable: {reason}."
-    hint = "Start the database server, or check [database] host, port, name, user, password and sslmode (DB_HOST, …)."
+    hint = (
+        "Start the database server, or check [database] host, port, name, user and password (DB_HOST, …). If its "
+        "certificate can't be verified, set ca_file or sslmode."
+    )
     shown_in = Shown.TERMINAL
     reason: Cause
 

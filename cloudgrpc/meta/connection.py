@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+import functools
 import ipaddress
 import os
 import re
+import socket
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import psycopg2.extensions
 
+from cloudgrpc.config.settings import is_private_name
 from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, DatabaseExposed
 from cloudgrpc.languages import Phrase, TranslatableText
 from cloudgrpc.network import system_cas
@@ -81,7 +85,7 @@ def build_parameters(settings: config.Database, program: str) -> dict[str, Any]:
         **format_hosts_and_ports(servers),
         "user": settings.user,
         "password": settings.password or None,
-        "sslmode": settings.sslmode or None,
+        "sslmode": _sslmode(settings),
         "sslrootcert": _find_ca_file(settings),
         "target_session_attrs": settings.target_session_attrs or ("read-write" if len(servers) > 1 else None),
         "connect_timeout": 5,
@@ -157,7 +161,26 @@ def get_warnings(settings: config.Database) -> list[AdminWarning]:
 
 
 def _sslmode(settings: config.Database) -> str:
-    return settings.sslmode or os.environ.get("PGSSLMODE") or "prefer"
+    if chosen := settings.sslmode or os.environ.get("PGSSLMODE"):
+        return chosen
+    return VERIFY_FULL if any(_is_public(host) for host, _ in settings.servers) else "prefer"
+
+
+# Cached, so that the status describes the mode that the pool's connections use, and never waits for DNS.
+@functools.cache
+def _is_public(host: str) -> bool:
+    """Return whether a server's address is on the internet. A domain that can't be resolved counts as public."""
+    if _is_local(host):
+        return False
+    with suppress(ValueError):
+        return ipaddress.ip_address(host).is_global
+    if is_private_name(host.lower()):
+        return False
+    try:
+        addresses = socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)
+    except (OSError, UnicodeError):
+        return True
+    return any(ipaddress.ip_address(address[0]).is_global for *_, address in addresses)
 
 
 def _find_ca_file(settings: config.Database) -> str | None:
@@ -171,7 +194,7 @@ def _find_ca_file(settings: config.Database) -> str | None:
         libpq_ca_file = os.path.expandvars(r"%APPDATA%\postgresql\root.crt")
     else:
         libpq_ca_file = os.path.expanduser("~/.postgresql/root.crt")  # noqa: PTH111 - Path raises without a home
-    if settings.sslmode != VERIFY_FULL or "PGSSLROOTCERT" in os.environ or os.access(libpq_ca_file, os.R_OK):
+    if _sslmode(settings) != VERIFY_FULL or "PGSSLROOTCERT" in os.environ or os.access(libpq_ca_file, os.R_OK):
         return None
     # Don't use libpq's "system" value, which looks in the path built into the OpenSSL in psycopg2's wheel.
     return system_cas.find_ca_file()

@@ -121,6 +121,8 @@ class Cluster(Table):
     digest_key_id = TextField(default="")
     # The smallest node's capacity when this column was added. See `old_formats.shared_space.is_measured_quota`.
     smallest_node_bytes = BigIntegerField(default=0)
+    # Whether the server is older than the stricter defaults for a reachable gateway's sign-up and link traffic.
+    has_open_defaults = BooleanField(default=False)
     # The retention settings in effect (see `core.retention`), or null until a gateway has stored its own.
     keep_versions = BigIntegerField(null=True)
     trash_us = BigIntegerField(null=True)

@@ -73,6 +73,7 @@ def _run_task(args: argparse.Namespace, data_folder: Path) -> int:
         deployment.select_served_folder(str(data_folder), may_be_new=True)
     if not args.recover:
         _wait_for_vanished_server(args, data_folder)
+    _report_ignored_dotenv(data_folder)
     options = read_options(args, data_folder)
     if disks.is_forbidden(data_folder, os.W_OK):
         raise ServeFailed(reason=disks.describe_forbidden(data_folder))
@@ -152,6 +153,16 @@ def _prepare_data_folder(folder: Path) -> None:
         folder.mkdir(mode=0o700, parents=True)
     disks.check_writable(folder)
     db.check_file_system(folder)
+
+
+def _report_ignored_dotenv(data_folder: Path) -> None:
+    """Say that the working folder's .env, which `cloudgrpc gateway` would read, has no effect here."""
+    from cloudgrpc.serve.options import report
+
+    ignored = Path(".env").absolute()
+    used = data_folder / ".env"
+    if os.path.isfile(ignored) and os.path.realpath(ignored) != os.path.realpath(used):  # noqa: PTH113 - never raises
+        report(tr("Ignoring {ignored}. This server reads {used} instead.", ignored=ignored, used=used))
 
 
 def _serve(options: ServeOptions) -> None:

@@ -68,11 +68,15 @@ def build(options: ServeOptions, state: ServerState) -> SettingsFile:
     _put_time_zone(settings, is_new=not text)
     settings.put_assignments(options.assignments)
     _update_home_port(settings, state)
-    server_defaults.put_common(settings, is_new=not text)
+    current = settings.load([])
+    if deployment.is_container() or not rpc.is_loopback(current.cluster.gateway_host):
+        server_defaults.open_cluster_port(settings)
     # The admin may have written a config.toml before the first start.
     if not (state.disks or state.cluster_id or state.is_recovering):
         settings.put_missing("site", sells=False)
-        settings.put_missing("mail", print_codes=False)
+        if not current.is_reachable:
+            # The owner signs in with a link here too, and a service's log is kept.
+            settings.put_missing("mail", print_codes=False)
         if not settings.load([]).site.sells:
             server_defaults.put_family(settings)
     settings.load()

@@ -138,6 +138,8 @@ def _show_address(config: Config, outcome: SetupOutcome) -> None:
     if config.site.sells and (is_new or not outcome.before.site.sells):
         key_file = HOME / config.data.folder / "secrets/admin.key"
         print(tr("Admin console:  {url}/admin   (sign in with the key in {path})", url=url, path=key_file))
+        if outcome.is_first_run and not (outcome.is_recovery or config.site.join):
+            print(tr("Sign-up is by invitation. To let anyone sign up, run:  {cloudgrpc:admin site set --join open}"))
 
 
 def _show_public(config: Config, *, is_new: bool) -> None:

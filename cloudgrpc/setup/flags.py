@@ -29,7 +29,7 @@ and never replaces a secret.
         epilog=tr("examples:")
         + """
   cloudgrpc setup
-  cloudgrpc setup --sells no --email you@example.org --yes
+  cloudgrpc setup --email you@example.org --yes
   cloudgrpc setup node --folder /mnt/disk
   cloudgrpc setup --recover
 """,
@@ -51,10 +51,7 @@ and never replaces a secret.
     drive.add_argument(
         "--sells",
         choices=["yes", "no"],
-        help=tr(
-            "whether to sell storage (default: keep the current setting; a new server defaults to no, or to yes if "
-            "you pass --yes)"
-        ),
+        help=tr("whether to sell storage (default: keep the current setting, or no for a new server)"),
     )
     drive.add_argument(
         "--domain",

@@ -273,9 +273,8 @@ class SetupWizard:
         return self._answer("mail_server", question, current if has_mail else "")
 
     def _turn_off_email(self) -> None:
-        """Turn off email, so users sign in with links. The gateway mustn't print codes, because its log is kept."""
+        """Turn off email, so users sign in with links."""
         self._settings.put("mail", **{key: "" for key in ("user", "sender") if self._settings.has("mail", key)})
-        self._settings.put_missing("mail", print_codes=False)
 
     def _test_mail(self, config: Config) -> None:
         """Sign in to the mail server, and send a test email if the settings are new or the run is interactive.

@@ -10,15 +10,13 @@ if TYPE_CHECKING:
     from cloudgrpc.setup.settings_file import SettingsFile
 
 
-def put_common(settings: SettingsFile, *, is_new: bool) -> None:
+def open_cluster_port(settings: SettingsFile) -> None:
     settings.put_missing("cluster", listen=f"0.0.0.0:{settings.load([]).gateway.port + 1}")
-    # Only new servers get this limit. On an existing server, link traffic is only counted until the admin sets one.
-    if is_new:
-        settings.put_missing("links", daily_mb=102_400)
 
 
 def put_family(settings: SettingsFile) -> None:
     """Make a new server invitation-only, and let its accounts share all of the space."""
+    # The default rule is open on loopback and on a database from an earlier release, where anyone could fill the disks.
     settings.put_missing("site", join=INVITATION)
     settings.put_missing("drive", shared_space=True)
     if settings.load([]).drive.shared_space:

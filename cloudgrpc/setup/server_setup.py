@@ -288,7 +288,7 @@ def _collect_settings(
     settings.put_assignments(args.set)
     address.update_machine_address(settings)
     settings.put_missing("gateway", behind_proxy=True)
-    server_defaults.put_common(settings, is_new=not text)
+    server_defaults.open_cluster_port(settings)
     settings.put_missing("http", port=9090)
     is_asking = can_ask and not (args.recover and text)
     before = settings.load([])

@@ -20,12 +20,14 @@ if TYPE_CHECKING:
 def ask(answers: SetupAnswers, settings: SettingsFile, *, is_new: bool) -> None:
     """Ask whether to sell storage. Raises: SetupFailed.
 
-    The default answer is the current setting. When a new server is set up interactively and has no such setting, the
-    default is "no", unless a flag implies selling.
+    The default answer is the current setting. When a new server has no such setting, the default is "no", unless a flag
+    implies selling.
     """
     was_selling = settings.load([]).site.sells
     has_selling_flag = answers.has_any("campay_user") or answers.flags["photo_prices"] == "yes"
-    is_undecided = is_new and answers.is_asking and not settings.has("site", "sells")
+    # A lost server that had no settings file was selling by default.
+    is_scripted_recovery = not answers.is_asking and bool(answers.flags["recover"])
+    is_undecided = is_new and not is_scripted_recovery and not settings.has("site", "sells")
     default = yes_no.get_answer_word(is_yes=has_selling_flag if is_undecided else was_selling)
     question = tr("Do you want to sell storage? (yes, no)")
     sells = is_yes(answers.get("sells", question, default), "--sells")

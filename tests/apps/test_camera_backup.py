@@ -144,6 +144,7 @@ def test_camera_backup_behind_caddy_survives_failures_with_little_resending(
     make_cluster: Callable[..., LocalCluster], campay: SandboxServer
 ) -> None:
     settings = {**IDLE, **caddy.proxied(), **campay.variables(), "upkeep_round_s": 20, "drive_overcommit": 100}
+    settings["alerts_emails"] = f'["{EMAIL}"]'  # behind a proxy, only these addresses may use the sandbox
     cluster = make_cluster(
         nodes=2,
         movable=True,

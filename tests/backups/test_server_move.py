@@ -158,7 +158,8 @@ def test_late_backup_run_does_not_supersede_final_backup_of_move(make_cluster, s
 
 def test_payment_completed_during_move_is_credited_only_by_new_server(make_cluster, stack):
     campay = stack.enter_context(SandboxServer())
-    servers = ServerMoveScenario(make_cluster, stack, payments_look_s=600, **campay.variables())
+    settings = {**campay.variables(), "alerts_emails": '["alice@example.org"]'}  # only she may use the sandbox
+    servers = ServerMoveScenario(make_cluster, stack, payments_look_s=600, **settings)
     old, new = servers.old, servers.new
     alice = old.enroll("alice@example.org")
     free_bytes, payment_id = alice.quota(), alice.buy("237670000001").payment_id

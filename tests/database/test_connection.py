@@ -18,7 +18,7 @@ from msgspec.structs import replace
 from cloudgrpc import config
 from cloudgrpc.doctor import checks_database
 from cloudgrpc.errors import DatabaseUnavailable, SettingsWrong
-from cloudgrpc.meta import db
+from cloudgrpc.meta import connection, db
 from cloudgrpc.meta.backups import inspection
 from support.clients.admin_cli import admin
 from support.clients.dav_client import DavClient
@@ -129,10 +129,36 @@ def test_hosts_can_be_ipv6_addresses_or_unix_sockets() -> None:
     assert config.Database(host="::1,[::1]:7,/run/pg").servers == [("::1", 5432), ("::1", 7), ("/run/pg", 5432)]
 
 
+@pytest.mark.parametrize(
+    ("host", "chosen", "sslmode"),
+    [
+        ("1.2.3.4", "", "verify-full"),
+        ("10.0.0.5,[2a00::1]:5433", "", "verify-full"),
+        ("public.example.org", "", "verify-full"),
+        ("unknown.example.org", "", "verify-full"),
+        ("1.2.3.4", "require", "require"),
+        *((host, "", "prefer") for host in ("private.example.org", "10.0.0.5", "postgres", "db.lan", "/run/pg")),
+    ],
+)
+def test_certificate_is_verified_by_default_if_address_is_public(
+    host: str, chosen: str, sslmode: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def resolve(name: str, *_args: object, **_options: object) -> list[tuple[object, ...]]:
+        addresses = {"public.example.org": "1.2.3.4", "private.example.org": "10.0.0.5"}
+        if name not in addresses:
+            raise socket.gaierror
+        return [(socket.AF_INET, socket.SOCK_STREAM, 0, "", (addresses[name], 0))]
+
+    monkeypatch.setattr(socket, "getaddrinfo", resolve)
+    monkeypatch.delenv("PGSSLMODE", raising=False)
+    parameters = connection.build_parameters(config.Database(host=host, sslmode=chosen), "test")
+    assert (parameters["sslmode"], bool(parameters["sslrootcert"])) == (sslmode, sslmode == "verify-full")
+
+
 def test_gateway_without_sslmode_starts_with_warning(
     make_cluster: Callable[..., LocalCluster], postgres_database: Database
 ) -> None:
-    hosts = f"{HOST},standby.invalid"  # the first host responds, so the second is never resolved
+    hosts = f"{HOST},standby.internal"  # the first host responds, so the second is never resolved
     cluster = make_cluster(nodes=0, database=postgres_database, database_host=hosts, **IDLE)
     assert "! The connection to PostgreSQL uses sslmode prefer" in admin(cluster, "--status")
     assert "verify-full" in cluster.gateway.err.read_text()

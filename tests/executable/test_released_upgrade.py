@@ -57,7 +57,8 @@ class ReleasedDeployment(Drive):
         # File sizes by name. A file's size determines its content.
         self.sizes = {}
         program = unpack(released_archive(commit), self.server)
-        self.server.sh(f"sudo {program} setup {world.setup_flags(self.server)} {world.open_campay()} {SETTINGS}")
+        flags = world.setup_flags(self.server, is_old_release=True)
+        self.server.sh(f"sudo {program} setup {flags} {world.open_campay()} {SETTINGS}")
         self.server.put(f"/srv/{ARCHIVE.name}", ARCHIVE.read_bytes())
         self.boxes = {"home": self.add_remote_machine(), "shop": self.add_remote_machine()}
         for node_id, remote_node in self.boxes.items():

@@ -97,7 +97,7 @@ def test_unverified_postgres_connection_appears_in_status_metrics_and_alerts(
     cluster = make_cluster(
         nodes=0,
         database=postgres_database,
-        database_host=f"{HOST},standby.invalid",  # the first host responds, so the second is never resolved
+        database_host=f"{HOST},standby.internal",  # the first host responds, so the second is never resolved
         http_port=port,
         alerts_webhook_url=httpserver.url_for("/topic"),
         alerts_delay_s=0.3,

@@ -17,6 +17,9 @@ def test_served_files_survive_loss_of_data_folder(tmp_path):
         server.start(confirms_code=False)
         key = server.sign_in(server.wait_for(r"http://\S+/signin#\S+(?=\n)"))
 
+        listeners = [each for child in server.children() for each in child.net_connections() if each.status == "LISTEN"]
+        assert {each.laddr.ip.removeprefix("::ffff:") for each in listeners} == {"127.0.0.1"}
+
         # The server's own file test isn't shown as activity.
         events = server.run("admin", "--events").stdout
         assert OWNER in events

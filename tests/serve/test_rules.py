@@ -101,6 +101,33 @@ def test_new_server_is_private_and_prints_no_codes(tmp_path: Path) -> None:
 
 
 @pytest.mark.lengthy
+@pytest.mark.parametrize("url", ["http://localhost:8080", "https://127.0.0.1"])
+def test_new_server_with_loopback_url_only_listens_on_loopback_until_url_changes(tmp_path: Path, url: str) -> None:
+    state = ServerState()
+    config = configure(tmp_path, state, url)
+    assert (config.web_host, config.cluster_endpoint[0], config.accepts_remote_joins) == (*["127.0.0.1"] * 2, False)
+    assert (config.site.join, config.mail.print_codes) == ("invitation", False)
+    config = configure(tmp_path, state, "http://192.168.1.20:8080")
+    assert (config.web_host, config.cluster_endpoint[0], config.accepts_remote_joins) == (*["0.0.0.0"] * 2, True)
+
+
+@pytest.mark.linux
+def test_ignored_dotenv_is_named_with_the_one_that_is_read(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    (tmp_path / ".env").write_text("DB_HOST=db\n")
+    monkeypatch.chdir(tmp_path)
+    previous_umask = os.umask(0o022)
+    try:
+        for folder, is_ignored in ((tmp_path / "data", True), (tmp_path, False)):
+            cli.run(["serve", "--data-dir", str(folder)])
+            message = f"Ignoring {tmp_path / '.env'}. This server reads {folder / '.env'} instead."
+            assert (message in "".join(capsys.readouterr())) == is_ignored
+    finally:
+        os.umask(previous_umask)
+
+
+@pytest.mark.lengthy
 def test_home_url_is_served_directly_and_does_not_trust_every_sender(tmp_path: Path) -> None:
     state = ServerState()
     configure(tmp_path, state, "https://drive.example.org")

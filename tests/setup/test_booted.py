@@ -37,7 +37,8 @@ def get_versions(drive):
 def test_acknowledged_files_survive_upgrades_and_power_cuts(booted_world):
     drive = Drive(booted_world)
     server = drive.server
-    server.sh(f"{server.release('first', RELEASED)} setup {booted_world.setup_flags(server)} {SETTINGS}")
+    flags = booted_world.setup_flags(server, is_old_release=True)
+    server.sh(f"{server.release('first', RELEASED)} setup {flags} {SETTINGS}")
     server.sh("cloudgrpc setup node --yes --join - --capacity 1", drive.invite("node1"))
     server.sh("cloudgrpc setup node --yes --join - --capacity 1 --folder /mnt", drive.invite("node2"))
     drive.add_customer()

@@ -122,7 +122,7 @@ def test_setup_flags_configure_postgresql_and_invalid_answer_changes_nothing(wor
     installed("pg_ctlcluster")
     server = world.machine(world.rented)
     mail = f"--mail-server 127.0.0.1:{world.mail.port} --mail-user {USER} --mail-password-file password"
-    command = f"sudo cloudgrpc setup --yes --domain {DOMAIN} --email {ADMIN_EMAIL} {mail} {ACME}"
+    command = f"sudo cloudgrpc setup --yes --sells yes --domain {DOMAIN} --email {ADMIN_EMAIL} {mail} {ACME}"
     assert "couldn't send email" in server.sh(f"echo wrong > password; {command}", exit_code=15)
     server.sh("cat > password", PASSWORD)
     assert "127.0.0.1" in server.sh(f"{command} --postgres postgresql://a@127.0.0.1:1/b", exit_code=15)

@@ -17,7 +17,7 @@ from support.processes.program import free_port
 
 pytestmark = pytest.mark.quick
 
-FLAGS = dict.fromkeys(("sells", "campay_user", "photo_prices", "domain", "tunnel", "address_for_boxes"))
+FLAGS = dict.fromkeys(("sells", "campay_user", "photo_prices", "domain", "tunnel", "address_for_boxes", "recover"))
 
 
 def make_answers(**flags):
@@ -30,8 +30,15 @@ def run_selling_questions(text, **flags):
     return settings
 
 
-def test_scripted_setup_without_sells_flag_still_defaults_to_selling():
-    assert run_selling_questions("").changes() == []
+def test_scripted_setup_only_sells_if_asked_to():
+    assert not run_selling_questions("").load().site.sells
+    assert run_selling_questions("", sells="yes").load().site.sells
+    assert run_selling_questions("", campay_user="app").load().site.sells
+
+
+def test_scripted_setup_keeps_existing_or_recovered_server_selling():
+    assert run_selling_questions("[site]\n").changes() == []
+    assert run_selling_questions("", recover="kit").changes() == []
 
 
 def test_non_selling_server_is_invitation_only_and_can_start_selling():

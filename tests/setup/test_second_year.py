@@ -26,7 +26,8 @@ class SecondYearDeployment(Drive):
     def __init__(self, world):
         super().__init__(world)
         self.boxes, self.links, self.keys = {name: self.add_remote_machine() for name in NODES}, {}, []
-        self.server.sh(f"{self.server.release('first', RELEASED)} setup {world.setup_flags(self.server)} {SETTINGS}")
+        flags = world.setup_flags(self.server, is_old_release=True)
+        self.server.sh(f"{self.server.release('first', RELEASED)} setup {flags} {SETTINGS}")
         for name, machine in self.boxes.items():
             program = machine.release("first", RELEASED)
             for node_id in NODES[name]:

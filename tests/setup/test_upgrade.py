@@ -45,7 +45,7 @@ def set_up_cluster(world, commit="", flags="", preparation="true"):
     drive = Drive(world)
     drive.server.sh(preparation)
     program = drive.server.release("first", commit)
-    drive.server.sh(f"{program} setup {world.setup_flags(drive.server)} {flags}")
+    drive.server.sh(f"{program} setup {world.setup_flags(drive.server, is_old_release=bool(commit))} {flags}")
     for name in ("one", "two"):
         drive.server.sh(f"{program} setup node --yes --capacity 5 --join -", drive.invite(name))
     drive.add_customer()

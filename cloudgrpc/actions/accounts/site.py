@@ -198,5 +198,4 @@ class SiteAdmin:
         site_time_zone.store_offset(self._config)
 
     async def _load_settings(self) -> tuple[SiteSettings, list[str]]:
-        overrides = await self._db.read(site.get_overrides)
-        return self._configured.with_overrides(overrides), sorted(overrides.keys() & FIELDS)
+        return await self._db.read(site.get_current_and_overridden, self._configured)

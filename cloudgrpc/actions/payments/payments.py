@@ -102,7 +102,7 @@ class CustomerPayments:
         self._demo_max_xaf = config.campay.demo_max_xaf
         # The Campay account's mode (see `config.Campay.mode`), or "" if there's no account.
         self.mode = campay.mode if campay else ""
-        campay_provider = CampayProvider(database, campay, reconciler, config, self._key)
+        self._campay = campay_provider = CampayProvider(database, campay, reconciler, config, self._key)
         # The phone number prefixes of each mobile network.
         self.prefixes = campay_provider.prefixes
         self._providers: list[PaymentProvider] = [campay_provider, TransferProvider(database, self._key)]
@@ -111,19 +111,25 @@ class CustomerPayments:
         """Return the current site settings, including the country, currency and tiers."""
         return await self._db.read(site.get_current, self._default_settings)
 
-    async def list_modes(self, settings: SiteSettings) -> list[str]:
-        """Return the available payment modes: Campay's first (such as "production" or "demo"), then "transfer"."""
+    def is_campay_for_everyone(self, settings: SiteSettings) -> bool:
+        return self._campay.is_offered(settings, email="")
+
+    async def list_modes(self, settings: SiteSettings, email: str) -> list[str]:
+        """Return a customer's payment modes: Campay's first (such as "production" or "demo"), then "transfer".
+
+        `email` is "" for someone who isn't signed in.
+        """
         if not settings.sells:
             return []
-        modes = [await provider.mode(settings) for provider in self._providers]
+        modes = [await provider.mode(settings, email) for provider in self._providers]
         return [mode for mode in modes if mode]
 
-    async def list_offers(self) -> list[StorageOffer]:
+    async def list_offers(self, email: str) -> list[StorageOffer]:
         """Return a single-unit offer for each tier, with the amount charged in the first of the `list_modes`."""
         settings = await self.settings()
         if not settings.sells:
             return []
-        mode = next(iter(await self.list_modes(settings)), "")
+        mode = next(iter(await self.list_modes(settings, email)), "")
         return [self._build_offer(tier, 1, settings, mode) for tier in settings.tiers]
 
     async def get_seller(self) -> str:
@@ -147,7 +153,7 @@ class CustomerPayments:
         # The customer says that they have paid for a renewal by transfer, and an admin has yet to review it.
         is_renewal_claimed = bool(await self._db.read(paid_storage.list_claimed_renewals, caller.account_id))
         paid = await self._db.read(paid_storage.get, caller.account_id)
-        offers = await self.list_offers()
+        offers = await self.list_offers(caller.email)
         return Storefront(
             offers,
             purchase_counts,
@@ -203,7 +209,7 @@ class CustomerPayments:
         if not (settings.sells or original_offer):
             raise NotSelling
         check_client_currency(currency, settings.currency)
-        payment_provider, mode = await self._find_provider(provider, settings)
+        payment_provider, mode = await self._find_provider(provider, settings, caller.email)
         if original_offer and (original_offer.quantity, original_offer.is_gift) != (quantity, is_gift):
             raise RequestIdReused
         offer = original_offer or replace(await self.get_offer(tier_id, quantity, mode), is_gift=is_gift)
@@ -287,14 +293,14 @@ class CustomerPayments:
         for provider in self._providers:
             await provider.close()
 
-    async def _find_provider(self, method: str, settings: SiteSettings) -> tuple[PaymentProvider, str]:
+    async def _find_provider(self, method: str, settings: SiteSettings, email: str) -> tuple[PaymentProvider, str]:
         """Return the provider for a payment method, and its mode, such as "production" or "transfer".
 
         A provider with an empty mode can't currently take money. Raises: PaymentsOff, InvalidField.
         """
         usable_methods: list[str] = []
         for provider in self._providers:
-            mode = await provider.mode(settings)
+            mode = await provider.mode(settings, email)
             if mode and method in provider.methods:
                 return provider, mode
             if mode:

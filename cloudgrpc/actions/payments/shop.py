@@ -93,7 +93,7 @@ class Shop:
 
     def _can_customers_pay(self) -> bool:
         settings = site.get_current(self._site)
-        has_campay = bool(self._payments.mode) and settings.is_campay_country
+        has_campay = self._payments.is_campay_for_everyone(settings)
         return settings.sells and bool(settings.tiers) and (has_campay or bool(payment_numbers.get_current()))
 
     async def get_warnings(self) -> list[AdminWarning]:

@@ -30,6 +30,7 @@ if TYPE_CHECKING:
     from collections.abc import AsyncGenerator
     from pathlib import Path
 
+    from cloudgrpc.actions.photos.decoding_policy import DecodingPolicy
     from cloudgrpc.actions.photos.scheduling import PreviewScheduler
     from cloudgrpc.actions.transfers.downloads import Downloads
     from cloudgrpc.decoder.messages import ConversionTarget
@@ -74,7 +75,8 @@ class FileConverter:
     Each conversion raises Missing if the file can't be converted, and may raise any node or decoder error.
     """
 
-    def __init__(self, downloads: Downloads, scheduler: PreviewScheduler, folder: Path) -> None:
+    def __init__(self, downloads: Downloads, scheduler: PreviewScheduler, policy: DecodingPolicy, folder: Path) -> None:
+        self._policy = policy
         self._downloads = downloads
         self._scheduler = scheduler
         self._folder = folder
@@ -131,7 +133,7 @@ class FileConverter:
     async def _get(self, file: File, request: Conversion) -> ConvertedFile:
         key = (file.version_id, request.to, request.page)
         converted = self._cache.get(key)
-        if converted is None:
+        if converted is None and await self._policy.allows(file.version_id):
             converted = await self._scheduler.run_with_decoder(
                 ACCOUNT.get(), partial(self._convert, key, file, request)
             )

@@ -9,6 +9,7 @@ import logging
 import secrets
 from typing import TYPE_CHECKING
 
+from cloudgrpc.actions.photos.decoding_policy import LANDLOCK
 from cloudgrpc.actions.transfers.downloads import FileChunks
 from cloudgrpc.actions.transfers.readability import check_readable
 from cloudgrpc.chunks.cache import CachePriority
@@ -27,6 +28,7 @@ if TYPE_CHECKING:
     from collections.abc import AsyncGenerator
 
     from cloudgrpc.actions.jobs import Jobs
+    from cloudgrpc.actions.photos.decoding_policy import DecodingPolicy
     from cloudgrpc.actions.transfers.downloads import Downloads
     from cloudgrpc.actions.transfers.upload_receiver import TransferContext
     from cloudgrpc.config import Upkeep
@@ -42,7 +44,10 @@ PRIORITIES: dict[media.Size, CachePriority] = {"thumbnail": CachePriority.THUMBN
 
 
 class PreviewGenerator:
-    def __init__(self, context: TransferContext, downloads: Downloads, jobs: Jobs, settings: Upkeep) -> None:
+    def __init__(
+        self, context: TransferContext, downloads: Downloads, jobs: Jobs, settings: Upkeep, policy: DecodingPolicy
+    ) -> None:
+        self.policy = policy
         self._context = context
         self._jobs = jobs
         self._db = context.db
@@ -65,6 +70,9 @@ class PreviewGenerator:
         """
         claimed = await self._db.run(backlog.claim, version_id, is_urgent=is_urgent)
         if claimed is None:
+            return 0
+        if not await self.policy.allows(version_id):
+            await self._db.run(backlog.give_up, version_id, LANDLOCK)
             return 0
         parts = media.list_ranges_to_decode(claimed.kind, claimed.size_bytes)
         request = Request(

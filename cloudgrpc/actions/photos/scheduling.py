@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from cloudgrpc.actions.job_turns import JobTurns
 from cloudgrpc.actions.jobs import PostponementLog
+from cloudgrpc.actions.photos.decoding_policy import LANDLOCK
 from cloudgrpc.core.jobs import PREVIEW
 from cloudgrpc.decoder import programs
 from cloudgrpc.decoder.process import Decoder
@@ -112,11 +113,10 @@ class PreviewScheduler:
     async def resume_supported(self) -> None:
         """Requeue files whose decoder has been installed or changed."""
         await self.retry_if_decoders_changed()
-        for needs in await self._db.read(
-            backlog.filter_unsupported, programs.list_supported_formats() if self.is_enabled else []
-        ):
+        supported = [*programs.list_supported_formats(), *([] if self._generator.policy.skips_visitors else [LANDLOCK])]
+        for needs in await self._db.read(backlog.filter_unsupported, supported if self.is_enabled else []):
             count = await self._db.run(backlog.resume, needs)
-            log.info("a decoder for %s is now installed; generating previews for %d files", needs, count)
+            log.info("%s is now supported; generating previews for %d files", needs, count)
 
     async def retry(self) -> int:
         """Requeue failed previews and video copies that were given up, and return how many there are."""

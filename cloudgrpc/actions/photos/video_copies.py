@@ -141,6 +141,9 @@ class VideoCopies:
 
     async def _attempt(self, claimed: ClaimedVideo, decoder: Decoder) -> None:
         job = claimed.video
+        if not await self._generator.policy.allows(job.version_id):
+            await self._db.run(video_copies.decline, job.version_id)
+            return
         max_bytes = bounds.estimate_max_bytes(claimed.duration_ms)
         request = Conversion(job.size_bytes, "video", max_bytes, bounds.max_cpu_s(claimed.duration_ms))
         async with self._jobs.running(job.attempt, check=partial(self._check_resources, job, request, max_bytes)):

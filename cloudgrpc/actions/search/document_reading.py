@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Awaitable, Callable
 
     from cloudgrpc.actions.jobs import Jobs
+    from cloudgrpc.actions.photos.decoding_policy import DecodingPolicy
     from cloudgrpc.actions.search.fetching import IndexFetcher
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.search.indexing_jobs import ClaimedIndexingJob
@@ -44,11 +45,18 @@ class DocumentReader:
     """Reads one file at a time. `should_wait` returns whether more urgent work is waiting."""
 
     def __init__(
-        self, database: Database, fetcher: IndexFetcher, jobs: Jobs, *, should_wait: Callable[[], Awaitable[bool]]
+        self,
+        database: Database,
+        fetcher: IndexFetcher,
+        jobs: Jobs,
+        policy: DecodingPolicy,
+        *,
+        should_wait: Callable[[], Awaitable[bool]],
     ) -> None:
         self._db = database
         self._fetcher = fetcher
         self._jobs = jobs
+        self._policy = policy
         self._should_wait = should_wait
         self._turns = JobTurns(database, INDEXING, should_wait)
         self._decoder = Decoder()
@@ -70,6 +78,9 @@ class DocumentReader:
     async def _attempt(self, version_id: str) -> None:
         claimed = await self._db.run(indexing_jobs.claim, version_id)
         if claimed is None:
+            return
+        if not await self._policy.allows(version_id):
+            await self._db.run(indexing_jobs.give_up, claimed.owner_id, claimed.file)
             return
         check = partial(self._fetcher.check, claimed)
         with self._postponements.catching():

@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
     from cloudgrpc.actions.jobs import Jobs
+    from cloudgrpc.actions.photos.decoding_policy import DecodingPolicy
     from cloudgrpc.actions.search.fetching import IndexFetcher
     from cloudgrpc.core.accounts.site import SiteSettings
     from cloudgrpc.meta.db import Database
@@ -44,11 +45,13 @@ class ScanReader:
         jobs: Jobs,
         site: SiteSettings,
         *,
+        policy: DecodingPolicy,
         should_wait: Callable[[], Awaitable[bool]],
     ) -> None:
         self._db = database
         self._fetcher = fetcher
         self._jobs = jobs
+        self._policy = policy
         self._site = site
         self._should_wait = should_wait
         self._decoder = Decoder(is_for_ocr=True)
@@ -99,6 +102,8 @@ class ScanReader:
 
     async def _read(self, page: ClaimedPage) -> bool:
         file = page.job.file
+        if not await self._policy.allows(file.version_id):
+            return await self._store(page, "", "unreadable")
         self._content = self._content or await self._fetcher.read(page.job)
         deadline_s = clock.monotonic() + READ_TEXT_TIMEOUT_S
         page_text = await self._recognise(self._content, page.number)
@@ -117,7 +122,10 @@ class ScanReader:
                 return False
             log.warning("OCR failed on page %d of version %s", page.number, file.version_id)
             gap = "unreadable"
-        rows = await asyncio.to_thread(add_page, page.job.text, page.number, page_text or "", file.size_bytes, gap)
+        return await self._store(page, page_text or "", gap)
+
+    async def _store(self, page: ClaimedPage, text: str, gap: Gap) -> bool:
+        rows = await asyncio.to_thread(add_page, page.job.text, page.number, text, page.job.file.size_bytes, gap)
         return await self._db.run(scan_jobs.finish, page, *rows)
 
     async def _recognise(self, content: bytearray, page: int) -> str | None:

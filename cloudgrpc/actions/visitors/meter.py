@@ -107,7 +107,7 @@ class PublicDownloadMeter:
 
     def _compute_allowance_bytes(self, quota_bytes: int) -> int:
         """Return the daily allowance for an account with this quota, or 0 if the server has no limit."""
-        if not self._settings.daily_mb:
+        if self._settings.daily_mb <= 0:
             return 0
         return self._settings.daily_mb * MIB + self._settings.daily_quotas * quota_bytes
 

@@ -71,6 +71,7 @@ LOGO_SIGNATURES = {
 class SiteSettings(Site, frozen=True):
     """All the settings that admins can change while the cluster is running."""
 
+    join: str = OPEN
     tiers: tuple[Tier, ...] = ()
     # The currency that the prices in `tiers` were set in. It's stored along with them, and admins can't set it
     # directly.
@@ -191,12 +192,14 @@ def from_config(config: Config) -> SiteSettings:
     """Return the settings that apply until an admin changes them.
 
     Configured prices are in the configured currency, unless any of them is a default or example price, which are in
-    XAF.
+    XAF. On a reachable gateway, the default sign-up rule depends on the database, so `join` stays "" until
+    `meta.accounts.site.get_current` fills it in.
     """
     tiers = config.payments.tiers
     tiers_in_xaf = {*Payments().tiers, *EXAMPLE_TIERS}
     tiers_currency = config.site.currency if tiers_in_xaf.isdisjoint(tiers) else DEFAULT_CURRENCY
-    return SiteSettings(**msgspec.structs.asdict(config.site), tiers=tiers, tiers_currency=tiers_currency)
+    site = config.site if config.site.join or config.is_reachable else replace(config.site, join=OPEN)
+    return SiteSettings(**msgspec.structs.asdict(site), tiers=tiers, tiers_currency=tiers_currency)
 
 
 def check_region(values: Mapping[str, Any]) -> None:

@@ -10,7 +10,7 @@ from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.core.units import format_size
 
 if TYPE_CHECKING:
-    from cloudgrpc.config import Tier
+    from cloudgrpc.config import Config, Tier
 
 # The mode and provider of a redeemed voucher.
 VOUCHER = "voucher"
@@ -20,6 +20,7 @@ TRANSFER = "transfer"
 
 REAL_MODES = ("production", VOUCHER, TRANSFER)
 # The server's own limits on a single purchase. The web app duplicates them in `choices.ts`.
+TEST_MODES = ("demo", "sandbox")
 MAX_QUANTITY = 100
 MAX_PRICE_XAF = 100_000_000
 
@@ -64,12 +65,21 @@ def build_offer(tier: Tier, quantity: int, amount_xaf: int, currency: str) -> St
     )
 
 
+def is_test_mode_hidden(config: Config, email: str) -> bool:
+    """Return whether Campay is in a test mode that a customer may not use. `email` is "" for an unknown customer.
+
+    A test payment buys real storage for next to nothing, so a reachable gateway only offers it to its admins.
+    """
+    is_admin = email.lower() in (address.lower() for address in config.alerts.emails if address)
+    return config.campay.mode in TEST_MODES and config.is_reachable and not is_admin
+
+
 def compute_charge_xaf(price_xaf: int, mode: str, demo_max_xaf: int) -> int:
     """Return the amount to charge: the price, capped at `demo_max_xaf` in demo and sandbox mode.
 
     `mode` is config.Campay.mode.
     """
-    return min(price_xaf, demo_max_xaf) if mode in ("demo", "sandbox") else price_xaf
+    return min(price_xaf, demo_max_xaf) if mode in TEST_MODES else price_xaf
 
 
 def describe_state(state: str, *, is_unclear: bool, reason: str, storage_bytes: int, ussd_code: str) -> str:

@@ -17,6 +17,7 @@ from cloudgrpc.client import account, payments
 from cloudgrpc.client.session import Session
 from cloudgrpc.core.event_kinds import WebhookCalled
 from cloudgrpc.core.payments import phone
+from cloudgrpc.core.payments.offers import is_test_mode_hidden
 from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
 from cloudgrpc.doctor.findings import make_note, make_problem
 from cloudgrpc.doctor.live_test import campay_responses
@@ -40,6 +41,8 @@ def try_payment(dialogue: LiveTestDialogue) -> None:
         raise StepSkipped("sells_nothing", tr("this server doesn't sell storage"))
     if not dialogue.config.campay.mode:
         raise no_campay
+    if is_test_mode_hidden(dialogue.config, dialogue.account()):
+        raise StepSkipped("no_campay", tr("test payments are only offered to the addresses in [alerts] emails"))
     dialogue.ask_consent(tr("Make a test payment? You'll see the price before you confirm."))
     with _open_session(dialogue) as session:
         catalogue = payments.tiers(dialogue.gateway, session.token)

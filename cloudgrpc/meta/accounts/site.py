@@ -8,8 +8,8 @@ import msgspec
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.sign_up_rules import RULE_FIELDS
-from cloudgrpc.core.accounts.site import FIELDS, STORED_FIELDS, hash_logo
-from cloudgrpc.meta import prepared
+from cloudgrpc.core.accounts.site import FIELDS, INVITATION, OPEN, STORED_FIELDS, hash_logo
+from cloudgrpc.meta import open_defaults, prepared
 from cloudgrpc.meta.accounts import overcommit
 from cloudgrpc.meta.accounts.models import SignUpChange, SiteSetting
 from cloudgrpc.meta.db import now
@@ -31,7 +31,19 @@ def get_overrides() -> dict[str, Any]:
 
 
 def get_current(configured: SiteSettings) -> SiteSettings:
-    return configured.with_overrides(get_overrides())
+    return _with_default_rule(configured).with_overrides(get_overrides())
+
+
+def get_current_and_overridden(configured: SiteSettings) -> tuple[SiteSettings, list[str]]:
+    """Return the current settings, and the names of those that an admin has overridden."""
+    overrides = get_overrides()
+    return _with_default_rule(configured).with_overrides(overrides), sorted(overrides.keys() & FIELDS)
+
+
+def _with_default_rule(configured: SiteSettings) -> SiteSettings:
+    if configured.join:
+        return configured
+    return msgspec.structs.replace(configured, join=OPEN if open_defaults.are_kept() else INVITATION)
 
 
 def get_logo() -> bytes:
@@ -50,6 +62,7 @@ def change(configured: SiteSettings, values: Mapping[str, Any], reset: Sequence[
     """
     # Sign-up takes this lock too, so no one can join under the old rules after this change.
     overcommit.lock_quotas()
+    configured = _with_default_rule(configured)
     before = get_overrides()
     picture = values.get("logo", b"")
     after = {name: value for name, value in before.items() if name not in reset} | dict(values)

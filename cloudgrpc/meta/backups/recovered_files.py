@@ -139,6 +139,8 @@ def commit(
     _copy_marks(result.file_id, original._replace(is_hidden=True) if current and current.is_hidden else original)
     if origin.is_foreign:
         Version.update(is_foreign=True).where(Version.version_id == version_id).execute()
+    if origin.is_from_visitor:
+        Version.update(is_from_visitor=True).where(Version.version_id == version_id).execute()
     if origin.is_hidden_on_arrival and original.is_hidden and not _is_hidden_by_owner(original.entry_id):
         Version.update(is_hidden_on_arrival=True).where(Version.version_id == version_id).execute()
     if origin.made_by != file.owner.email:

@@ -50,6 +50,7 @@ class VersionOrigin(NamedTuple):
     made_by: str
     is_foreign: bool
     is_hidden_on_arrival: bool
+    is_from_visitor: bool
 
 
 @dataclass(frozen=True)
@@ -85,7 +86,7 @@ class TimelineSnapshot(ExportSnapshot):
     columns: ClassVar = {
         "account": f"{COLUMNS['account']}, disabled_at, disabled_reason",
         "entry": f"{COLUMNS['entry']}, is_foreign",
-        "version": f"{COLUMNS['version']}, mime_type, made_by, is_foreign, is_hidden_on_arrival",
+        "version": f"{COLUMNS['version']}, mime_type, made_by, is_foreign, is_hidden_on_arrival, is_from_visitor",
         "extent": COLUMNS["extent"],
         "chunk": COLUMNS["chunk"],
         "copy": "chunk_id, node_id, state",
@@ -151,9 +152,9 @@ class TimelineSnapshot(ExportSnapshot):
         return [digest for (digest,) in self._db.execute(query, [file.owner.account_id, file.entry.size_bytes])]
 
     def get_origin(self, version_id: str) -> VersionOrigin:
-        query = "SELECT mime_type, made_by, is_foreign, is_hidden_on_arrival FROM version WHERE version_id = ?"
-        mime_type, made_by, is_foreign, is_hidden_on_arrival = self._db.execute(query, [version_id]).fetchone()
-        return VersionOrigin(mime_type, made_by or "", bool(is_foreign), bool(is_hidden_on_arrival))
+        query = f"SELECT {', '.join(VersionOrigin._fields)} FROM version WHERE version_id = ?"
+        mime_type, made_by, *marks = self._db.execute(query, [version_id]).fetchone()
+        return VersionOrigin(mime_type, made_by or "", *map(bool, marks))
 
     def describe_entry(self, entry: StoredEntry) -> PathPart:
         """Describe an entry. A `.nomedia` file becomes a mark on its folder, because it may not be recovered."""

@@ -188,6 +188,9 @@ class Version(Table):
     # Whether a file request hid the entry when this version arrived. See `photos.received_photos`.
     is_hidden_on_arrival = BooleanField(default=False)
 
+    # Whether a link visitor uploaded the content. Copies and restored versions keep this.
+    is_from_visitor = BooleanField(default=False)
+
     # The account or access key that reported the digest of a direct upload. Cleared once the gateway has computed the
     # digest itself.
     claimed_by = TextField(default="")

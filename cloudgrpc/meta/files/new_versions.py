@@ -70,6 +70,7 @@ def add_uploaded(
     link_target: str,
     is_foreign: bool,
     is_hidden_on_arrival: bool,
+    is_from_visitor: bool,
     claimed_by: str,
     checksums: str,
     s3_metadata: str,

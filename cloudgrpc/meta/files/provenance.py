@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from peewee import Expression, fn
+from peewee import Expression, ModelSelect, fn
 
+from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.files.models import Entry, Version
 
@@ -29,6 +30,11 @@ def is_copy_foreign(entry: Any) -> Any:
     The copy has a new author, so this flag is the only record of whose work it was.
     """
     return entry.is_foreign | ((entry.kind == "file") & ~is_owners_own(entry))
+
+
+@prepared.exists
+def is_from_visitor(version_id: str) -> ModelSelect[Version]:
+    return Version.select(Version.version_id).where(Version.version_id == version_id, Version.is_from_visitor)
 
 
 def get_original_for_copy(entry_id: str) -> Entry:

@@ -52,7 +52,7 @@ class Media(Table):
     # the image is rotated upright.
     is_transposed = BooleanField(default=False)
     state = TextField(default="waiting")
-    # The format that has no installed decoder, if the state is "unsupported".
+    # The format that has no installed decoder, or "landlock", if the state is "unsupported".
     needs = TextField(default="")
     # Where a picture was taken: see `locations`. It's "" if the file doesn't say, and null until that has been read.
     location = TextField(null=True)

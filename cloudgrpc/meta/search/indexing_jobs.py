@@ -46,16 +46,22 @@ def claim(version_id: str) -> ClaimedIndexingJob | None:
         return None
     # Lock the drive before the job, as erasing an account does.
     tree.lock([owner_id])
-    rows = index_rows.load(version_id) or index_rows.VersionRows(b"", b"", b"", [], "", NOT_READ)
-
-    def give_up() -> None:
-        gap: Gap = "" if file.is_photo else "unreadable"
-        finish(owner_id, version_id, rows.words, rows.text, gap, place=rows.place, scanned_pages=rows.scanned_pages)
-
-    attempt = queue.claim(INDEXING, version_id, on_give_up=give_up)
+    rows = _load_rows(version_id)
+    attempt = queue.claim(INDEXING, version_id, on_give_up=lambda: give_up(owner_id, file))
     if attempt is None:
         return None
     return ClaimedIndexingJob(owner_id, file, frozenset(index_state.list_local_nodes()), attempt, rows.text)
+
+
+def give_up(owner_id: str, file: sweep.UnreadFile) -> None:
+    """Record that a file can't be read, and keep what is already known about it."""
+    rows = _load_rows(file.version_id)
+    gap: Gap = "" if file.is_photo else "unreadable"
+    finish(owner_id, file.version_id, rows.words, rows.text, gap, place=rows.place, scanned_pages=rows.scanned_pages)
+
+
+def _load_rows(version_id: str) -> index_rows.VersionRows:
+    return index_rows.load(version_id) or index_rows.VersionRows(b"", b"", b"", [], "", NOT_READ)
 
 
 def finish(

@@ -562,6 +562,7 @@ def _add_version(checked: _CheckedUpload, committed_at: int) -> tuple[str, int]:
         mode=mode,
         is_foreign=is_mode_set_by_non_owner,
         is_hidden_on_arrival=False,
+        is_from_visitor=bool(upload.link_id),
         link_target=upload.link_target,
         wrapped_key=upload.wrapped_key,
         # Extra versions are previous ones that are kept beyond the version limit.

@@ -165,6 +165,8 @@ def build_environment(config: Config, plan: DemoPlan, is_self_test: bool) -> dic
     if is_self_test:
         # Disable the cache, because the self-test has to prove that the files are on the nodes.
         variables["CLOUDGRPC_CACHE_SIZE_MB"] = "0"
+        # The self-test signs up with a printed code in a temporary cluster, even if the settings have a public URL.
+        variables |= {"CLOUDGRPC_MAIL_PRINT_CODES": "true", "CLOUDGRPC_SITE_JOIN": "open"}
     if plan.cluster_port:
         variables["CLOUDGRPC_CLUSTER_LISTEN"] = f"{HOST}:{plan.cluster_port}"
     return variables | _build_sandbox_environment(plan)

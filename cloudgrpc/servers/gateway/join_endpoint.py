@@ -28,10 +28,10 @@ if TYPE_CHECKING:
 def choose_listening_host(config: Config, certificates: GatewayCertificates | None) -> str:
     """Return the host that the gateway's main port listens on.
 
-    If `gateway_host` is set, remote nodes join on this port without the proxy, so a loopback host is widened to all
-    interfaces. This only happens if TLS is enabled.
+    If remote nodes join on this port without the proxy, a loopback host is widened to all interfaces. This only happens
+    if TLS is enabled.
     """
-    if certificates and config.cluster.gateway_host and rpc.is_loopback(config.gateway.host):
+    if certificates and config.accepts_remote_joins and rpc.is_loopback(config.gateway.host):
         return "0.0.0.0"
     return config.gateway.get_listen_host(config.gateway.host)
 

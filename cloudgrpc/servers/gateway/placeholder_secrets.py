@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.monitoring import placeholders
 from cloudgrpc.core.monitoring.admin_warnings import PlaceholderAdminKey
 from cloudgrpc.errors import SettingsWrong
-from cloudgrpc.network import rpc
 from cloudgrpc.trust.secrets import ADMIN, DIGEST, ensure_shared_secret
 
 if TYPE_CHECKING:
@@ -26,7 +25,7 @@ def check_new_server(config: Config) -> None:
 
     Raises: SettingsWrong, LocalFile.
     """
-    if _is_reachable(config) and placeholders.is_placeholder(ensure_shared_secret(config, ADMIN)):
+    if config.is_reachable and placeholders.is_placeholder(ensure_shared_secret(config, ADMIN)):
         raise SettingsWrong(faults=PlaceholderAdminKey().message)
 
 
@@ -43,10 +42,3 @@ class PlaceholderSecretMonitor:
         return placeholders.list_warnings(
             admin_key=self._admin_key, cluster_secrets=self._cluster_secret.accepted, digest_key=self._digest_key
         )
-
-
-def _is_reachable(config: Config) -> bool:
-    """Return whether other machines can submit an admin key, over gRPC or in the admin console."""
-    if config.gateway.has_proxy or not rpc.is_loopback(config.gateway.host):
-        return True
-    return bool(config.web.port) and not rpc.is_loopback(config.web_host)

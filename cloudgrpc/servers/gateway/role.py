@@ -10,8 +10,10 @@ import signal
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc import __version__, deployment
+from cloudgrpc.core.accounts.site import INVITATION
 from cloudgrpc.core.backoff import Backoff
 from cloudgrpc.core.encryption.rotation import compute_fingerprint
+from cloudgrpc.core.payments.offers import is_test_mode_hidden
 from cloudgrpc.core.units import format_size
 from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import DatabaseUnavailable, LocalFile, MasterKeyElsewhere
@@ -65,6 +67,7 @@ if TYPE_CHECKING:
     import grpc
 
     from cloudgrpc.config import Config
+    from cloudgrpc.core.accounts.site import SiteSettings
     from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
     from cloudgrpc.integrations.campay.client import CampayClient
     from cloudgrpc.integrations.email_sender import EmailSender
@@ -89,7 +92,7 @@ PAYMENT_MODE_LABELS = {
 
 def run(config: Config, args: argparse.Namespace) -> None:
     served_folder = deployment.get_serve_folder()
-    # `serve` restarts a gateway that has crashed, and the default settings would let anyone sign up.
+    # `serve` restarts a gateway that has crashed, which mustn't run with the default settings instead.
     if served_folder and not secrets_backup.has_settings(secrets_backup.read_settings_files(served_folder)):
         raise LocalFile(path=served_folder / "config.toml", reason="is missing or damaged")
     rpc.tune_allocator()
@@ -418,6 +421,8 @@ async def _print_startup_message(
     """
     site = await components.users.site.get_cached()
     payments = PAYMENT_MODE_LABELS[config.campay.mode].format(most=config.campay.demo_max_xaf)
+    if is_test_mode_hidden(config, email=""):
+        payments += ", only for the addresses in [alerts] emails"
     pool_hint = "" if capacity_bytes else ", will grow as nodes join"
     own_host = config.gateway.get_listen_host
     lines = [
@@ -439,6 +444,7 @@ async def _print_startup_message(
         *([f"{'':14}{connection.describe_security(config.database)}"] if config.database.host else []),
         f"  pool        {format_size(capacity_bytes) if capacity_bytes else '0 GB'}{pool_hint}",
         f"  email       {_describe_email_setup(config)}",
+        *([f"  sign-up     {_describe_sign_up(site)}"] if config.is_reachable else []),
         *([f"  payments    {payments}"] if site.sells else []),
         f"  admin key   {describe_secret_source(config, ADMIN)}",
         *_format_master_key_lines(config, is_unsaved=components.monitoring.status_collector.is_key_unsaved()),
@@ -459,6 +465,12 @@ def _format_master_key_lines(config: Config, *, is_unsaved: bool) -> list[str]:
         ]
         lines += [f"{'':14}{line}" for line in warning]
     return lines
+
+
+def _describe_sign_up(site: SiteSettings) -> str:
+    if site.join == INVITATION:
+        return f"by invitation; to let anyone sign up, run `{format_command('admin site set --join open')}`"
+    return site.join
 
 
 def _describe_email_setup(config: Config) -> str:

@@ -13,7 +13,7 @@ from werkzeug import Response
 from werkzeug.utils import redirect
 
 from cloudgrpc.config.rules import validate_config
-from cloudgrpc.config.settings import GOOGLE_ISSUER, Config, Mail, Oidc, Site, Web
+from cloudgrpc.config.settings import GOOGLE_ISSUER, Config, Mail, Oidc, Web
 from cloudgrpc.core.accounts.oidc import FlowSecrets, OidcIdentity, build_identity
 from cloudgrpc.doctor import checks_oidc
 from cloudgrpc.doctor.findings import CheckStatus
@@ -65,8 +65,8 @@ def get_fault(provider, **options):
     return caught.value.kind
 
 
-def run_doctor(settings, **site):
-    return list(checks_oidc.run_checks(Config(oidc=settings, web=Web(public_url=PUBLIC_URL), site=Site(**site))))
+def run_doctor(settings):
+    return list(checks_oidc.run_checks(Config(oidc=settings, web=Web(public_url=PUBLIC_URL))))
 
 
 def test_code_gives_identity_and_name_before_and_after_key_rotation(provider):

@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING
 import pytest
 import requests
 
-from cloudgrpc.config import MIB, load
-from cloudgrpc.errors import SettingsWrong
+from cloudgrpc.config import MIB
+from cloudgrpc.core.monitoring.admin_warnings import CountdownsCancelled
 from cloudgrpc.integrations.campay.webhook import sign_claims
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.servers.gateway import payment_sandbox
+from support.clients.admin_cli import warning_codes
 from support.clients.every_rpc import admin_key
 from support.clients.grpc_user import CALL_S, rejected
 from support.clusters.cluster import LocalCluster
@@ -23,7 +23,7 @@ from support.processes.program import HOST, free_port
 from support.servers.campay_sandbox import WEBHOOK_KEY, SandboxServer
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
     from pathlib import Path
 
     from support.clients.grpc_user import GrpcUser
@@ -246,25 +246,22 @@ def test_sandbox_on_postgres_needs_opt_in_and_no_real_payment(
         assert "this database has real payments" in read_startup_error()
 
 
-@pytest.mark.parametrize(
-    "exposure",
-    [
-        {"GRPC_SERVER_HOST": "0.0.0.0", "DB_HOST": ""},
-        {"GRPC_SERVER_HOST": "0.0.0.0"},
-        {"CLOUDGRPC_WEB_HOST": "0.0.0.0"},
-        {"CLOUDGRPC_WEB_PUBLIC_URL": "https://drive.example.org"},
-        {"CLOUDGRPC_WEB_PUBLIC_URL": "https://localhost", "CLOUDGRPC_WEB_OTHER_URLS": '["https://drive.example.org"]'},
-        {"CLOUDGRPC_GATEWAY_BEHIND_PROXY": "true"},
-        {"CLOUDGRPC_CLUSTER_GATEWAY_HOST": "drive.example.org"},
-    ],
-)
-def test_sandbox_is_rejected_despite_opt_in_if_other_machines_can_connect(
-    exposure: dict[str, str], tmp_path: Path
+def test_reachable_gateway_only_offers_sandbox_to_alert_addresses(
+    campay: SandboxServer, make_cluster: Callable[..., AnyCluster]
 ) -> None:
-    sandbox = {"CAMPAY_BASE_URL": "http://127.0.0.1/api", "CAMPAY_APP_USERNAME": "a", "CAMPAY_APP_PASSWORD": "b"}
-    variables = {**sandbox, "DB_HOST": "localhost", "CAMPAY_ALLOW_SANDBOX": "true", **exposure}
-    with pytest.raises(SettingsWrong, match="other machines can connect to this gateway"):
-        payment_sandbox.check(load(environment=variables, folder=tmp_path))
+    settings = {"gateway_behind_proxy": True, "alerts_emails": '["Admin@example.org"]', **campay.variables()}
+    cluster = make_cluster(nodes=1, capacity_gb=100, payments_remove_excess_days=30, **IDLE, **settings)
+    assert "only for the addresses in [alerts] emails" in cluster.gateway.output
+    stranger, admin = cluster.enroll("stranger@example.org"), cluster.enroll("admin@example.org")
+    for token, mode, amount in (("", "", 500), (stranger.token, "", 500), (admin.token, "sandbox", 10)):
+        offer = cluster.payments.GetStorageTiers(pb.GetStorageTiersRequest(session_token=token), timeout=CALL_S)
+        assert (offer.mode, offer.has_campay, offer.tiers[0].amount_xaf) == (mode, bool(mode), amount)
+    with rejected("UNAVAILABLE", "payments_off"):
+        stranger.buy(PAYS_IMMEDIATELY)
+    payment = admin.buy(PAYS_IMMEDIATELY)
+    cluster.wait(lambda: admin.payment(payment.payment_id).status == "completed")
+    # Customers who can't pay mustn't lose their files for being over quota.
+    assert CountdownsCancelled.code in warning_codes(cluster)
 
 
 def test_tier_has_short_name_and_display_name(idle_cluster: LocalCluster) -> None:

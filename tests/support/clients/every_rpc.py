@@ -107,7 +107,8 @@ UNLIMITED: dict[str, object] = {
     "limits_calls_per_second": 1_000_000,
     "limits_peer_calls_per_second": 1_000_000,
     "limits_admin_tries_per_hour": 1_000_000_000,
-    "web_public_url": "http://drive.example.org",  # links can't be created without the web app's URL
+    # Links can't be created without the web app's URL. With a public one, users couldn't pay in the sandbox.
+    "web_public_url": "http://localhost",
 }
 
 UNKNOWN_ID = "00000000000000000000000000000000"  # an ID that does not exist

@@ -32,7 +32,7 @@ from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
 from support.clients.grpc_user import CALL_S, GrpcUser
 from support.clusters import migrated_database
 from support.clusters.moved_clock import MovedClock
-from support.clusters.settings import QUICK, TRUSTING, UNLIMITED, unavoidable_changes
+from support.clusters.settings import ADMITTING, QUICK, TRUSTING, UNLIMITED, unavoidable_changes
 from support.faults.backdating import move_postgres_clock, wait_offline
 from support.metadata import row_limit
 from support.processes import forked, launcher, maintenance_runs
@@ -60,6 +60,7 @@ class LocalCluster:
     `nodes`: the number of nodes, which are named node1, node2 and so on. `database`: a PostgreSQL database, or None for
     SQLite. `quick`: False to use the program's default intervals instead of `QUICK`. `movable`: whether the test can
     move the cluster's clock. `production`: keep all of the program's defaults, except for `unavoidable_changes`.
+    `admits_strangers`: False to leave out `ADMITTING`.
 
     `as_deployed`: start each process with exec, and without support for `run_round`. Use this for benchmarks, and for
     start-up or memory tests, because a forked process's library pages only count towards its memory once it touches
@@ -76,6 +77,7 @@ class LocalCluster:
         movable: bool = False,
         as_deployed: bool = False,
         production: bool = False,
+        admits_strangers: bool = True,
         **settings: object,
     ) -> None:
         self.folder = folder
@@ -83,6 +85,7 @@ class LocalCluster:
         self.logs = folder / "logs"
         self.checkout = ROOT  # the source checkout to run
         self.is_production = production
+        self._admits_strangers = admits_strangers
         self.is_as_deployed = as_deployed
         self.database = database
         self.capacity_gb = capacity_gb
@@ -503,7 +506,7 @@ class LocalCluster:
         if self.checkout != ROOT:
             # Earlier releases reject a setting that they don't have.
             variables.pop("CLOUDGRPC_SEARCH_CONTENTS", None)
-        return {
+        environment = {
             **clean_environment(),
             "PYTHONPATH": str(self.checkout),
             "HOME": str(self.folder / "home"),
@@ -512,6 +515,15 @@ class LocalCluster:
             "GRPC_SERVER_PORT": str(self.port),
             **variables,
         }
+        return environment | self._build_admitting_variables(environment)
+
+    def _build_admitting_variables(self, environment: dict[str, str]) -> dict[str, str]:
+        if self.checkout != ROOT or not self._admits_strangers:
+            return {}
+        given: set[config.Key] = set()
+        if not config.load(environment=environment, folder=self.logs, tolerated=[], given=given).is_reachable:
+            return {}
+        return {f"CLOUDGRPC_{'_'.join(key)}".upper(): value for key, value in ADMITTING.items() if key not in given}
 
     def _stub(self, kind: Callable[[grpc.Channel], T]) -> T:
         if (kind, self.channel) not in self._stubs:

@@ -56,6 +56,8 @@ class HomeCluster(TlsCluster):
         # Multiple gateways on one machine listen on its loopback addresses, except on the ports that nodes connect to.
         if name != "gateway" or self.settings.get("gateway_processes", 1) == 1:
             words[words.index(HOST)] = "0.0.0.0"  # a later --host overrides it
+            # The option takes precedence, but `environment` only sees the settings.
+            settings = {"gateway_host": "0.0.0.0", **settings} if name == "gateway" else settings
         program = super()._program(name, words, settings)
         program.prefix = self.hosts[name].inside.prefix
         return program

@@ -61,6 +61,10 @@ TRUSTING = {
     "cluster_proof_s": 0,
 }
 
+# Test users sign up by themselves with printed codes, even if the gateway is reachable. A value that the test chose
+# stays, and `LocalCluster(admits_strangers=False)` keeps the program's defaults.
+ADMITTING = {("mail", "print_codes"): "true", ("site", "join"): "open"}
+
 # A test can pass one of the following presets to override `QUICK`.
 
 # Enable the gateway's cache, even on a small disk.

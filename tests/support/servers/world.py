@@ -86,11 +86,15 @@ class SetupEnvironment:
         self._stack.callback(mail.__exit__)
         return host
 
-    def setup_flags(self, server):
-        """Return the flags that let `setup` run on this server without prompting."""
+    def setup_flags(self, server, *, is_old_release=False):
+        """Return the flags that let `setup` create a selling server without prompting.
+
+        Old releases sell by default, and the oldest have no flag for it.
+        """
+        sells = "" if is_old_release else "--sells yes"
         server.sh("cat > /srv/password", PASSWORD)
         mail = f"--mail-server 127.0.0.1:{self.mail.port} --mail-user {USER} --mail-password-file /srv/password"
-        return f"--yes --domain {DOMAIN} --email {ADMIN_EMAIL} {mail} {ACME}"
+        return f"--yes {sells} --domain {DOMAIN} --email {ADMIN_EMAIL} {mail} {ACME}"
 
     def open_campay(self):
         """Serve the Campay sandbox under a hostname in this environment, and return the `setup` flags for it."""

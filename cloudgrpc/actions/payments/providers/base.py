@@ -55,8 +55,8 @@ class PaymentProvider(Protocol):
     def methods(self) -> Collection[str]:
         """The values of a payment's `provider` field that this provider handles."""
 
-    async def mode(self, settings: SiteSettings, /) -> str:
-        """Return the mode for new payments, or "" if this provider can't currently take money on this server."""
+    async def mode(self, settings: SiteSettings, email: str, /) -> str:
+        """Return the mode for a customer's new payments, or "" if this provider can't currently take their money."""
 
     async def terms(self, choice: PaymentChoice) -> Terms:
         """Validate the customer's choice, with no side effects.

@@ -17,6 +17,7 @@ from cloudgrpc.core.accounts.site import from_config
 from cloudgrpc.core.encryption.sealing import encrypt_text
 from cloudgrpc.core.payments import phone as phones
 from cloudgrpc.core.payments import reasons
+from cloudgrpc.core.payments.offers import is_test_mode_hidden
 from cloudgrpc.core.payments.payment_states import FAST_POLL_US
 from cloudgrpc.errors import CloudError, PaymentsOff
 from cloudgrpc.integrations.campay.client import CollectOutcomeUnknown
@@ -59,15 +60,19 @@ class CampayProvider:
         self._campay = campay
         self._reconciler = reconciler
         self._key = key
+        self._config = config
         self._default_settings = from_config(config)
         self._payments_per_hour = config.limits.payments_per_hour
         self._response_timeout_us = int(config.campay.timeout_s * TIMEOUTS_PER_COLLECTION * 1_000_000)
         self._collection_tasks: set[asyncio.Task[None]] = set()
         self.prefixes = {"mtn_momo": config.payments.mtn_prefixes, "orange_money": config.payments.orange_prefixes}
 
-    async def mode(self, settings: SiteSettings, /) -> str:
-        """Return the Campay account's mode, such as "production" or "demo", or "" if this site can't use Campay."""
-        return self._campay.mode if self._campay and settings.is_campay_country else ""
+    async def mode(self, settings: SiteSettings, email: str, /) -> str:
+        """Return the Campay account's mode, such as "production" or "demo", or "" if the customer can't use it."""
+        return self._campay.mode if self._campay and self.is_offered(settings, email) else ""
+
+    def is_offered(self, settings: SiteSettings, email: str) -> bool:
+        return self._campay is not None and settings.is_campay_country and not is_test_mode_hidden(self._config, email)
 
     async def terms(self, choice: PaymentChoice) -> Terms:
         """Validate the phone number and rate-limit its payments, so that no one can make a phone ring all day.

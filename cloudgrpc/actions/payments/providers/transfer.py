@@ -29,7 +29,7 @@ class TransferProvider:
         self._key = key
         self._db = database
 
-    async def mode(self, _settings: SiteSettings, /) -> str:
+    async def mode(self, _settings: SiteSettings, _email: str, /) -> str:
         return TRANSFER if await self._db.read(payment_numbers.get_current) else ""
 
     async def terms(self, choice: PaymentChoice) -> Terms:

@@ -36,14 +36,14 @@ class PaymentService:
         settings = await self._payments.settings()
         response = pb.GetStorageTiersResponse(success=True, country=settings.country, currency=settings.currency)
         response.has_no_shop = not settings.sells
-        modes = await self._payments.list_modes(settings)
+        modes = await self._payments.list_modes(settings, caller.email if caller else "")
         response.mode = modes[0] if modes else ""
         response.has_campay = self._payments.mode in modes
         if settings.is_campay_country:
             response.mtn_prefixes.extend(self._payments.prefixes["mtn_momo"])
             response.orange_prefixes.extend(self._payments.prefixes["orange_money"])
         if caller is None:
-            response.tiers.extend(map(_serialize_tier, await self._payments.list_offers()))
+            response.tiers.extend(map(_serialize_tier, await self._payments.list_offers(email="")))
             return response
         storefront = await self._payments.get_overview(caller, min(max(0, request.waiting_bytes), 1 << 60))
         response.tiers.extend(

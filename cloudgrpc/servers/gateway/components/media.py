@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.actions.maintenance import MaintenanceTask, make_periodic_task, make_worker_tasks
 from cloudgrpc.actions.photos import scheduling, video_copies
 from cloudgrpc.actions.photos.conversions import FileConverter
+from cloudgrpc.actions.photos.decoding_policy import DecodingPolicy
 from cloudgrpc.actions.photos.preview_generation import PreviewGenerator
 from cloudgrpc.actions.photos.previews import PreviewProvider
 from cloudgrpc.actions.photos.scheduling import PreviewScheduler
@@ -21,6 +22,7 @@ from cloudgrpc.actions.search.scan_reading import ScanReader
 from cloudgrpc.core import jobs
 from cloudgrpc.core.accounts.site import from_config
 from cloudgrpc.core.photos import preview_workers
+from cloudgrpc.decoder import confinement
 from cloudgrpc.system import cores
 from cloudgrpc.system.memory import read_usable_bytes
 
@@ -40,7 +42,9 @@ class PhotoComponents:
         registry = shared.registry
         config = dependencies.config
         downloads = transfers.downloads
-        generator = PreviewGenerator(transfers.context, downloads, shared.jobs, config.upkeep)
+        skips_visitors = config.is_reachable and not confinement.can_hide_files()
+        self.policy = DecodingPolicy(dependencies.database, skips_visitors=skips_visitors)
+        generator = PreviewGenerator(transfers.context, downloads, shared.jobs, config.upkeep, self.policy)
         workers = preview_workers.choose_count(
             config.previews.background_workers,
             cores=cores.count_usable(),
@@ -74,7 +78,7 @@ class PhotoComponents:
         )
         self.previews = PreviewProvider(dependencies.database, downloads, self.scheduler)
         registry.add({"lost previews": MaintenanceTask(self.previews.regenerate_lost)})
-        self.converter = FileConverter(downloads, self.scheduler, transfers.context.spool_folder)
+        self.converter = FileConverter(downloads, self.scheduler, self.policy, transfers.context.spool_folder)
         self.videos = VideoCopies(
             transfers.context,
             generator,
@@ -125,7 +129,7 @@ class SearchComponents:
             return
         database = dependencies.database
         fetcher = IndexFetcher(transfers.context, transfers.downloads, photos.throttle)
-        reader = DocumentReader(database, fetcher, shared.jobs, should_wait=photos.scheduler.is_busy)
+        reader = DocumentReader(database, fetcher, shared.jobs, photos.policy, should_wait=photos.scheduler.is_busy)
         # This runs on the same gateway as the sweep, because other gateways may have to download from its disks.
         read = MaintenanceTask(
             reader.take_turn,
@@ -134,7 +138,14 @@ class SearchComponents:
             wanted=self.indexer.has_queued,
         )
         shared.registry.add({"document reading": read}, close=reader.close)
-        scans = ScanReader(database, fetcher, shared.jobs, from_config(dependencies.config), should_wait=reader.is_busy)
+        scans = ScanReader(
+            database,
+            fetcher,
+            shared.jobs,
+            from_config(dependencies.config),
+            policy=photos.policy,
+            should_wait=reader.is_busy,
+        )
         # This task lists no `jobs`, because scans that are waiting for the OCR program (tesseract) stay due, and would
         # keep it awake. The `wanted` event wakes it instead.
         ocr = MaintenanceTask(scans.read_page, interval_s=scan_reading.POLL_INTERVAL_S, wanted=reader.has_found_scan)
