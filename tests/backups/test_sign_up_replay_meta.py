@@ -16,7 +16,6 @@ from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.meta.backups import restored_access, revocation_replay
 from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import changes
 from cloudgrpc.meta.sharing import sharing
 from support.metadata.backups import another_database, back_up, journal_records, read_records, restore
 from support.metadata.meta_database import GB, session, visitor
@@ -181,7 +180,8 @@ def test_restore_leaves_nothing_for_an_address_that_a_newcomer_gave_up(database,
         database.run(sharing.share, alice, folder_id, email, sharing.Terms("read", None))
     database.run(invitations.invite, [old, other], OPEN_SITE, "boss", notify=False)
     earlier = back_up(database)
-    database.run(changes.purge, alice, purged_id)
+    # A share goes with its deleted folder, without a revocation of its own.
+    database.sql(f"DELETE FROM share WHERE entry_id = '{purged_id}'")
     newcomer = sign_up(database, old)
     if fate == "erased":
         database.run(lambda: closed_accounts.erase(Account.get_by_id(newcomer.account_id)))
