@@ -128,7 +128,10 @@ class RecoveryCodeWrong(BadInput):
 
 class RecoveryCodeOutdated(NotNow):
     code = "recovery_code_outdated"
-    words = "{node_id} has a newer recovery code than the data folder, so a sheet that you replaced could work again."
+    words = (
+        "{node_id} has a newer recovery code or kit than the data folder, so a sheet or key that you replaced could "
+        "work again."
+    )
     hint = (
         "To enter your current recovery sheet, run `{cloudgrpc:secrets confirm}`. Or create a new code: "
         "{cloudgrpc:secrets code}"

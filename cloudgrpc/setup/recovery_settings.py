@@ -1,4 +1,4 @@
-"""Bring an older data folder's settings, master keys and recovery code up to date from the kit on the disks."""
+"""Bring an older data folder's settings, secrets and recovery code up to date from the kit on the disks."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from cloudgrpc.admin.secrets.code import adopt_newer_code, report_added_keys
+from cloudgrpc.admin.secrets.code import adopt_newer_code, report_added_keys, report_replaced_secrets
 from cloudgrpc.errors import RecoveryCodeIncomplete, SettingsWrong
 from cloudgrpc.network import home_address
 from cloudgrpc.setup import recovery_address, recovery_damage
@@ -17,18 +17,25 @@ from cloudgrpc.setup.settings_file import SettingsFile
 from cloudgrpc.terminal import recovery_kit
 from cloudgrpc.terminal.language import tr, translate
 from cloudgrpc.text import text_files
-from cloudgrpc.trust import kit_master_keys, private_files, recovery_kit_sealing, sealed_recovery_kit, secrets_backup
-from cloudgrpc.trust.newer_codes import NewerCodes
+from cloudgrpc.trust import (
+    kit_master_keys,
+    kit_secrets,
+    private_files,
+    recovery_kit_sealing,
+    sealed_recovery_kit,
+    secrets_backup,
+)
+from cloudgrpc.trust.newer_codes import NODE_FOLDER_PREFIX, NewerCodes
 from cloudgrpc.trust.sealing_keys import SealingKeys
 from cloudgrpc.trust.secret_files import SecretFile
-from cloudgrpc.trust.secrets import MASTER, secret_path, secrets_folder
+from cloudgrpc.trust.secrets import CLUSTER, MASTER, secret_path, secrets_folder
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
+    from collections.abc import Callable, Collection, Iterable
     from contextlib import AbstractContextManager
     from pathlib import Path
 
-    from cloudgrpc.config import Config
+    from cloudgrpc.config import Config, Key
     from cloudgrpc.trust.secrets_backup import ListedDisk
 
 SETTINGS_FILE, ENV_FILE = secrets_backup.SETTINGS_FILES
@@ -61,6 +68,7 @@ class DataFolderUpdate:
     # False if the data folder has just been created from the kit.
     is_needed: bool = True
     may_have_old_settings: bool = False
+    # Whether any setting or secret has changed, so that the services must restart.
     has_new_settings: bool = False
     _has_asked: bool = False
     _is_restored: bool = False
@@ -89,18 +97,25 @@ class DataFolderUpdate:
         """Restore the kit's keys and settings, and return its disks. Return None if there's nothing new to apply."""
         if self._is_restored:
             return None
-        self.add_keys()
         kit = self._open_kit()
         if kit is None:
             self.may_have_old_settings = not self._is_current()
+            self._hold_kit_back()
             return None
+        self.add_keys()
+        sealed_at_us = self._find_kit_date()
         with self.as_service():
-            self._replace_settings(kit)
+            outdated = kit_secrets.list_outdated(self.config, sealed_at_us, self.settings_folder / SETTINGS_FILE)
+            replaced_folder = kit_secrets.replace_files(self.config, kit, outdated)
+            self._replace_settings(kit, outdated)
+            kit_secrets.advance_known_date(self.config, sealed_at_us)
+        report_replaced_secrets(replaced_folder)
+        self.has_new_settings |= replaced_folder is not None
         self._is_restored = True
         return msgspec.json.decode(kit.get(secrets_backup.DISKS_FILE, b"[]"), type=list[secrets_backup.ListedDisk])
 
     def has_replaced_code(self) -> bool:
-        """Return whether the data folder has the code of a recovery sheet that has been replaced.
+        """Return whether the data folder may have a recovery code or secret that has been replaced.
 
         This reads the disks, because the gateway only finds out from a node's next heartbeat.
         """
@@ -108,15 +123,19 @@ class DataFolderUpdate:
             return bool(NewerCodes(self.config).find())
 
     def confirm_newer_code(self) -> None:
-        """Ask for the current sheet if the data folder has the code of one that has been replaced."""
+        """Ask for the current sheet if the disks have a newer code or kit, and take that kit's secrets."""
         if self._has_asked or not self.has_replaced_code():
             return
         self._has_asked = True
+        must_restart = False
         with self.as_service():
-            print(tr("Your recovery sheet is newer than this data folder. To skip this step, press Enter."), flush=True)
+            _announce_newer_kit()
             config_file = self.settings_folder / SETTINGS_FILE
             with suppress(RecoveryCodeIncomplete):
-                recovery_kit.ask_code(lambda code: adopt_newer_code(self.config, config_file, code))
+                must_restart = recovery_kit.ask_code(lambda code: adopt_newer_code(self.config, config_file, code))
+        if must_restart:
+            self.has_new_settings = True
+            self.restart([])
 
     def has_all_keys(self) -> bool:
         """Return whether the data folder is known to have every master key in the disks' kit."""
@@ -144,9 +163,7 @@ class DataFolderUpdate:
         elif newest is None:
             return None
         else:
-            print(
-                tr("The disks may have newer settings and keys. If you don't have your sheet, press Enter."), flush=True
-            )
+            _announce_newer_kit()
             try:
                 kit = recovery_kit.open_newest([newest[1]])
             except RecoveryCodeIncomplete:
@@ -156,6 +173,22 @@ class DataFolderUpdate:
             recovery_damage.check_kit({}, kit, self.config.data_folder)
         self._has_asked, self._kit = True, kit
         return kit
+
+    def _find_kit_date(self) -> int:
+        """Return when the kit that `_open_kit` returned was made."""
+        if self.kit_path is not OWN_DISKS:
+            return recovery_kit.read_date(self.kit_path)
+        newest = self._find_newest_kit()
+        return newest[0].sealed_at_us if newest else 0
+
+    def _hold_kit_back(self) -> None:
+        """Keep the server from overwriting a later kit that wasn't opened. A gateway can't always tell by itself."""
+        newest = self._find_newest_kit()
+        if newest and self.may_have_old_settings:
+            codes = NewerCodes(self.config)
+            with self.as_service():
+                if report := codes.read_disk(newest[1].parent.name.removeprefix(NODE_FOLDER_PREFIX)):
+                    codes.record(msgspec.structs.replace(report, is_later_kit=True))
 
     def _find_newest_kit(self) -> tuple[sealed_recovery_kit.RecoveryKitLabel, Path] | None:
         kits = []
@@ -167,14 +200,14 @@ class DataFolderUpdate:
                         kits.append((label, path))
         return max(kits, default=None)
 
-    def _replace_settings(self, kit: dict[str, bytes]) -> None:
+    def _replace_settings(self, kit: dict[str, bytes], outdated: Collection[Key]) -> None:
         """Write the kit's settings after saving the old ones. If they wouldn't work here, only unpack them."""
         if not secrets_backup.has_settings(kit):
             self.may_have_old_settings = True
             return
         old_files = secrets_backup.read_settings_files(self.settings_folder)
         try:
-            restored = merge_settings(kit, old_files, self.settings_folder / SETTINGS_FILE)
+            restored = merge_settings(kit, old_files, self.settings_folder / SETTINGS_FILE, outdated)
         except SettingsWrong as error:
             path, *_ = secrets_backup.unpack_settings(self.config, kit)
             print(tr("The settings stored on the disks can't be used here, so they were saved in {path}.", path=path))
@@ -196,8 +229,17 @@ class DataFolderUpdate:
         print(tr("The settings were restored from the disks. The old ones are in {folder}.", folder=copies), flush=True)
 
 
-def merge_settings(kit: dict[str, bytes], old_files: dict[str, bytes], path: Path) -> SettingsFile:
-    """Return the kit's settings, with the old values of `KEPT_SETTINGS`. Raises: SettingsWrong if they're unusable."""
+def _announce_newer_kit() -> None:
+    print(tr("The disks may have newer settings and keys. If you don't have your sheet, press Enter."), flush=True)
+
+
+def merge_settings(
+    kit: dict[str, bytes], old_files: dict[str, bytes], path: Path, outdated: Collection[Key] = ()
+) -> SettingsFile:
+    """Return the kit's settings, with the old values of `KEPT_SETTINGS` except for the `outdated` secrets.
+
+    Raises: SettingsWrong if they're unusable.
+    """
     old = _parse_settings(old_files, path).load([])
     kept = _select_kept_settings(old)
     if not secret_path(old, MASTER):
@@ -208,6 +250,10 @@ def merge_settings(kit: dict[str, bytes], old_files: dict[str, bytes], path: Pat
 
     restored = _parse_settings(kit, path)
     in_kit = _select_kept_settings(restored.load([]))
+    for setting in [*outdated, *([("cluster", "old_secrets")] if CLUSTER in outdated else [])]:
+        # A secret that's read from a file of the admin's has been replaced there.
+        if not any(values.get((setting[0], f"{setting[1]}_file")) for values in (kept, in_kit)):
+            kept[setting] = in_kit[setting]
     for (section, key), value in kept.items():
         if in_kit[section, key] != value:
             restored.put(section, **{key: value})

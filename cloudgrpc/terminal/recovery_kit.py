@@ -10,6 +10,7 @@ import tarfile
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.core.encryption import recovery_code
 from cloudgrpc.errors import (
     LocalFile,
@@ -41,6 +42,15 @@ def open_kit(search_path: Path) -> dict[str, bytes]:
     Raises: LocalFile, SecretsBackupWrong, and any error from `open_newest`.
     """
     return open_newest([search_path]) if _is_sealed(search_path) else secrets_backup.read(search_path)
+
+
+def read_date(search_path: Path) -> int:
+    """Return when the kit that `open_kit` has opened was made, in microseconds. Raises: as `open_kit`."""
+    if _is_sealed(search_path):
+        label, _, _ = _list_newest_first([search_path])[0]
+        return label.sealed_at_us
+    with tarfile.open(search_path, "r:") as archive:
+        return int(max(member.mtime for member in archive.getmembers())) * SECOND_US
 
 
 def is_kit(path: Path) -> bool:

@@ -1,18 +1,18 @@
-"""Remember which nodes have a newer recovery code than the data folder, as when an older folder is put back.
+"""Remember which nodes have a newer recovery code or kit than the data folder, as when an older one is put back.
 
-The folder's own code may have been replaced because its sheet was lost. Reports are stored in
-`secrets/newer-codes.json`, because the disk that has the newer code may be the next to fail. A report stops counting
-once the folder has a code that's at least as new.
+The folder's own code or secrets may have been replaced because they leaked. Reports are stored in
+`secrets/newer-codes.json`, because the disk that has the newer kit may be the next to fail. A report stops counting
+once the folder has caught up with that kit, or has a later code.
 """
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 import msgspec
 
 from cloudgrpc.core.encryption import rotation
-from cloudgrpc.trust import private_files, recovery_kit_sealing, sealed_recovery_kit, secrets_backup
+from cloudgrpc.trust import kit_secrets, private_files, recovery_kit_sealing, sealed_recovery_kit, secrets_backup
 from cloudgrpc.trust.sealing_keys import SealingKeys
 from cloudgrpc.trust.secret_files import SecretFile
 from cloudgrpc.trust.secrets import MASTER, is_generated, secrets_folder
@@ -36,6 +36,16 @@ class CodeReport(msgspec.Struct, frozen=True):
     is_local: bool
     # Only known if `is_local`.
     sealed_at_us: int = 0
+    # Whether the kit was sealed after this folder's last one, and has different secrets or settings.
+    is_later_kit: bool = False
+
+
+class AdoptedKit(NamedTuple):
+    added_key_ids: list[str]
+    # The folder with the secrets that the kit's replaced, if any.
+    replaced_folder: Path | None
+    # The kit's settings files, if they differ. They're saved where they have no effect.
+    settings_paths: list[Path]
 
 
 class NewerCodes:
@@ -77,8 +87,8 @@ class NewerCodes:
             return None
         return CodeReport(node_id, label.code_made_at, label.kit_id, is_local=True, sealed_at_us=label.sealed_at_us)
 
-    def adopt(self, report: CodeReport, code: str, config_file: Path | None) -> list[str] | None:
-        """Switch to `code` if it's the reported one, or return None. Return the master keys that its kit added."""
+    def adopt(self, report: CodeReport, code: str, config_file: Path | None) -> AdoptedKit | None:
+        """Switch to `code` and take its kit's secrets if it's the reported one, or return None."""
         key = recovery_kit_sealing.derive_sealing_key(code, report.code_made_at)
         files = recovery_kit_sealing.unseal(self._read_kit(report.node_id), code)
         if files is None or files.get(secrets_backup.SEALING_KEY_FILE) != msgspec.json.encode(key):
@@ -86,10 +96,16 @@ class NewerCodes:
             files = secrets_backup.build_kit(self._config, config_file, key).files
             if recovery_kit_sealing.compute_kit_id(files, key) != report.kit_id:
                 return None
-        # Do this first, because the kit will be replaced, and may have the only copy of a later master key.
+        # Do this first, because the kit will be replaced, and may have the only copy of a later key or setting.
         fingerprints = self._add_master_keys(files.get("secrets/master.key", b""))
+        outdated = kit_secrets.list_outdated(self._config, report.sealed_at_us, config_file)
+        replaced_folder = kit_secrets.replace_files(self._config, files, outdated)
+        own_files = secrets_backup.build_kit(self._config, config_file, key).files
+        has_other_settings = any(files.get(name) != own_files.get(name) for name in secrets_backup.SETTINGS_FILES)
+        settings_paths = secrets_backup.unpack_settings(self._config, files) if has_other_settings else []
+        kit_secrets.advance_known_date(self._config, report.sealed_at_us)
         self._keys.restore(msgspec.json.encode(key))
-        return fingerprints
+        return AdoptedKit(fingerprints, replaced_folder, settings_paths)
 
     def _add_master_keys(self, content: bytes) -> list[str]:
         if not is_generated(self._config, MASTER):
@@ -105,8 +121,19 @@ class NewerCodes:
             return b""
 
     def _select_newer(self, reports: list[CodeReport]) -> list[CodeReport]:
-        """Return one report for each node with a newer code. Without any code, there's no old one to bring back."""
+        """Return one report for each node with a newer code or kit, newest first. Without a code, no kit is sent."""
         key = self._keys.load_current_key() if reports else None
-        newer = [report for report in reports if key and report.code_made_at > key.made_at]
-        newer.sort(key=lambda report: (report.is_local, report.code_made_at))
-        return list({report.node_id: report for report in newer}.values())
+        if key is None:
+            return []
+        known_at_us = kit_secrets.read_known_date(self._config) or 0
+
+        def is_newer(report: CodeReport) -> bool:
+            if report.code_made_at == key.made_at:
+                return report.is_later_kit and report.sealed_at_us > known_at_us
+            return report.code_made_at > key.made_at
+
+        def rank(report: CodeReport) -> tuple[bool, int, int]:
+            return report.is_local, report.code_made_at, report.sealed_at_us
+
+        by_node = {report.node_id: report for report in sorted(filter(is_newer, reports), key=rank)}
+        return sorted(by_node.values(), key=rank, reverse=True)

@@ -15,6 +15,7 @@ Related files:
 
     <data folder>/secrets/backed-up.json    when and where the last backup was saved, and which secrets it has
     <data folder>/secrets/delivered.json    which secrets a node has in its sealed kit, and for which code
+    <data folder>/secrets/kit-date          when the newest kit that this folder knows was sealed (see kit_secrets.py)
     <data folder>/restored-settings/        the settings from a kit that was restored manually
 """
 
@@ -266,17 +267,22 @@ def read_last_backup(config: Config) -> SecretsBackupRecord:
     return NO_BACKUP if _is_setup_kit(config, Path(saved.file)) else saved
 
 
+def read_delivery(config: Config) -> DeliveredRecoveryKit:
+    """Return the record of the last delivered kit, which is empty if there's none. Raises: SettingsWrong, LocalFile."""
+    content = private_files.read(secrets_folder(config) / DELIVERY_RECORD_FILE, is_secret=False)
+    try:
+        return msgspec.json.decode(content or b"", type=DeliveredRecoveryKit)
+    except ValueError:
+        return DeliveredRecoveryKit(code_made_at=0, fingerprints=[])
+
+
 def read_sealed_fingerprints(config: Config) -> set[str]:
     """Return the fingerprints of the secrets that the confirmed code can recover from a node.
 
     Raises: SettingsWrong, LocalFile.
     """
     key = SealingKeys(secrets_folder(config)).load_confirmed_key()
-    content = private_files.read(secrets_folder(config) / DELIVERY_RECORD_FILE, is_secret=False)
-    try:
-        delivered = msgspec.json.decode(content or b"", type=DeliveredRecoveryKit)
-    except ValueError:
-        return set()
+    delivered = read_delivery(config)
     return set(delivered.fingerprints) if key and key.made_at == delivered.code_made_at else set()
 
 

@@ -12,6 +12,8 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING
 
+import msgspec
+
 from cloudgrpc import deployment
 from cloudgrpc.actions.read_cache import ReadCache
 from cloudgrpc.actions.single_flight import SingleFlight
@@ -22,7 +24,7 @@ from cloudgrpc.core.monitoring.admin_warnings import (
 )
 from cloudgrpc.errors import CloudError
 from cloudgrpc.system import clock
-from cloudgrpc.trust import held_kits, recovery_kit_sealing, secrets_backup
+from cloudgrpc.trust import held_kits, kit_secrets, recovery_kit_sealing, secrets_backup
 from cloudgrpc.trust.newer_codes import CodeReport, NewerCodes
 from cloudgrpc.trust.sealing_keys import SealingKeys
 from cloudgrpc.trust.secrets import secrets_folder
@@ -46,6 +48,7 @@ MICROS = 1_000_000
 class CurrentRecoveryKit:
     kit_id: bytes
     sealed: bytes
+    sealed_at_us: int
     record: secrets_backup.DeliveredRecoveryKit
 
 
@@ -116,10 +119,12 @@ class RecoveryKitDelivery:
             if self._may_be_held:
                 await self._check_keys(kit)
             if kit.record != self._recorded:
+                # Another disk may have a later kit, even though this one doesn't.
+                await self._find_newer_kits(kit)
                 await asyncio.to_thread(secrets_backup.record_delivery, self._config, kit.record)
                 self._recorded = kit.record
             return b""
-        newer = await self._find_newer_codes(kit.record.code_made_at)
+        newer = await self._find_newer_kits(kit)
         # Keep the node's kit if its recovery code is newer than this gateway's, or the old code would come back. If the
         # node's code is dated in the future, the date is wrong and doesn't protect the kit.
         if kit.record.code_made_at < code_made_at <= clock.wall_us() // MICROS:
@@ -129,14 +134,16 @@ class RecoveryKitDelivery:
                 )
             return b""
         # Only our own disks pause the other nodes' kits. Otherwise a remote node could keep a new key from being saved.
-        if any(report.is_local for report in newer):
-            return b""
-        # Don't replace kits during a recovery. It may have been started from an outdated kit, in which case the node's
-        # kit may contain the only copy of the current master key and settings.
-        if await self._is_read_only():
+        # Don't replace kits during a recovery either. It may have been started from an outdated kit, in which case the
+        # node's kit may contain the only copy of the current master key and settings.
+        if any(report.is_local for report in newer) or await self._is_read_only():
             return b""
         # Hold the kit back from blank nodes too, because a recovery uses the newest kit that it finds.
-        return kit.sealed if await self._check_keys(kit) else b""
+        if not await self._check_keys(kit):
+            return b""
+        # Record this first, or after a crash our own kit would look like a later one.
+        await asyncio.to_thread(kit_secrets.advance_known_date, self._config, kit.sealed_at_us)
+        return kit.sealed
 
     async def _check_keys(self, kit: CurrentRecoveryKit) -> bool:
         """Return whether the kit has every master key that's needed, and record any that it lacks."""
@@ -145,17 +152,25 @@ class RecoveryKitDelivery:
         self._may_be_held = bool(missing)
         return not missing
 
-    async def _find_newer_codes(self, code_made_at: int) -> list[CodeReport]:
+    async def _find_newer_kits(self, kit: CurrentRecoveryKit) -> list[CodeReport]:
         """Read this machine's disks too, because a blank disk's node may send its heartbeat before the others."""
-        recorded = await asyncio.to_thread(self._newer_codes.read_record)
-        newer = [report for report in recorded if report.code_made_at > code_made_at]
+        recorded = await asyncio.to_thread(self._newer_codes.list_recorded)
         node_ids = await asyncio.to_thread(self._newer_codes.list_local_node_ids)
-        unknown_ids = set(node_ids) - {report.node_id for report in newer if report.is_local}
-        for report in await asyncio.gather(*map(self._read_disk, unknown_ids)):
-            if report and report.code_made_at > code_made_at:
-                await asyncio.to_thread(self._newer_codes.record, report)
-                newer.append(report)
-        return newer
+        unknown_ids = set(node_ids) - {report.node_id for report in recorded if report.is_local}
+        for report in filter(None, await asyncio.gather(*map(self._read_disk, unknown_ids))):
+            await asyncio.to_thread(self._compare_with_disk, kit, report)
+        return await asyncio.to_thread(self._newer_codes.list_recorded)
+
+    def _compare_with_disk(self, kit: CurrentRecoveryKit, report: CodeReport) -> None:
+        known_at_us = kit_secrets.read_known_date(self._config)
+        # With PostgreSQL, a gateway on another machine may have sent the kit. `serve` is always the only gateway.
+        is_only_gateway = not self._config.database.host or deployment.get_serve_folder() is not None
+        if report.code_made_at > kit.record.code_made_at:
+            self._newer_codes.record(report)
+        elif report.kit_id == kit.kit_id:
+            kit_secrets.advance_known_date(self._config, report.sealed_at_us)
+        elif is_only_gateway and known_at_us is not None and report.sealed_at_us > known_at_us:
+            self._newer_codes.record(msgspec.structs.replace(report, is_later_kit=True))
 
     async def _read_disk(self, node_id: str) -> CodeReport | None:
         read = partial(asyncio.to_thread, self._newer_codes.read_disk, node_id)
@@ -174,9 +189,12 @@ class RecoveryKitDelivery:
             return None
         kit_id = recovery_kit_sealing.compute_kit_id(kit.files, key)
         record = secrets_backup.DeliveredRecoveryKit(key.made_at, kit.fingerprints)
-        if self._kit and self._kit.kit_id == kit_id:
-            sealed = self._kit.sealed
+        known_at_us = kit_secrets.read_known_date(self._config) or 0
+        if self._kit and self._kit.kit_id == kit_id and self._kit.sealed_at_us >= known_at_us:
+            sealed, sealed_at_us = self._kit.sealed, self._kit.sealed_at_us
         else:
-            sealed = recovery_kit_sealing.seal(kit.files, key, clock.wall_us())
-        self._kit = CurrentRecoveryKit(kit_id, sealed, record)
+            # Kits are ordered by this time, so it must increase even if the clock was set back.
+            sealed_at_us = max(clock.wall_us(), known_at_us + 1)
+            sealed = recovery_kit_sealing.seal(kit.files, key, sealed_at_us)
+        self._kit = CurrentRecoveryKit(kit_id, sealed, sealed_at_us, record)
         return self._kit

@@ -61,7 +61,8 @@ def create(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
 def confirm(config: Config, _args: argparse.Namespace, role_args: argparse.Namespace) -> None:
     def check(code: str) -> None:
         with role_args.invocation.as_service():
-            adopt_newer_code(config, role_args.config, code)
+            if adopt_newer_code(config, role_args.config, code):
+                print(tr("Restart the server now, because it accepts the old secrets until then."))
         _confirm(config, role_args.invocation, code)
 
     recovery_kit.ask_code(check)
@@ -105,15 +106,20 @@ def _create_code(config: Config) -> str:
     return SealingKeys(secrets_folder(config)).create_code(newer_than=newer_than)
 
 
-def adopt_newer_code(config: Config, config_file: Path | None, code: str) -> None:
-    """If a node has a newer code than the data folder, accept only that or a new one. Raises: RecoveryCodeWrong."""
+def adopt_newer_code(config: Config, config_file: Path | None, code: str) -> bool:
+    """If a node has a newer kit than the data folder, accept only its code or a new one.
+
+    Return whether a secret was replaced, which takes a restart. Raises: RecoveryCodeWrong.
+    """
     newer_codes = NewerCodes(config)
     reports = newer_codes.find()
     for report in reports:
-        added_keys = newer_codes.adopt(report, code, config_file)
-        if added_keys is not None:
-            report_added_keys(added_keys)
-            return
+        if adopted := newer_codes.adopt(report, code, config_file):
+            report_added_keys(adopted.added_key_ids)
+            report_replaced_secrets(adopted.replaced_folder)
+            for path in adopted.settings_paths:
+                print(tr("The disks had different settings. They were saved in {path}.", path=path))
+            return adopted.replaced_folder is not None
     if reports and not SealingKeys(secrets_folder(config)).is_awaiting_confirmation(code):
         raise RecoveryCodeWrong.with_message(
             tr(
@@ -121,6 +127,14 @@ def adopt_newer_code(config: Config, config_file: Path | None, code: str) -> Non
                 "new code: {cloudgrpc:secrets code}",
                 node=reports[0].node_id,
             )
+        )
+    return False
+
+
+def report_replaced_secrets(folder: Path | None) -> None:
+    if folder:
+        print(
+            tr("Newer secrets were restored from the disks. The old ones are in {folder}.", folder=folder), flush=True
         )
 
 
