@@ -132,23 +132,12 @@ REMEDIES = {
     "choose_state": _make_recovery_remedy(
         _RECOVER, manual="To compare the two and choose which to continue with, run: {cloudgrpc:admin reconcile}"
     ),
-    "recover_files": _make_recovery_remedy(
-        "To bring back the files before then, run: {cloudgrpc:serve --recover}",
-        manual=(
-            "[Their restore point is {name}. ]To bring back the files before then, run: {cloudgrpc:admin recover-files}"
-        ),
-    ),
-    "recover_unexported_files": _make_recovery_remedy(
-        "Or bring them back on the server with: {cloudgrpc:serve --recover}",
-        manual="Or bring them back on the server with: {cloudgrpc:admin recover-files}",
-    ),
     "take_disks_back": _make_recovery_remedy(
         "If it was only a test and is now off, or if you put back an older data folder, run: "
         "{cloudgrpc:serve --recover}",
         manual=(
             "If that recovery was only a test, shut the other server down and run: "
-            "{cloudgrpc:admin move --cancel --force}. Then bring back any files that were saved on it with: "
-            "{cloudgrpc:admin recover-files}"
+            "{cloudgrpc:admin move --cancel --force}"
         ),
     ),
     "mount_node_disk": Remedy(

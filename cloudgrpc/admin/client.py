@@ -260,6 +260,11 @@ class AdminClient:
         request = pb.RecoverFilesRequest(admin_key=self._key, timeline=timeline)
         return (reply.drives for reply in self._gateway.stream(self._admin.RecoverFiles, request))
 
+    def give_up_files(self, timeline: str = "") -> None:
+        """Let the files that only this timeline has be deleted. "" means all timelines."""
+        request = pb.RecoverFilesRequest(admin_key=self._key, timeline=timeline, give_up=True)
+        list(self._gateway.stream(self._admin.RecoverFiles, request))
+
     def restore_newer_state(self, lost_ids: Iterable[str] = ()) -> pb.RestoreMetadataResponse:
         request = pb.RestoreNewerStateRequest(admin_key=self._key, lost_node_ids=lost_ids)
         return self._gateway.call(self._admin.RestoreNewerState, request, RESTORE_TIMEOUT_S).restored

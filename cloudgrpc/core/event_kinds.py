@@ -600,6 +600,10 @@ class TimelineAbandoned(ClusterEvent):
     words = "changes that are missing from the database are being kept on the nodes for now (abandoned timeline)"
     made_at: int
     expires_at: int
+class TimelineGivenUp(ClusterEvent):
+    code = "backup.given_up"
+    words = "the remaining files of an abandoned timeline were given up"
+    made_at: int
 class ClusterReconciled(ClusterEvent):
     code = "cluster.reconciled"
     words = "the restored server is accepting writes again"

@@ -63,6 +63,16 @@ class NotRestored(NotNow):
     shown_in = Shown.CONSOLE
 
 
+class FilesNotRecovered(NotNow):
+    code = "files_not_recovered"
+    words = "Some files haven't been copied back since the last restore, and may need this node or master key."
+    hint = (
+        "To copy them, run `{cloudgrpc:admin recover-files}`. If they can't be copied, give them up: "
+        "{cloudgrpc:admin recover-files --give-up}"
+    )
+    shown_in = Shown.CONSOLE
+
+
 class NoNewerState(NotNow):
     code = "no_newer_state"
     words = "There's no newer data waiting to be restored from any online node."

@@ -163,7 +163,7 @@ def format_outcome(
     for name in outcome.other_timelines:
         yield tr(
             "Files that are only on timeline {name} weren't exported. Export them to a different folder with "
-            "--restore-point {name}. {remedy:recover_unexported_files}",
+            "--restore-point {name}. Or bring them back on the server with: {cloudgrpc:admin recover-files}",
             name=name,
         )
     if outcome.is_outdated:

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: c891c93f8ab6470d74ab9beb115b2a0a841d72e591e20bf8629582f82c335211
+# sha256 of the proto: 83555809e5b24ee21093482eeef52dcb91ab6994a968ca341d34bb3f79425cee

@@ -13111,9 +13111,12 @@ class ListMasterKeysResponse(_message.Message):
     SUCCESS_FIELD_NUMBER: _builtins.int
     KEYS_FIELD_NUMBER: _builtins.int
     IS_INCOMPLETE_FIELD_NUMBER: _builtins.int
+    HAS_UNRECOVERED_FILES_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     is_incomplete: _builtins.bool
     """a running gateway hasn't reported its keys yet, so used_by may omit it"""
+    has_unrecovered_files: _builtins.bool
+    """an abandoned timeline may have files that need any of the keys"""
     @_builtins.property
     def keys(self) -> _containers.RepeatedCompositeFieldContainer[Global___MasterKeyInfo]:
         """current key first"""
@@ -13124,10 +13127,11 @@ class ListMasterKeysResponse(_message.Message):
         success: _builtins.bool = ...,
         keys: _abc.Iterable[Global___MasterKeyInfo] | None = ...,
         is_incomplete: _builtins.bool = ...,
+        has_unrecovered_files: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["is_incomplete", b"is_incomplete", "keys", b"keys", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["has_unrecovered_files", b"has_unrecovered_files", "is_incomplete", b"is_incomplete", "keys", b"keys", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -16275,7 +16279,7 @@ class NodeBackupInfo(_message.Message):
     is_abandoned: _builtins.bool
     """contains changes that aren't in the newest timeline"""
     expires_at: _builtins.str
-    """when an abandoned backup will be deleted; empty while the server is read-only"""
+    """when an abandoned backup will be deleted; empty while the server is read-only or its files are kept"""
     is_undecided: _builtins.bool
     """isn't in this database, and the admin has yet to choose between them"""
     @_builtins.property
@@ -16337,10 +16341,12 @@ class TimelineInfo(_message.Message):
     IS_ALTERNATIVE_FIELD_NUMBER: _builtins.int
     NODES_MISSING_FIELD_NUMBER: _builtins.int
     REVOKES_KEYS_FIELD_NUMBER: _builtins.int
+    IS_KEPT_FIELD_NUMBER: _builtins.int
+    FILES_COPIED_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     made_at: _builtins.str
     expires_at: _builtins.str
-    """empty while the server is read-only"""
+    """empty while the server is read-only, or is_kept is set"""
     files_only_there: _builtins.int
     """files saved on the timeline that the database lacks"""
     files_only_here: _builtins.int
@@ -16351,6 +16357,10 @@ class TimelineInfo(_message.Message):
     """RestoreNewerState would restore this timeline"""
     revokes_keys: _builtins.bool
     """restoring it revokes all access keys, passkeys and sign-in provider links"""
+    is_kept: _builtins.bool
+    """its files are copied automatically, and it stays until they all are or an admin gives them up"""
+    files_copied: _builtins.int
+    """files that have been copied to Recovered folders so far"""
     @_builtins.property
     def files_by_owner(self) -> _containers.ScalarMap[_builtins.str, _builtins.int]:
         """files_only_there, by email address"""
@@ -16372,10 +16382,12 @@ class TimelineInfo(_message.Message):
         is_alternative: _builtins.bool = ...,
         nodes_missing: _abc.Iterable[_builtins.str] | None = ...,
         revokes_keys: _builtins.bool = ...,
+        is_kept: _builtins.bool = ...,
+        files_copied: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["expires_at", b"expires_at", "files_by_owner", b"files_by_owner", "files_only_here", b"files_only_here", "files_only_there", b"files_only_there", "is_alternative", b"is_alternative", "is_partial", b"is_partial", "made_at", b"made_at", "name", b"name", "nodes_missing", b"nodes_missing", "revokes_keys", b"revokes_keys"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["expires_at", b"expires_at", "files_by_owner", b"files_by_owner", "files_copied", b"files_copied", "files_only_here", b"files_only_here", "files_only_there", b"files_only_there", "is_alternative", b"is_alternative", "is_kept", b"is_kept", "is_partial", b"is_partial", "made_at", b"made_at", "name", b"name", "nodes_missing", b"nodes_missing", "revokes_keys", b"revokes_keys"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -16389,18 +16401,22 @@ class RecoverFilesRequest(_message.Message):
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
     TIMELINE_FIELD_NUMBER: _builtins.int
+    GIVE_UP_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     timeline: _builtins.str
     """TimelineInfo.name"""
+    give_up: _builtins.bool
+    """delete the remaining files instead of copying them; an empty `timeline` then means all"""
     def __init__(
         self,
         *,
         admin_key: _builtins.str = ...,
         timeline: _builtins.str = ...,
+        give_up: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "timeline", b"timeline"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "give_up", b"give_up", "timeline", b"timeline"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -197,8 +197,8 @@ def allow_writes(move_backup: str | None, missing: MissingNodes, *, are_later_fi
 
     `move_backup` is the name of the backup for a planned move, or None if the server was lost. `later_chunks` counts
     the chunks of files stored after the backup. Allowing writes loses those files, so an admin has to confirm it;
-    otherwise the server stays read-only. `are_later_files_kept` means they're on a timeline that the admin has just
-    chosen to leave, and will be offered next. Raises: SetupFailed.
+    otherwise the server stays read-only. `are_later_files_kept` means they're on a timeline, so they can still be
+    copied back. Raises: SetupFailed.
     """
     # A restore marks every node as offline, and the comparison only waits for online nodes.
     machine.wait_for(

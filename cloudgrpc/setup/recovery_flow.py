@@ -20,7 +20,7 @@ from cloudgrpc.setup import machine, recovery
 from cloudgrpc.setup.recovery_damage import SETTINGS_FILE
 from cloudgrpc.setup.recovery_summary import RecoveryResult
 from cloudgrpc.terminal import qr_code, render, terminal
-from cloudgrpc.terminal.language import tr, trn
+from cloudgrpc.terminal.language import tr
 from cloudgrpc.trust.secret_files import SETTLED_S
 
 if TYPE_CHECKING:
@@ -63,7 +63,7 @@ def run(missing: recovery.MissingNodes, update: DataFolderUpdate, *, is_confirme
         if not is_confirmed:
             confirm(describe_lost_database(), is_asking=missing.is_asking)
         is_confirmed = True
-        recovery.restore_latest(missing)
+        _restore_database(missing, update)
     # The comparison also makes the gateway notice that it's behind the nodes, so it comes before the status.
     comparison = _compare_with_all_nodes(missing)
     result = RecoveryResult(is_open=_read_status()["mode"] == "open")
@@ -72,11 +72,16 @@ def run(missing: recovery.MissingNodes, update: DataFolderUpdate, *, is_confirme
         if _read_status()["mode"] != "open":
             return result
         result.is_open = result.has_changed = True
+    # The server starts copying by itself as soon as it's open.
+    earlier_counts = {timeline["name"]: timeline["files_copied"] for timeline in comparison["timelines"]}
+    if result.has_changed:
         comparison = _compare()
-    if _offer_files(comparison["timelines"], is_asking=missing.is_asking):
-        with machine.show_status(tr("Copying the files…")):
-            comparison = recovery.run_admin("recover-files", "--yes") or comparison
-        result.has_changed = True
+    comparison = _copy_files(result, comparison)
+    result.copied_count = sum(
+        max(0, timeline["files_copied"] - earlier_counts.get(timeline["name"], 0))
+        for timeline in comparison["timelines"]
+    )
+    result.has_changed |= bool(result.copied_count)
     if missing.is_asking:
         update.confirm_newer_code()
     _record_timelines(result, comparison)
@@ -84,7 +89,7 @@ def run(missing: recovery.MissingNodes, update: DataFolderUpdate, *, is_confirme
     if update.has_replaced_code():
         result.notes.append(
             tr(
-                "An old recovery sheet that you replaced may work again. To enter the code from your current sheet, "
+                "A recovery sheet or key that you replaced may work again. To enter the code from your current sheet, "
                 "run: {cloudgrpc:secrets confirm}"
             )
         )
@@ -94,31 +99,40 @@ def run(missing: recovery.MissingNodes, update: DataFolderUpdate, *, is_confirme
     return result
 
 
+def _restore_database(missing: recovery.MissingNodes, update: DataFolderUpdate) -> None:
+    # The rest of the data folder may be older than the disks too.
+    if missing.is_asking and update.has_replaced_code() and (local_ids := update.restore()) is not None:
+        missing.local_ids = set(local_ids)
+    recovery.restore_latest(missing)
+
+
 def show_summary(result: RecoveryResult) -> None:
     """Print the summary. Call this after `show_sign_in_links`, which would push it off the screen."""
     if lines := result.describe():
         _tell("\n".join(["", *lines]))
 
 
+def _copy_files(result: RecoveryResult, comparison: dict[str, Any]) -> dict[str, Any]:
+    """Wait for the kept timelines' files to be copied, note why any weren't, and return a new comparison."""
+    names = [timeline["name"] for timeline in comparison["timelines"] if timeline["is_kept"]]
+    for name in names:
+        with machine.show_status(tr("Copying the files…")):
+            report = recovery.run_admin("recover-files", name, "--yes")
+        for timeline in report.get("timelines", ()):
+            result.notes += [f"{drive['email']}: {drive['error']}" for drive in timeline["drives"] if drive["error"]]
+    return _compare() if names else comparison
+
+
 def _record_timelines(result: RecoveryResult, comparison: dict[str, Any]) -> None:
-    """Count the files that were copied from other timelines, and those that are left."""
-    unfinished = []
-    for timeline in comparison["timelines"]:
-        copied_count = sum(drive["files_recovered"] for drive in timeline["drives"])
-        left_count = max(0, timeline["files_only_there"] - copied_count)
-        result.copied_count += copied_count
-        result.left_count += left_count
-        result.notes += [f"{drive['email']}: {drive['error']}" for drive in timeline["drives"] if drive["error"]]
-        if left_count or _has_doubts(timeline):
-            unfinished.append(timeline)
+    """Count the files that are left on other timelines."""
+    timelines = comparison["timelines"]
+    result.left_count = sum(timeline["files_only_there"] for timeline in timelines if timeline["is_kept"])
     result.is_complete = comparison["is_complete"]
     if result.is_complete:
         return
-    result.expires_at = min(filter(None, (timeline["expires_at"] for timeline in unfinished)), default="")
-    if not unfinished:
-        # The timeline is only on offline nodes, or can't be decrypted. Its warning has the deadline.
-        result.notes += _list_warnings([admin_warnings.TimelineAbandonedWarning, admin_warnings.TimelineUnreadable])
-    if not unfinished or any(map(_has_doubts, unfinished)):
+    result.notes += _list_warnings([admin_warnings.TimelineAbandonedWarning, admin_warnings.TimelineUnreadable])
+    # With no files listed, the timeline is only on offline nodes, or can't be decrypted.
+    if any(map(_has_doubts, timelines)) or not any(timeline["files_only_there"] for timeline in timelines):
         result.notes.append(_describe_doubt())
 
 
@@ -185,10 +199,8 @@ def _open(
         if not is_confirmed:
             plan = tr("The server is read-only after a restore. It will be checked, and then accept changes again.")
             confirm(plan, is_asking=missing.is_asking)
-        # The admin chose this database in an earlier run or a rollback, and will be offered the other files next.
         has_other_files = any(timeline["files_only_there"] for timeline in timelines)
-        are_kept = has_other_files and missing.is_asking and not is_confirmed
-        recovery.allow_writes(None, missing, are_later_files_kept=are_kept)
+        recovery.allow_writes(None, missing, are_later_files_kept=has_other_files)
 
 
 def _find_alternative(timelines: list[Timeline]) -> Timeline | None:
@@ -231,11 +243,11 @@ def _choose_state(newer: Timeline, missing: recovery.MissingNodes, update: DataF
     has_nothing_to_lose = not (newer["files_only_here"] or newer["is_partial"])
     if not (has_nothing_to_lose and terminal.confirm(tr("Continue from the disks?"))):
         use_disks = tr("Continue from the disks")
-        title = tr("You can bring back the other side's files next, but not its shares, links, moves or deletions.")
+        title = tr("The other side's files will be copied back, but not its shares, links, moves or deletions.")
         choice = _choose(title, [use_disks, tr("Continue from the data folder")])
         if choice != use_disks:
             return bool(choice)
-    # Do this while the server is read-only, because it overwrites the disks' kit as soon as it's open.
+    # The restored access keys need the digest key from the disks' kit, so take that first.
     if (local_ids := update.restore()) is not None:
         missing.local_ids = set(local_ids)
         newer = _find_alternative(_compare_with_all_nodes(missing)["timelines"]) or newer
@@ -243,21 +255,6 @@ def _choose_state(newer: Timeline, missing: recovery.MissingNodes, update: DataF
     with machine.show_status(tr("Restoring the latest backup…")):
         machine.run_cli("admin", "reconcile", "--use-nodes", "--yes", *missing.lost_flags)
     return True
-
-
-def _offer_files(timelines: list[Timeline], *, is_asking: bool) -> bool:
-    """Return whether the other timelines have files, and the admin wants them."""
-    count = sum(timeline["files_only_there"] for timeline in timelines)
-    if not count:
-        return False
-    _tell(
-        trn(
-            "The disks have {n} more file. It can be copied to a Recovered folder in its owner's drive.",
-            "The disks have {n} more files. They can be copied to a Recovered folder in each owner's drive.",
-            count,
-        )
-    )
-    return _can_decide(is_asking=is_asking) and terminal.confirm_by_default(tr("Bring back the files?"))
 
 
 def _has_doubts(timeline: Timeline) -> bool:

@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from cloudgrpc.errors import SetupFailed
-from cloudgrpc.terminal import render
 from cloudgrpc.terminal.language import tr, trn
 
 
@@ -20,9 +19,8 @@ class RecoveryResult:
     # The files that were copied to Recovered folders.
     copied_count: int = 0
     lost_count: int = 0
-    # The files that are still only on another timeline, and when the first of those timelines expires.
+    # The files that are still only on another timeline, because they couldn't be copied.
     left_count: int = 0
-    expires_at: str = ""
     # Anything else that the admin has to know or do.
     notes: list[str] = field(default_factory=list)
 
@@ -59,27 +57,12 @@ class RecoveryResult:
                     self.lost_count,
                 )
             )
-        return [*lines, *self._describe_deadline(), *self.notes]
-
-    def _describe_deadline(self) -> list[str]:
-        if not self.expires_at:
-            return []
-        time = render.local_time(self.expires_at)
-        if not self.left_count:
-            return [
-                tr(
-                    "Any remaining files will be deleted on {time}. To recover them, run this command again before "
-                    "then.",
-                    time=time,
+        if self.left_count:
+            lines.append(
+                trn(
+                    "{n} more file couldn't be copied, and is being kept on the disks.",
+                    "{n} more files couldn't be copied, and are being kept on the disks.",
+                    self.left_count,
                 )
-            ]
-        return [
-            trn(
-                "{n} more file is only on the disks, and will be deleted on {time}. To recover it, run this command "
-                "again before then.",
-                "{n} more files are only on the disks, and will be deleted on {time}. To recover them, run this "
-                "command again before then.",
-                self.left_count,
-                time=time,
             )
-        ]
+        return [*lines, *self.notes]

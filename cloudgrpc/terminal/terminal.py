@@ -93,14 +93,6 @@ def confirm(question: str) -> bool:
     return False
 
 
-def confirm_by_default(question: str) -> bool:
-    """Ask a yes-or-no question about a harmless step. Pressing Enter means yes, and Ctrl-D means no."""
-    with suppress(EOFError):
-        answer = StdinPrompts().ask(f"{render.printable(question)} {yes_no.choices(default=True)} ")
-        return yes_no.read(answer[:1]) is not False
-    return False
-
-
 def ask(prompt: str) -> str:
     """Return the line that the user typed, or "" if the user pressed Ctrl-D."""
     with suppress(EOFError):

@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 import json
+import shutil
 from contextlib import contextmanager
 
 import pytest
@@ -17,6 +18,7 @@ from backups.test_timelines import (
     launch_cluster,  # noqa: F401 - a fixture
     list_folders,
     reopen_server,
+    reopen_without_copying,
     stored_pieces,
 )
 from cloudgrpc.core.backups.node_backups import SEGMENT_PREFIX
@@ -25,7 +27,15 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json, start_in_terminal, warning_codes
 from support.clients.file_transfers import MIB, content
 from support.clusters.exports import export, export_args, tree
-from support.clusters.node_backups import flip_last_bit, lose_database, recover, upload_and_log
+from support.clusters.node_backups import (
+    flip_last_bit,
+    lose_database,
+    pass_hours,
+    recover,
+    rotate_master_key,
+    upload_and_log,
+)
+from support.servers.remote_nodes import run_secrets
 
 pytestmark = pytest.mark.slow
 
@@ -95,8 +105,6 @@ def test_snapshot_that_took_an_upload_keeps_files_from_both_branches(launch_clus
     cluster.wait(lambda: len(cluster.online()) == 2)
     assert not admin_json(cluster, "reconcile")["newer_state_at"]
     reopen_server(cluster)
-    assert "recover-files" in admin(cluster, "--status", exit_code=Exit.MISSING)
-    admin(cluster, "recover-files", "--yes")
     recovered = ["Recovered/shipped", "Recovered/unshipped", "Recovered/unshipped too"]
     assert sorted(read_drive(cluster.login(alice.email))) == [*recovered, "monday", "old", "tuesday"]
     assert ABANDONED_WARNING not in warning_codes(cluster)
@@ -145,7 +153,7 @@ def test_recovery_copies_only_missing_files_privately_and_over_quota(launch_clus
     admin(cluster, "user", "disable", "disabled@example.org", "--reason", "Spam", "--yes")
     cluster.run_round("change log")
     boot_from(cluster, snapshot)
-    reopen_server(cluster)
+    reopen_without_copying(cluster)
     alice, bob = cluster.login(alice.email), cluster.login(bob.email)
     alice.upload("synced again", b"synced")
     alice.delete(purged_id, permanent=True)
@@ -207,8 +215,7 @@ def test_real_server_continues_after_practice_recovery_with_one_disk(launch_clus
     assert "cloudgrpc admin move --cancel --force" in advice, "cloudgrpc move only works after setup"
     assert export(cluster, tmp_path / "early", "--from", cluster.data, exit_code=Exit.FAILED)["other_timelines"]
     admin(cluster, "move", "--cancel", "--force", "--yes")
-    admin(cluster, "recover-files", "--yes")
-    cluster.run_round("change log")
+    cluster.run_round("expiring files", "change log")
     assert export(cluster, tmp_path / "export", "--from", cluster.data)["complete"]
     assert sorted(tree(tmp_path / "export" / alice.email)) == ["Recovered/practice", "newest", "old"]
 
@@ -233,7 +240,7 @@ def test_practice_recovery_without_files_leaves_no_deadline(launch_cluster, tmp_
     assert "sheet wasn't tested" in result.stdout
 
 
-def test_rollback_to_backup_warns_until_later_files_are_recovered(launch_cluster, tmp_path):
+def test_files_newer_than_a_restored_backup_file_are_copied_on_opening(launch_cluster, tmp_path):
     cluster, alice, _ = launch_cluster()
     admin(cluster, "backup", tmp_path / "before")
     upload_and_log(alice, "a", "b")
@@ -241,8 +248,8 @@ def test_rollback_to_backup_warns_until_later_files_are_recovered(launch_cluster
     admin(cluster, "restore", tmp_path / "before", "--yes")
     reopen_server(cluster)
     cluster.run_round("timelines", "expiring files")
-    assert ABANDONED_WARNING in warning_codes(cluster)
-    assert admin_json(cluster, "recover-files", "--yes")["is_complete"]
+    assert sorted(read_drive(cluster.login(alice.email))) == ["Recovered/a", "Recovered/b", "old"]
+    assert admin_json(cluster, "recover-files", "--dry-run")["is_complete"]
     cluster.stop_gateway()
     cluster.start_gateway()
     cluster.run_round("timelines", "expiring files")
@@ -306,7 +313,7 @@ def test_recovery_on_full_node_loses_nothing_and_finishes_with_another_node(laun
 
     assert "enough space" in admin(cluster, "recover-files", "--yes", exit_code=Exit.FAILED)
     cluster.start_node("node2")
-    admin(cluster, "recover-files", "--yes")
+    cluster.wait(lambda: cluster.run_round("expiring files") or ABANDONED_WARNING not in warning_codes(cluster))
     files = read_drive(cluster.login(alice.email))
     assert sorted(files) == ["Recovered/films/film", "old"]
     assert files["Recovered/films/film"] == film
@@ -324,7 +331,7 @@ def test_recovery_of_unreadable_file_leaves_no_folder_or_notification(launch_clu
     alice.mkdir("later")
     cluster.run_round("change log")
     boot_from(cluster, snapshot)
-    reopen_server(cluster)
+    reopen_without_copying(cluster)
 
     with hiding([cluster.chunk_files("node1")[chunk_id]]):
         assert "1 file not recovered" in admin(cluster, "recover-files", "--yes", exit_code=Exit.FAILED)
@@ -338,6 +345,63 @@ def test_recovery_of_unreadable_file_leaves_no_folder_or_notification(launch_clu
     assert count_recovery_notifications(cluster) == 1
 
 
+def test_files_that_cannot_be_copied_keep_their_chunks_and_key_until_given_up(launch_cluster):
+    cluster, alice, take_snapshot = launch_cluster(movable=True)
+    snapshot = take_snapshot()
+    names = ("readable", "late", "lost")
+    readable_id, late_id, lost_id = (cluster.chunks_of(alice.upload(name, name.encode()).file_id)[0] for name in names)
+    upload_and_log(alice, "a", "b")
+    boot_from(cluster, snapshot)
+    chunks = cluster.chunk_files("node1")
+    chunks[lost_id].unlink()
+    with hiding([chunks[late_id]]):
+        reopen_server(cluster)
+        old_key = rotate_master_key(cluster)
+        for _ in range(2):
+            pass_hours(cluster, 100)
+            cluster.run_round("inventories", "garbage collection", "expiring files")
+
+    assert readable_id in cluster.chunk_files("node1")
+    assert ABANDONED_WARNING in warning_codes(cluster)
+    assert "will be deleted" not in " ".join(admin(cluster, "--status", exit_code=Exit.MISSING).split())
+    removal = ("--data-dir", str(cluster.data), "--gateway", cluster.address, "remove", "master", old_key)
+    assert "--give-up" in cluster.run("secrets", *removal).stderr
+    assert "--give-up" in admin(cluster, "recover-files", "--yes", exit_code=Exit.FAILED)
+    assert read_drive(cluster.login(alice.email))["Recovered (2)/late"] == b"late"
+
+    admin(cluster, "recover-files", "--give-up", "--yes")
+    assert ABANDONED_WARNING not in warning_codes(cluster)
+    pass_hours(cluster, 1)
+    cluster.run_round("inventories", "garbage collection")
+    assert readable_id not in cluster.chunk_files("node1")
+
+
+def test_files_that_need_a_newer_master_key_are_kept_and_copied_once_it_is_added(launch_cluster, tmp_path):
+    cluster, alice, take_snapshot = launch_cluster(movable=True)
+    snapshot = take_snapshot()
+    keys, newer_keys = cluster.data / "secrets/master.key", tmp_path / "newer.key"
+    older_keys = keys.read_bytes()
+    rotate_master_key(cluster)
+    cluster.run_round("backups")
+    upload_and_log(alice, "new")
+    cluster.kill_gateway()
+    shutil.copy(keys, newer_keys)
+    keys.write_bytes(older_keys)
+    boot_from(cluster, snapshot)
+    wait_for_warning(cluster, BEHIND_WARNING)
+    reopen_server(cluster, "--force")
+    for _ in range(2):
+        pass_hours(cluster, 150)
+        cluster.run_round("inventories", "garbage collection")
+
+    assert "master key" in admin(cluster, "recover-files", "--yes", exit_code=Exit.FAILED)
+    run_secrets(cluster.data, "add", "master", "--from", newer_keys)
+    cluster.advance(2)
+    cluster.wait(lambda: cluster.run_round("expiring files") or list_folders(cluster), what="the copy")
+    assert read_drive(cluster.login(alice.email))["Recovered/new"] == b"new"
+    assert admin_json(cluster, "recover-files", "--dry-run")["is_complete"]
+
+
 @pytest.mark.parametrize("name", ["old", "folder"])
 def test_first_recovered_file_can_have_the_name_of_an_item_in_the_root_folder(launch_cluster, name):
     cluster, alice, take_snapshot = launch_cluster()
@@ -349,7 +413,6 @@ def test_first_recovered_file_can_have_the_name_of_an_item_in_the_root_folder(la
     boot_from(cluster, snapshot)
     reopen_server(cluster)
 
-    admin(cluster, "recover-files", "--yes")
     assert read_drive(cluster.login(alice.email)) == {f"Recovered/folder/{name}": b"second edit", "old": b"old"}
 
 
@@ -378,7 +441,7 @@ def test_recovery_is_incomplete_and_warning_stays_while_any_of_the_timeline_is_u
     snapshot = take_snapshot()
     first, middle, last = (log_and_list_pieces(alice, name) for name in ("first", "middle", "last"))
     boot_from(cluster, snapshot)
-    reopen_server(cluster)
+    reopen_without_copying(cluster)
 
     with hiding(first + middle + last):
         assert admin_json(cluster, "recover-files", "--dry-run") == {"is_complete": False, "timelines": []}

@@ -84,7 +84,26 @@ def reopen_server(cluster, *flags):
 
     cluster.wait(is_compared, what="the nodes to be compared")
     admin(cluster, "reconcile", "--open", "--yes", *flags)
-    cluster.run_round("backups")
+    cluster.run_round("backups", "expiring files")
+
+
+def reopen_without_copying(cluster):
+    """Open the server as if the admin had chosen an earlier restore point, so that the test can act before the copy."""
+    cluster.wait(lambda: cluster.run_round("timelines") or cluster.rows("SELECT 1 FROM abandoned_timeline"))
+    cluster.change("UPDATE last_restore SET is_earlier_point = TRUE")
+    cluster.change("UPDATE abandoned_timeline SET is_kept = FALSE")
+    reopen_server(cluster)
+
+
+def wait_for_copies(cluster):
+    """Wait until the server has found another timeline, and has copied all its files."""
+
+    def are_copied():
+        cluster.run_round("timelines", "expiring files")
+        return set(cluster.rows("SELECT has_no_files_left FROM abandoned_timeline")) == {(True,)}
+
+    cluster.wait(are_copied, what="the other timeline's files")
+    assert not warning_codes(cluster) & {BEHIND_WARNING, ABANDONED_WARNING}
 
 
 def running_nodes(cluster):
@@ -173,14 +192,13 @@ def test_continuing_from_older_database_keeps_payments_revocations_and_abandoned
     with rejected("FAILED_PRECONDITION", "voucher_used"):
         redeem(bob, first_code)
     assert redeem(bob, second_code).receipt_number != receipt.receipt_number
-    assert ABANDONED_WARNING in warning_codes(cluster)
+    assert list_folders(cluster) == ["Recovered", "public"]
 
     upload_and_log(alice, "later")
     compare_nodes(cluster)
     abandoned, *_ = abandoned_points(cluster)
     assert abandoned["is_whole"]
     assert abandoned["expires_at"]
-    assert abandoned["name"] in admin(cluster, "--status", exit_code=Exit.MISSING)
     assert recover_and_list(cluster) == ["later", "old"]
     assert not wait_for_offered_state(cluster)
     assert recover_and_list(cluster, abandoned["name"]) == ["a", "b", "old"]
@@ -206,11 +224,10 @@ def test_brief_failover_continues_and_keeps_lost_segments_through_merges(launch_
     assert len(stored_pieces(cluster, SEGMENT_PREFIX)) < MAX_SEGMENTS / 2
     cluster.wait(lambda: alice.quota() == paid_quota, what="the voucher's storage")
     assert read_fingerprint(cluster) != old_fingerprint
-    assert warning_codes(cluster) & {BEHIND_WARNING, ABANDONED_WARNING} == {ABANDONED_WARNING}
+    wait_for_copies(cluster)
     (abandoned,) = abandoned_points(cluster)
     export(cluster, tmp_path / "export", "--restore-point", abandoned["name"])
     assert sorted(tree(tmp_path / "export" / alice.email)) == ["lost", "old"]
-    admin(cluster, "recover-files", "--yes")
     assert [alice.names(folder.folder_id) for folder in alice.ls().folders] == [["lost"]]
     assert recover_and_list(cluster) == [*later, "old"]
     assert recover_and_list(cluster, abandoned["name"]) == ["lost", "old"]
@@ -222,7 +239,8 @@ def test_restart_one_segment_behind_continues_without_admin(launch_cluster):
     upload_and_log(alice, "lost")
     boot_from(cluster, snapshot)
     upload_and_log(alice, "later")
-    assert warning_codes(cluster) & {BEHIND_WARNING, ABANDONED_WARNING} == {ABANDONED_WARNING}
+    wait_for_copies(cluster)
+    assert list_folders(cluster) == ["Recovered"]
     assert recover_and_list(cluster) == ["later", "old"]
     assert not wait_for_offered_state(cluster)
 
@@ -246,9 +264,8 @@ def test_restart_one_segment_behind_is_read_only_if_disks_have_newer_kit(launch_
         # The kit differs here too, but only because of a change while the server was stopped.
         run_secrets(cluster.data, "add", "master")
     boot_from(cluster, snapshot)
-    cluster.wait(lambda: warning_codes(cluster) & {BEHIND_WARNING, ABANDONED_WARNING}, what="another timeline")
-    expected = BEHIND_WARNING if is_kit_newer else ABANDONED_WARNING
-    assert warning_codes(cluster) & {BEHIND_WARNING, ABANDONED_WARNING} == {expected}
+    cluster.wait(lambda: cluster.rows("SELECT 1 FROM abandoned_timeline"), what="another timeline")
+    assert (BEHIND_WARNING in warning_codes(cluster)) == is_kit_newer
 
 
 def test_snapshot_from_before_key_rotation_is_read_only_despite_unreadable_log(launch_cluster, tmp_path):
@@ -367,24 +384,23 @@ def test_late_node_restores_payments_and_revocations_after_forced_reopening(laun
     redeem(bob, twice)
 
     cluster.start_node("node2")
-    cluster.wait(
-        lambda: cluster.run_round("timelines") or ABANDONED_WARNING in warning_codes(cluster), what="the warning"
-    )
+    wait_for_copies(cluster)
     assert alice.quota() == bob.quota() == paid_quota
     assert not alice.links()
     alice.mkdir("still open")
 
 
-def test_abandoned_timeline_and_its_chunks_expire_at_time_given_in_warning(launch_cluster):
-    cluster, alice, take_snapshot = launch_cluster(movable=True)
-    snapshot = take_snapshot()
+def test_files_after_a_chosen_restore_point_are_not_copied_and_expire_at_time_in_warning(launch_cluster):
+    cluster, alice, _ = launch_cluster(movable=True)
+    chosen = back_up(cluster)
     upload_and_log(alice, "a", "b")
     (chunk_id,) = cluster.chunks_of(alice.upload("c", b"c").file_id)
     cluster.run_round("change log")
     earlier = stored_pieces(cluster, SEGMENT_PREFIX).keys()
-    boot_from(cluster, snapshot)
-    cluster.run_round("timelines")
+    recover(cluster, chosen)
     reopen_server(cluster)
+    assert "will be deleted from the nodes" in " ".join(admin(cluster, "--status", exit_code=Exit.MISSING).split())
+    assert list_folders(cluster) == []
 
     def wait_hours(hours):
         pass_hours(cluster, hours)

@@ -9,9 +9,10 @@ import pytest
 from cloudgrpc.core.accounts.notifications import OVER_QUOTA
 from cloudgrpc.core.backups.timelines import LogPoint, TimelineDivergence
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.errors import DriveMoving, DriveReplaced, DriveRestored, NoNewerState
-from cloudgrpc.meta.backups import abandoned_timelines, change_log, restore_mode, rollback, server_move
+from cloudgrpc.errors import DriveMoving, DriveReplaced, DriveRestored, FilesNotRecovered, NoNewerState
+from cloudgrpc.meta.backups import abandoned_timelines, change_log, recent_backups, restore_mode, rollback, server_move
 from cloudgrpc.meta.db import now
+from cloudgrpc.meta.nodes import node_admin
 from cloudgrpc.meta.payments import receipt_numbers
 from cloudgrpc.meta.payments.models import Countdown
 from support.metadata.backups import distrust_clock
@@ -103,6 +104,8 @@ def test_chunks_are_kept_from_end_of_earliest_timeline_that_has_not_expired(data
     for made_at in ends:
         assert database.run(abandoned_timelines.get_deletion_cutoff, GRACE_US) == made_at
         database.age("abandoned_timeline", "expires_at", GRACE_US + DAY_US, f"made_at = {made_at}")
+        assert database.run(abandoned_timelines.get_deletion_cutoff, GRACE_US) == made_at, "its files aren't back"
+        database.sql(f"UPDATE abandoned_timeline SET is_kept = FALSE WHERE made_at = {made_at}")
     assert started_at <= database.run(abandoned_timelines.get_deletion_cutoff, GRACE_US) + GRACE_US <= database.run(now)
 
 
@@ -115,11 +118,32 @@ def test_timeline_expires_a_grace_period_after_reopening_by_a_confirmed_clock(da
     find_timeline(database)
     assert not expired_after(30)
     reopen(database)
+    database.run(abandoned_timelines.mark_replayed, LATER_POSITION, LATER_POSITION)
+    database.run(abandoned_timelines.clear_warning, LATER_POSITION)
     assert not expired_after(2)
     assert expired_after(2) == {LATER_POSITION}
     database.run(distrust_clock)
     assert not expired_after(0)
     assert database.run(abandoned_timelines.get_deletion_cutoff, GRACE_US) <= 0
+
+
+def test_timeline_keeps_its_hold_and_nodes_until_it_is_given_up(database):
+    for node_id in ("drained", "lost"):
+        database.add_node(node_id)
+    database.sql("UPDATE node SET is_online = FALSE")
+    timeline = find_timeline(database, is_brief=True)
+    database.age("abandoned_timeline", "expires_at", 100 * DAY_US)
+    database.age("backup", "made_at", 100 * DAY_US)
+    database.run(rollback.expire_timelines)
+    database.run(recent_backups.delete_expired, GRACE_US)
+    assert database.run(abandoned_timelines.list_restorable_names) == [LATER_POSITION]
+    with pytest.raises(FilesNotRecovered):
+        database.run(node_admin.remove, "drained", "boss", is_lost=False)
+    database.run(node_admin.remove, "lost", "boss", is_lost=True)
+
+    database.run(rollback.give_up, timeline.point, "boss")
+    assert database.run(abandoned_timelines.list_expired_positions) == {LATER_POSITION}
+    database.run(node_admin.remove, "drained", "boss", is_lost=False)
 
 
 def test_timeline_warning_stays_until_its_payments_and_revocations_are_replayed(database):

@@ -144,8 +144,8 @@ def test_recovery_warnings_name_only_the_recover_command_if_there_is_one(kind: I
     command = format_command("setup --recover" if kind is InstallationKind.SYSTEMD else "serve --recover")
     is_manual = kind in {InstallationKind.BY_HAND, InstallationKind.CLUSTER}
     databases = ("database_damaged", "database_empty", "database_behind")
-    for code in (*databases, "replaced", "restored", "timeline_abandoned", "timeline_abandoned.unreadable"):
-        advice = Locale(language).advice(AdminWarning.entries()[code](name="point", error="Unreadable."))
+    for code in (*databases, "replaced", "restored"):
+        advice = Locale(language).advice(AdminWarning.entries()[code]())
         assert advice.endswith(command) != is_manual, advice
         assert (" admin " in advice) == is_manual, advice
     assert errors.DriveReplaced().advice.startswith("If the other server is in use, shut this one down.")

@@ -107,7 +107,7 @@ def test_console_restores_outdated_database_from_nodes(make_cluster, console):
     dialog = page.get_by_role("dialog")
     page.get_by_role("button", name="Keep this database").click()
     expect(dialog).to_contain_text("Files only in the state on the nodes: 2")
-    expect(dialog).to_contain_text(re.compile("you'll have 3.d.* cloudgrpc admin recover-files"))
+    expect(dialog).to_contain_text("will be copied to a Recovered folder")
     expect(dialog).not_to_contain_text("work again")
     dialog.get_by_role("button", name="Cancel").click()
     page.get_by_role("button", name="Restore from nodes").click()

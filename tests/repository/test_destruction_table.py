@@ -23,6 +23,7 @@ WAYS = {
     "Unpaid storage": ("deletion_countdowns", "test_countdown_sends_three_scheduled_warnings_then_deletes_only_excess"),
     "Account removal": ("closed_accounts", "test_closed_account_is_not_removed_while_time_is_unconfirmed"),
     "Database restore": ("restore_mode", "test_garbage_collection_is_paused_until_reconciled"),
+    "Timeline expiry": ("", "test_timeline_keeps_its_hold_and_nodes_until_it_is_given_up"),
 }
 
 

@@ -144,11 +144,9 @@ def lose_machine_for_practice_and_take_disks_back(home):
     home.check_script_cannot_decide()
     assert "shut this one down" in server.recover([(MENU, "")], exit_code=Exit.NOT_NOW)
     assert server.admin("--status")["mode"] != "open"
-    output = server.recover([(MENU, "2"), ("Bring back", "n")], exit_code=Exit.NOT_NOW)
-    assert COMPLETE not in output
-    assert "1 more file is only on the disks, and will be deleted on" in output.rpartition("The server is open")[2]
-    # The server is now open with files left on the disks, as it is after restoring an older backup.
-    assert COMPLETE in server.recover([("Bring back", "")])
+    output = server.recover([(MENU, "2")])
+    assert COMPLETE in output
+    assert "1 file is in a new Recovered folder" in output
 
 
 def put_back_snapshot_from_before_those_recoveries(home):
@@ -184,13 +182,13 @@ def test_both_sides_keep_their_files_and_a_replaced_sheet_is_reported(tmp_path):
 
         home.put_back(older)
         server.start(until="is storing files")
-        server.recover([("Continue from the disks?", "n"), (MENU, "3"), ("Bring back", "n")], exit_code=Exit.NOT_NOW)
+        server.recover([("Continue from the disks?", "n"), (MENU, "3")])
         home.create_code()
         home.upload("other side", "Recovered/")
 
         home.put_back(newer)
         server.start(until="is storing files")
-        output = server.recover([(MENU, "3"), (MENU, "3"), ("Bring back", "y"), NO_SHEET])
+        output = server.recover([(MENU, "3"), (MENU, "3"), NO_SHEET])
         assert COMPLETE in output
         assert output.count("may work again") == 1
         server.wait_for("(?s)is running at.*newer recovery code.*confirm")
@@ -271,6 +269,9 @@ def put_back_image_from_before_new_settings_key_and_disks(home):
     server.disks[0].mkdir()
     server.run("serve", "--replace-disk", str(server.disks[0]), "--yes")
     server.run("secrets", "add", "master")
+    admin_key = server.data / "secrets/admin.key"
+    leaked_key = admin_key.read_text()
+    admin_key.unlink()
     (master,) = (
         secret for secret in json.loads(server.run("secrets", "list", "--json").stdout) if secret["name"] == "master"
     )
@@ -278,13 +279,17 @@ def put_back_image_from_before_new_settings_key_and_disks(home):
     server.run("secrets", "use", "master", master["fingerprints"][1])
     home.upload("new key")
     settings = (server.data / "config.toml").read_text()
+    new_key = admin_key.read_text()
 
     home.put_back(image)
+    admin_key.touch()  # as after a copy that doesn't preserve times
     output = server.recover([(SHEET, home.code), ("Continue from the disks?", "y")])
     assert f"The recovery is complete.\r\nThe server is open, and has {len(home.files)} files." in output
     assert not re.search(f"{LOG_LINE}|missing,|may be old", output)
     assert (server.data / "config.toml").read_text() == settings
     assert [path.read_text() for path in server.data.glob("replaced-settings-*/config.toml")] == [old_settings]
+    assert admin_key.read_text() == new_key
+    assert [path.read_text() for path in server.data.glob("replaced-secrets-*/*")] == [leaked_key]
     assert json.loads((server.data / "serve.json").read_text())["folders"] == list(map(str, server.disks))
     server.start()
     assert server.admin("--status")["nodes"] == {"total": 2, "online": 2}
@@ -326,6 +331,9 @@ def put_back_image_without_the_sheet(home):
     assert "they may be out of date" in server.recover([("Continue from the disks?", "y"), NO_SHEET])
     server.wait_for(RUNNING)
     assert "trash_days was lowered" in server.run("doctor", exit_code=Exit.FAILED).stdout
+    assert "recovery_code_outdated" in server.admin("--status")["warning_codes"]
+    assert read_kits(server) == kits
+    assert "restored-settings" in server.run("secrets", "confirm", typed=home.code).stdout
     server.stop()
     server.start("--set=drive.trash_days=50")
 
@@ -345,7 +353,6 @@ def continue_without_unreadable_changes(home):
         ("Continue from the disks?", "n"),
         (MENU, "3"),
         ("Continue without those changes?", "y"),
-        ("Bring back", ""),
     ]
     output = server.recover(steps, exit_code=None)
     assert "1 file is in a new Recovered folder" in output

@@ -37,6 +37,8 @@ class TimelineReport:
     position: str
     difference: TimelineDifference
     expires_at: int | None
+    is_kept: bool
+    copied_count: int
     # Whether `--use-nodes` would restore this timeline.
     is_alternative: bool
     nodes_missing: list[str]
@@ -50,7 +52,6 @@ class OtherTimelines:
         self._timelines = timelines
         # A comparison needs temporary space for three databases, so only one report is made at a time.
         self._reporting = asyncio.Lock()
-        self.review_requested = asyncio.Event()
         # The timelines that were fully read since startup.
         self._read_keys: set[ReviewKey] = set()
         # The nodes that were online at the last attempt to read each timeline.
@@ -132,7 +133,14 @@ class OtherTimelines:
                     revokes_keys = end is not None and listing.may_lack_revocations(end)
                     reports.append(
                         TimelineReport(
-                            timeline.point.position, difference, row.expires_at, is_alternative, missing, revokes_keys
+                            position=timeline.point.position,
+                            difference=difference,
+                            expires_at=None if row.is_kept else row.expires_at,
+                            is_kept=row.is_kept,
+                            copied_count=row.copied_count,
+                            is_alternative=is_alternative,
+                            nodes_missing=missing,
+                            revokes_keys=revokes_keys,
                         )
                     )
         return reports

@@ -69,6 +69,8 @@ class ClusterRecovery:
         self._nodes = nodes
         self._lock = asyncio.Lock()
         self._last_replay: _Replay | None = None
+        # The restore points that an admin has tried to restore, and that couldn't be read.
+        self._unreadable_names: set[str] = set()
 
         # When the gateway stops waiting for more nodes, keyed by restore time.
         self._deadlines_s: dict[int, float] = {}
@@ -102,7 +104,15 @@ class ClusterRecovery:
         later = []
         if not is_move and await self._db.read(restore_mode.is_awaiting_backup):
             later = await self._read_before_restore(listing, backup)
-        return await self._restore_with_fallbacks(admin, backup, later, with_keys=is_newest, is_move=is_move)
+        try:
+            restored = await self._restore_with_fallbacks(admin, backup, later, with_keys=is_newest, is_move=is_move)
+        except BackupUnreadable:
+            self._unreadable_names.add(backup.name)
+            raise
+        best = next((point for point in listing.backups if point.name not in self._unreadable_names), backup)
+        if backup.position < best.position:
+            await self._db.run(restore_mode.mark_earlier_point)
+        return restored
 
     async def restore_newer_state(self, admin: AdminIdentity, lost_ids: Collection[str] = ()) -> BackupRestoreResult:
         """Atomically replace a read-only server's database with the newer state on the nodes.

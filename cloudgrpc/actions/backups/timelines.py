@@ -90,6 +90,8 @@ class Timelines:
         has_later_kit: Callable[[int], Awaitable[bool]] | None = None,
     ) -> None:
         self._has_later_kit = has_later_kit
+        # Set when a timeline's files may be ready to copy.
+        self.copy_requested = asyncio.Event()
         # Set when a timeline was found, so that `run_once` replays it immediately.
         self.replay_requested = asyncio.Event()
         # The nodes whose log has been compared with the database since startup.
@@ -214,6 +216,14 @@ class Timelines:
             self._mode.invalidate()
             self._replay_at_s = 0.0
             self.replay_requested.set()
+            self.copy_requested.set()
+
+    async def forget_placeholders(self, listing: RestorePointListing) -> None:
+        """Drop the rows that stood for unreadable files that can be read now. `record` has added their timelines."""
+        readable_names = {file.name for file in (*listing.bases.files, *listing.segments.files)}
+        for row in await self._db.read(abandoned_timelines.list_expiring):
+            if row.position in readable_names and abandoned_timelines.decode_point(row).writer in UNREADABLE_REASONS:
+                await self._db.run(abandoned_timelines.forget, row.position)
 
     async def _has_older_settings(self) -> bool:
         """Return whether the settings or keys were rolled back too, so that continuing would overwrite newer ones."""
@@ -245,8 +255,8 @@ class Timelines:
                 self._replay_at_s = clock.monotonic() + RETRY_S if failures else math.inf
             return failures
 
-    async def get_expiries(self, listing: RestorePointListing) -> dict[str, int]:
-        """Return when each restore point on an abandoned timeline will be deleted, by name."""
+    async def get_expiries(self, listing: RestorePointListing) -> dict[str, int | None]:
+        """Return when each restore point on an abandoned timeline will be deleted, by name. None means it's kept."""
         return await self._db.read(_compute_expiries, listing)
 
     async def get_undecided(self, listing: RestorePointListing) -> set[str] | None:
@@ -260,18 +270,16 @@ class Timelines:
         reported = await self._db.read(_list_reported)
         if not reported:
             return []
-        newest = reported[0]
         if undecided := [row for row in reported if row.expires_at is None]:
             return [DatabaseBehind(newer_at=max(row.made_at for row in undecided))]
         for row in reported:
             reason = UNREADABLE_REASONS.get(abandoned_timelines.decode_point(row).writer)
             if error := BackupUnreadable(reason=reason) if reason else self._replay_failures.get(row.position):
-                return [TimelineUnreadable(made_at=row.made_at, expires_at=row.expires_at or 0, error=str(error))]
-        return [
-            TimelineAbandonedWarning(
-                made_at=newest.made_at, expires_at=newest.expires_at or 0, name=newest.restore_name
-            )
-        ]
+                return [TimelineUnreadable(made_at=row.made_at, error=str(error))]
+        # A deadline is more urgent than files that are being kept.
+        row = next((row for row in reported if not row.is_kept), reported[0])
+        expires_at = None if row.is_kept else row.expires_at
+        return [TimelineAbandonedWarning(made_at=row.made_at, expires_at=expires_at, name=row.restore_name)]
 
     async def close(self) -> None:
         tasks = [*self._probes.values(), *filter(None, [self._first_check])]
@@ -370,6 +378,10 @@ def _describe_unreadable_file(name: str, writer: str) -> list[TimelineDivergence
     state = change_log.get_state()
     point = LogPoint(name, writer, {writer: name})
     is_later = name > max(state.last_name, make_next_name("", state.created_at // SECOND_US, ""))
+    restored = restore_mode.get_state()
+    if writer == UNKNOWN_WRITER and restored.restored_at and restored.backup_made_at:
+        # The database was restored with an outdated kit, so its own names are later than the changes that it lacks.
+        is_later |= name > make_next_name("", restored.backup_made_at // SECOND_US, "")
     if (
         not is_later
         or restore_mode.is_awaiting_backup()
@@ -378,11 +390,7 @@ def _describe_unreadable_file(name: str, writer: str) -> list[TimelineDivergence
         return []
     # A name starts with its creation time in seconds.
     made_at = min(int(get_serial(name), 16) * SECOND_US, now())
-    return [
-        TimelineDivergence(
-            point, restore_mode.get_state().generation, made_at, restore_name="", forked_at=0, is_brief=False
-        )
-    ]
+    return [TimelineDivergence(point, restored.generation, made_at, restore_name="", forked_at=0, is_brief=False)]
 
 
 def _describe_divergence(
@@ -423,17 +431,22 @@ def _compute_protection(listing: RestorePointListing) -> TimelineProtection:
             expired.update(file.name for file in lost)
         elif lost:
             kept.update(file.name for file in (*lost, *timeline.replayable_files))
+    # A timeline that can't be read isn't in the listing, and any earlier file may lead up to it.
+    kept_until = max((row.position for row in recorded if row.is_kept), default="")
+    for files in (listing.bases, listing.segments):
+        names = [*files.unreadable, *(file.name for file in files.files)]
+        kept.update(name for name in names if name <= kept_until and name not in expired)
     return TimelineProtection(kept, expired - kept)
 
 
-def _compute_expiries(listing: RestorePointListing) -> dict[str, int]:
+def _compute_expiries(listing: RestorePointListing) -> dict[str, int | None]:
     history = change_log.get_history(change_log.get_state())
     recorded = abandoned_timelines.list_newest_first()
     expiries = {}
     for backup in listing.backups:
         row = abandoned_timelines.find_containing(backup.point, recorded)
         if row and row.expires_at and not backup.point.is_in(history):
-            expiries[backup.name] = row.expires_at
+            expiries[backup.name] = None if row.is_kept else row.expires_at
     return expiries
 
 

@@ -15,6 +15,7 @@ from cloudgrpc.core.monitoring.admin_warnings import (
     MasterKeysDiffer,
 )
 from cloudgrpc.errors import CloudError
+from cloudgrpc.meta.backups import abandoned_timelines
 from cloudgrpc.meta.encryption import key_agreement, key_reports, master_keys, sealing
 from cloudgrpc.system import clock
 from cloudgrpc.trust.secrets_backup import watch_saved_fingerprints, watch_unsaved
@@ -80,6 +81,9 @@ class MasterKeys:
         await self._refresh()
         gateways = self._gateways
         return await self._db.read(master_keys.list_usage), gateways
+
+    async def has_unrecovered_files(self) -> bool:
+        return bool(await self._db.read(abandoned_timelines.list_unrecovered))
 
     async def get_warnings(self) -> list[AdminWarning]:
         # A database failure has its own warning.

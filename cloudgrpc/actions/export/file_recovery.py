@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 from contextlib import aclosing
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
@@ -13,7 +14,7 @@ from cloudgrpc.actions.backups.backup_reader import run_in_thread
 from cloudgrpc.actions.export.stored_chunks import ChunkRequest, search_nodes
 from cloudgrpc.core.files.attributes import FileAttributes
 from cloudgrpc.errors import BackupUnreadable, ChunkCorrupt, CloudError
-from cloudgrpc.meta.backups import abandoned_timelines, recovered_files
+from cloudgrpc.meta.backups import abandoned_timelines, recovered_files, rollback
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.export.timeline_files import iter_missing
 from cloudgrpc.meta.files import actors
@@ -31,7 +32,14 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.export.timeline_files import TimelineFile, TimelineSnapshot
 
+log = logging.getLogger(__name__)
+
 REPORT_INTERVAL_S = 1.0
+
+# The wait before copying is tried again although nothing has changed. It doubles each time, because every attempt reads
+# three databases.
+FIRST_RETRY_S = 600.0
+MAX_RETRY_S = 24 * 3600.0
 
 
 @dataclass
@@ -66,6 +74,49 @@ class FileRecovery:
         self._timelines = timelines
         self._others = others
         self._lock = asyncio.Lock()
+        # What was known at the last automatic attempt: the kept timelines, the online nodes and the master keys.
+        self._tried_with: set[str] = set()
+        self._retry_s = FIRST_RETRY_S
+        self._retry_at_s = 0.0
+
+    async def run_once(self) -> None:
+        """Copy the kept timelines' files, then warn about every timeline that still has any."""
+        try:
+            await self._copy_if_due()
+        finally:
+            await self._others.review()
+
+    async def give_up(self, name: str, operator: str) -> None:
+        """Let a timeline's remaining files be deleted, or every timeline's if `name` is "".
+
+        Raises: DriveRestored, DriveMoving, NoBackupFound, BackupUnreadable.
+        """
+        async with self._lock:
+            point = (await self._timelines.compare()).get_timeline(name).point if name else None
+            await self._db.run(rollback.give_up, point, operator)
+
+    async def _copy_if_due(self) -> None:
+        kept = await self._db.read(abandoned_timelines.list_kept)
+        if not kept:
+            return
+        online_ids = [node.node_id for node in (await self._nodes.view()).values() if node.is_online]
+        known = {*(row.position for row in kept), *online_ids, *sealing.keyring().ids}
+        is_unchanged = known <= self._tried_with
+        self._tried_with = known
+        if is_unchanged and clock.monotonic() < self._retry_at_s:
+            return
+        self._retry_s = min(2 * self._retry_s, MAX_RETRY_S) if is_unchanged else FIRST_RETRY_S
+        self._retry_at_s = clock.monotonic() + self._retry_s
+
+        listing = await self._timelines.compare()
+        await self._timelines.forget_placeholders(listing)
+        for timeline in (await self._others.begin_comparison(listing)).others:
+            if abandoned_timelines.find_containing(timeline.point, await self._db.read(abandoned_timelines.list_kept)):
+                try:
+                    async for _ in self.recover(timeline.name, operator=""):
+                        pass
+                except BackupUnreadable as error:
+                    log.warning("couldn't copy the files of timeline %s: %s", timeline.name, error)
 
     async def recover(self, name: str, operator: str) -> AsyncGenerator[list[DriveRecovery], None]:
         """Store the files that only this timeline has. A file that fails doesn't stop the others.
@@ -79,7 +130,10 @@ class FileRecovery:
             await self._mode.check()
             timeline = listing.get_timeline(name)
             await self._timelines.replay(listing)
+            await self._timelines.forget_placeholders(listing)
             comparison = await self._others.begin_comparison(listing)
+            recorded = await self._db.read(abandoned_timelines.list_newest_first)
+            row = abandoned_timelines.find_containing(timeline.point, recorded)
             drives: dict[str, DriveRecovery] = {}
             records = None
             next_report_s = clock.monotonic()
@@ -100,7 +154,8 @@ class FileRecovery:
                                 recovered_files.recreate_account, account_id, records, revoked_at, operator
                             )
                         drives[account_id] = DriveRecovery(file.owner.email, owner)
-                    await self._try_file(theirs, file, drives[account_id], operator)
+                    if await self._try_file(theirs, file, drives[account_id], operator) and row:
+                        await self._db.run(abandoned_timelines.count_copy, row.position)
                     if clock.monotonic() >= next_report_s:
                         next_report_s = clock.monotonic() + REPORT_INTERVAL_S
                         yield list(drives.values())
@@ -110,10 +165,11 @@ class FileRecovery:
 
     async def _try_file(
         self, source: TimelineSnapshot, file: TimelineFile, drive: DriveRecovery, operator: str
-    ) -> None:
+    ) -> bool:
+        """Copy a file, count the result in `drive`, and return whether it worked."""
         if drive.owner is None:
             drive.files_left += 1
-            return
+            return False
         try:
             entry = file.entry
             # Don't fetch any content that the nodes have no room for.
@@ -148,9 +204,10 @@ class FileRecovery:
         except CloudError as error:
             drive.files_left += 1
             drive.error = drive.error or str(error)
-        else:
-            drive.files_recovered += 1
-            drive.folder_ids |= destination.folder_ids
+            return False
+        drive.files_recovered += 1
+        drive.folder_ids |= destination.folder_ids
+        return True
 
     async def _read(self, source: TimelineSnapshot, file: TimelineFile) -> AsyncGenerator[memoryview, None]:
         """Yield a file's content and then an empty view. The digest is checked before the last chunk is yielded."""

@@ -47,6 +47,10 @@ without cluster.key, nodes can't join. Keep one of these away from the server:
   a recovery kit:  {cloudgrpc:secrets backup FILE}
 Neither includes files that your settings refer to, such as a password_file."""
 
+BOTH_SIDES_KEPT = (
+    "Payments and revocations from both sides will be kept. Once you allow writes, the other side's files will be "
+    "copied to a Recovered folder in each owner's drive."
+)
 KEYS_WARNING = (
     "Part of the change log can't be read, so --use-nodes will revoke all access keys, passkeys and sign-in provider "
     "links."
@@ -119,7 +123,7 @@ def _reconcile_parser() -> CommandParser:
     Show how many nodes and payments have been checked after a restore. Use --open to allow writes again.
 
     If the nodes have changes that the database lacks, continue with their state (--use-nodes) or with this database
-    (--open). Either way, you can then bring back the other side's files with: cloudgrpc admin recover-files
+    (--open). Either way, the other side's files are then copied to a Recovered folder in each owner's drive.
     """
     parser = CommandParser(prog, description, f"{prog}\n{prog} --open --yes\n{prog} --use-nodes")
     parser.set_defaults(handler=_reconcile)
@@ -329,7 +333,7 @@ def _reconcile(client: AdminClient, args: argparse.Namespace) -> None:
 
 def _list_opening_warnings(reply: pb.ReconcileClusterResponse, args: argparse.Namespace) -> list[str]:
     """List the risks of allowing writes. With --yes, add those that are otherwise in the progress summary."""
-    warnings = [_format_data_loss_warning(reply)] if reply.newer_state_at else []
+    warnings = [BOTH_SIDES_KEPT] if reply.newer_state_at else []
     if args.yes and args.force and reply.nodes_waiting:
         warnings.append(f"These nodes haven't been checked, so files may be missing: {', '.join(reply.nodes_waiting)}")
     if args.yes and reply.chunks_lost:
@@ -390,7 +394,7 @@ def _print_next_step(reply: pb.ReconcileClusterResponse) -> None:
     if reply.is_open:
         if reply.newer_state_at or reply.later_chunks:
             common.print_status(
-                f"To bring back files that this database lacks, run: {format_command('admin recover-files')}"
+                f"To check that every newer file is back, run: {format_command('admin recover-files --dry-run')}"
             )
         common.print_status(f"To compare the metadata with the nodes, run: {format_command('admin check')}")
     elif reply.newer_state_at:
@@ -399,7 +403,7 @@ def _print_next_step(reply: pb.ReconcileClusterResponse) -> None:
             f"To continue with this database instead: {format_command('admin reconcile --open')}   (add --force "
             "to skip waiting)"
         )
-        common.print_status(_format_data_loss_warning(reply))
+        common.print_status(BOTH_SIDES_KEPT)
     else:
         common.print_status(
             f"To allow writes once the checks finish, run: {format_command('admin reconcile --open')}   (add "
@@ -411,7 +415,7 @@ def _use_nodes(client: AdminClient, args: argparse.Namespace) -> None:
     terminal.check_can_ask(args)
     lines = [
         "The database will be replaced with the state on the nodes, and everyone will be signed out.",
-        "Payments and revocations will be kept, and you can bring back this database's files afterwards.",
+        BOTH_SIDES_KEPT,
     ]
     if not common.confirm_unless_yes(
         args, lines, "Restore the state saved on the nodes?", warnings=_compare_sides(client)
@@ -426,17 +430,6 @@ def _use_nodes(client: AdminClient, args: argparse.Namespace) -> None:
     common.print_status(f"Recovered the data as of {render.local_time(reply.made_at)}. The server is still read-only.")
     common.print_status(
         f"To allow writes once the nodes have been checked, run: {format_command('admin reconcile --open')}"
-    )
-    common.print_status(
-        f"Then, to bring back files that only the replaced database had: {format_command('admin recover-files')}"
-    )
-
-
-def _format_data_loss_warning(reply: pb.ReconcileClusterResponse) -> str:
-    hours = render.count(round(reply.grace_s / 3600), "hour")
-    return (
-        f"Payments and revocations from both sides will be kept. Once you allow writes, you'll have {hours} to "
-        f"bring back the other side's files with: {format_command('admin recover-files')}"
     )
 
 

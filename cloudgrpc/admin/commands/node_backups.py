@@ -86,11 +86,8 @@ def _run(client: AdminClient, args: argparse.Namespace) -> None:
 def _print_timeline_advice(listing: pb.ListNodeBackupsResponse) -> None:
     if any(item.is_undecided for item in listing.backups):
         common.print_status(f"To choose which timeline to continue with, run: {format_command('admin reconcile')}")
-    if any(item.is_abandoned for item in listing.backups):
-        common.print_status(
-            "To bring back another timeline's files once writes are allowed, run: "
-            f"{format_command('admin recover-files')}"
-        )
+    if any(item.expires_at for item in listing.backups):
+        common.print_status(f"To bring back another timeline's files, run: {format_command('admin recover-files')}")
 
 
 def format_gap(made_at: str, gap_until: str) -> str:

@@ -15,7 +15,15 @@ from cloudgrpc.admin.role import connect_to_gateway
 from cloudgrpc.admin.secrets.code import offer_replacement
 from cloudgrpc.core.encryption import rotation
 from cloudgrpc.deployment import format_command
-from cloudgrpc.errors import CloudError, LocalFile, RecoveryCodeOutdated, RemovalUnchecked, SecretInUse, UsageWrong
+from cloudgrpc.errors import (
+    CloudError,
+    FilesNotRecovered,
+    LocalFile,
+    RecoveryCodeOutdated,
+    RemovalUnchecked,
+    SecretInUse,
+    UsageWrong,
+)
 from cloudgrpc.terminal import recovery_kit, render
 from cloudgrpc.text import text_files
 from cloudgrpc.text.reasons import describe_os_error
@@ -182,16 +190,18 @@ def _check_kits_are_delivered(config: Config) -> None:
 
 
 def _release_master_key(config: Config, key_id: str, role_args: argparse.Namespace) -> None:
-    """Make sure the server no longer needs a master key. Raises: SecretInUse, RemovalUnchecked."""
+    """Make sure the server no longer needs a master key. Raises: SecretInUse, RemovalUnchecked, FilesNotRecovered."""
     try:
         with connect_to_gateway(config, role_args) as gateway:
             client = AdminClient(gateway, load_admin_key(config))
             _check_unused(client, key_id)
             _check_accepts_writes(client, key_id)
+            if client.list_master_keys().has_unrecovered_files:
+                raise FilesNotRecovered
             _back_up_without_key(client, key_id)
             # The backup may have taken a long time.
             _check_unused(client, key_id)
-    except (SecretInUse, RemovalUnchecked):
+    except (SecretInUse, RemovalUnchecked, FilesNotRecovered):
         raise
     except CloudError as error:
         raise RemovalUnchecked(key_id=key_id, reason=str(error).rstrip(".")) from error

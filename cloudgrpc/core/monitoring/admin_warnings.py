@@ -168,12 +168,16 @@ class TimelineAbandonedWarning(AdminWarning):
     code = "timeline_abandoned"
     harm = Harm.FILES
     words = (
-        "Some changes made up to {made_at:minute} are missing from the database and will be deleted from the nodes on "
-        "{expires_at:minute}. Payments and revocations aren't affected."
+        "Some changes made up to {made_at:minute} are missing from the database[ and will be deleted from the nodes on "
+        "{expires_at:minute}]. Payments and revocations aren't affected."
     )
-    hint = "{remedy:recover_files}"
+    hint = (
+        "[Their restore point is {name}. ]To bring back the files, or see why they can't be copied, run: "
+        "{cloudgrpc:admin recover-files}"
+    )
     made_at: int
-    expires_at: int
+    # None if the files stay until they've been copied or given up.
+    expires_at: int | None = None
     name: str
 
 
@@ -181,18 +185,16 @@ class TimelineUnreadable(AdminWarning):
     code = "timeline_abandoned.unreadable"
     harm = Harm.FILES
     words = (
-        "Some changes made up to {made_at:minute} are missing from the database and will be deleted from the nodes on "
-        "{expires_at:minute}. The payments and revocations in these changes can't be read."
+        "Some changes made up to {made_at:minute} are missing from the database. The payments and revocations in these "
+        "changes can't be read."
     )
     hint = (
-        "{error} Bring all nodes online and check that the server has the latest recovery kit. {remedy:recover_files}"
+        "{error} Bring all nodes online and check that the server has the latest recovery kit. Then run: "
+        "{cloudgrpc:admin recover-files}"
     )
     gravity = "critical"
     made_at: int
-    expires_at: int
     error: str
-    # Always empty, because there is no restore point for the advice to name.
-    name: str = ""
 
 
 class ServerMoveInProgress(AdminWarning):

@@ -1,7 +1,8 @@
 """Track the timelines on the nodes that this database doesn't follow, and when each one expires.
 
 A timeline is a branch of the change log, such as one left by a database rollback (see `core.backups.timelines`).
-Timelines don't expire while the server is read-only, because the admin may still choose to restore one.
+Timelines don't expire while the server is read-only, because the admin may still choose to restore one. After that,
+each is kept until its files have been copied or given up, unless the admin went back to an earlier point of it.
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ from peewee import ModelSelect, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.backups.timelines import LogPoint
+from cloudgrpc.errors import FilesNotRecovered
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.backups import change_log, revocations
 from cloudgrpc.meta.backups.models import AbandonedTimeline, Backup
@@ -48,15 +50,22 @@ def add(
     *,
     is_reported: bool,
     is_reported_on_opening: bool = False,
+    is_kept: bool = True,
     expires_at: int | None = None,
     hold_id: str = "",
 ) -> None:
     """Record a timeline, replacing any rows for earlier parts of it that were found on other nodes."""
-    earlier = [row for row in list_newest_first() if divergence.point.includes(decode_point(row))]
+    point = divergence.point
+    # A row with the same position was a placeholder for the timeline while it couldn't be read.
+    earlier = [
+        row for row in list_newest_first() if row.position == point.position or point.includes(decode_point(row))
+    ]
+    # An admin who has let one part of a timeline go doesn't want the rest either.
+    was_let_go = any(row.expires_at is not None and not (row.is_kept or row.has_no_files_left) for row in earlier)
     AbandonedTimeline.delete().where(AbandonedTimeline.position.in_([row.position for row in earlier])).execute()
     AbandonedTimeline.create(
-        position=divergence.point.position,
-        point=msgspec.json.encode(divergence.point).decode(),
+        position=point.position,
+        point=msgspec.json.encode(point).decode(),
         generation=divergence.generation,
         restore_name=divergence.restore_name,
         made_at=divergence.made_at,
@@ -65,6 +74,8 @@ def add(
         expires_at=expires_at,
         hold_id=hold_id,
         is_reported_on_opening=is_reported_on_opening,
+        is_kept=is_kept and not was_let_go,
+        copied_count=sum(row.copied_count for row in earlier),
     )
     if expires_at is not None:
         events.record(kinds.TimelineAbandoned(made_at=divergence.made_at, expires_at=expires_at))
@@ -109,14 +120,16 @@ def report_undecided() -> None:
     AbandonedTimeline.update(is_reported=True).where(AbandonedTimeline.expires_at.is_null()).execute()
 
 
-def start_expiry(grace_us: int, hold_id: str) -> None:
+def start_expiry(grace_us: int, hold_id: str, *, is_earlier_point: bool = False) -> None:
     """Start the expiry of the timelines found while the server was read-only, now that it accepts writes.
 
-    `hold_id` is the ID of the `Backup` row that protects their chunks.
+    `hold_id` is the ID of the `Backup` row that protects their chunks. `is_earlier_point` is from `LastRestore`.
     """
     expires_at = now() + grace_us
     report = AbandonedTimeline.update(is_reported=True, is_reported_on_opening=False)
     report.where(AbandonedTimeline.is_reported_on_opening).execute()
+    if not is_earlier_point:
+        AbandonedTimeline.update(is_kept=True).where(AbandonedTimeline.expires_at.is_null()).execute()
     for row in list_undecided():
         events.record(kinds.TimelineAbandoned(made_at=row.made_at, expires_at=expires_at))
     change = AbandonedTimeline.update(expires_at=expires_at, hold_id=hold_id)
@@ -125,6 +138,42 @@ def start_expiry(grace_us: int, hold_id: str) -> None:
 
 def list_expiring() -> list[AbandonedTimeline]:
     return [row for row in list_newest_first() if row.expires_at is not None and not has_expired(row)]
+
+
+def list_kept() -> list[AbandonedTimeline]:
+    return [row for row in list_expiring() if row.is_kept]
+
+
+def list_unrecovered() -> list[AbandonedTimeline]:
+    """Return the timelines that may have files that this database lacks, and haven't expired."""
+    return [row for row in list_newest_first() if not (row.has_no_files_left or has_expired(row))]
+
+
+def check_all_recovered() -> None:
+    """Check that no timeline depends on the nodes and master keys. Raises: FilesNotRecovered.
+
+    Which ones it needs is unknown for as long as any part of it can't be read.
+    """
+    if list_unrecovered():
+        raise FilesNotRecovered
+
+
+def count_copy(position: str) -> None:
+    change = AbandonedTimeline.update(copied_count=AbandonedTimeline.copied_count + 1)
+    change.where(AbandonedTimeline.position == position).execute()
+
+
+def give_up(point: LogPoint | None, operator: str) -> None:
+    """Let the timeline with this point expire immediately, or all unrecovered ones if it's None."""
+    for row in list_unrecovered():
+        if point is None or decode_point(row).includes(point):
+            change = AbandonedTimeline.update(is_kept=False, expires_at=confirmed_now())
+            change.where(AbandonedTimeline.position == row.position).execute()
+            events.record(kinds.TimelineGivenUp(made_at=row.made_at), operator=operator)
+
+
+def forget(position: str) -> None:
+    AbandonedTimeline.delete().where(AbandonedTimeline.position == position).execute()
 
 
 def raise_warning(position: str) -> None:
@@ -136,12 +185,12 @@ def raise_warning(position: str) -> None:
 def clear_warning(position: str) -> None:
     """Stop warning about a timeline whose files are back, unless its payments and revocations are still missing."""
     is_settled = AbandonedTimeline.is_replayed & AbandonedTimeline.expires_at.is_null(False)
-    change = AbandonedTimeline.update(is_reported=False, has_no_files_left=True)
+    change = AbandonedTimeline.update(is_reported=False, has_no_files_left=True, is_kept=False)
     change.where(AbandonedTimeline.position == position, is_settled).execute()
 
 
 def has_expired(row: AbandonedTimeline) -> bool:
-    return row.expires_at is not None and row.expires_at <= confirmed_now()
+    return row.expires_at is not None and not row.is_kept and row.expires_at <= confirmed_now()
 
 
 def list_expired_positions() -> set[str]:
@@ -153,17 +202,19 @@ def release_expired() -> bool:
 
     Their rows are kept for as long as revocations are, so that a node that comes back online doesn't revive them.
     """
-    AbandonedTimeline.delete().where(AbandonedTimeline.expires_at < revocations.get_retention_cutoff()).execute()
+    is_old = AbandonedTimeline.expires_at < revocations.get_retention_cutoff()
+    AbandonedTimeline.delete().where(is_old, ~AbandonedTimeline.is_kept).execute()
     # A timeline whose files were recovered has no warning, but its chunks are still on the nodes.
     is_unreleased = AbandonedTimeline.is_reported | (AbandonedTimeline.hold_id != "")
-    is_expired = is_unreleased & (AbandonedTimeline.expires_at <= confirmed_now())
+    is_expired = is_unreleased & ~AbandonedTimeline.is_kept & (AbandonedTimeline.expires_at <= confirmed_now())
     return bool(AbandonedTimeline.update(is_reported=False, hold_id="").where(is_expired).execute())
 
 
 def list_restorable_names() -> list[str]:
     """Return the restore points of abandoned timelines that still have all their chunks."""
     intact_holds = Backup.select(Backup.backup_id).where(~Backup.is_broken)
-    is_held = AbandonedTimeline.hold_id.in_(intact_holds) & (AbandonedTimeline.expires_at > now())
+    is_unexpired = AbandonedTimeline.is_kept | (AbandonedTimeline.expires_at > now())
+    is_held = AbandonedTimeline.hold_id.in_(intact_holds) & is_unexpired
     is_awaiting_admin = AbandonedTimeline.is_reported & AbandonedTimeline.expires_at.is_null()
     query = AbandonedTimeline.select(AbandonedTimeline.restore_name).where(is_held | is_awaiting_admin)
     return [name for (name,) in rows(query)]
@@ -183,4 +234,4 @@ def get_deletion_cutoff(grace_us: int) -> int:
 @prepared.number
 def _get_earliest_end(moment: int) -> ModelSelect[AbandonedTimeline]:
     query = AbandonedTimeline.select(fn.COALESCE(fn.MIN(AbandonedTimeline.made_at), 0))
-    return query.where(AbandonedTimeline.expires_at > moment)
+    return query.where(AbandonedTimeline.is_kept | (AbandonedTimeline.expires_at > moment))

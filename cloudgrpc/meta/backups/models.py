@@ -120,7 +120,7 @@ class AbandonedTimeline(Table):
     is_replayed = BooleanField(default=False)
     # Whether admins are warned about the timeline. Only a guess until `OtherTimelines` has read its files.
     is_reported = BooleanField()
-    # Null while the server is read-only.
+    # Null while the server is read-only. It doesn't apply while `is_kept` is set.
     expires_at = BigIntegerField(null=True)
     # The ID of the `Backup` row that protects the timeline's chunks on full nodes.
     hold_id = TextField(default="")
@@ -128,6 +128,10 @@ class AbandonedTimeline(Table):
     has_no_files_left = BooleanField(default=False)
     # Whether to set `is_reported` once the server accepts writes. Any earlier would ask the admin to choose again.
     is_reported_on_opening = BooleanField(default=False)
+    # Whether the timeline's files are copied automatically. It stays until they all are, or an admin gives them up.
+    is_kept = BooleanField(default=False)
+    # How many of its files have been copied to Recovered folders.
+    copied_count = BigIntegerField(default=0)
 
 
 class LastRestore(Table):
@@ -138,6 +142,8 @@ class LastRestore(Table):
     restored_at = BigIntegerField()
     # Whether Campay's payment list was compared with the database while it was read-only.
     are_payments_compared = BooleanField(default=False)
+    # Whether the admin chose a restore point although a later one was available.
+    is_earlier_point = BooleanField(default=False)
 
 
 class ReplayCount(Table):

@@ -6,7 +6,7 @@ from peewee import Case, Expression, ModelDelete, fn
 
 from cloudgrpc.core.clock import MINUTE_US
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.backups.models import Backup
+from cloudgrpc.meta.backups.models import AbandonedTimeline, Backup
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now, earliest_now
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.models import new_id
@@ -41,7 +41,12 @@ def delete_expired(grace_us: int) -> None:
 
 def refers_to_chunk(grace_us: int) -> Expression:
     """Return the condition for a backup that is within the grace period and was made while a chunk was in use."""
-    return (earliest_now() - grace_us <= _MADE_AT) & was_used_in_backup()
+    return ((earliest_now() - grace_us <= _MADE_AT) | holds_kept_timeline()) & was_used_in_backup()
+
+
+def holds_kept_timeline() -> Expression:
+    """Return the condition for a row that protects files that are waiting to be copied. It has no time limit."""
+    return Backup.backup_id.in_(AbandonedTimeline.select(AbandonedTimeline.hold_id).where(AbandonedTimeline.is_kept))
 
 
 def was_used_in_backup() -> Expression:
@@ -55,4 +60,4 @@ def was_used_in_backup() -> Expression:
 
 @prepared.change
 def _delete_before(before: int) -> ModelDelete:
-    return Backup.delete().where(before > _MADE_AT)
+    return Backup.delete().where(before > _MADE_AT, ~holds_kept_timeline())

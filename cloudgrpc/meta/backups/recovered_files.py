@@ -89,7 +89,7 @@ def recreate_account(account_id: str, records: JournalRecords, revoked_at: int, 
         Account.email == theirs["email"]
     ):
         money_replay.recreate_account(account_id, records)
-        events.record(kinds.AccountCreated(email=theirs["email"]), account_id=account_id, operator=operator)
+        events.record(kinds.AccountCreated(email=theirs["email"]), account_id=account_id, by="", operator=operator)
     return actors.find(account_id)
 
 
@@ -107,7 +107,7 @@ def _create_top_folder(owner: Actor, operator: str, limits: DriveLimits) -> str:
     account = Account.get_by_id(owner.account_id)
     name = find_free_name(FOLDER_NAME, is_taken) if is_taken(FOLDER_NAME) else FOLDER_NAME
     folder = changes.make_folder(owner, owner.root_id, name, limits)
-    events.record(kinds.ImportStarted(name=name), account_id=owner.account_id, operator=operator)
+    events.record(kinds.ImportStarted(name=name), account_id=owner.account_id, by="", operator=operator)
     texts = {language: _describe_folder(Locale(language), name) for language in {"en", "fr", account.language or "en"}}
     announcement = EssentialAnnouncement(text_en=texts.pop("en"), text_fr=texts.pop("fr"), translations=texts)
     if account.disabled_at is None:

@@ -144,6 +144,10 @@ def begin(backup_made_at: int) -> None:
     LastRestore.insert(restored_at=restored_at).execute()
 
 
+def mark_earlier_point() -> None:
+    LastRestore.update(is_earlier_point=True).execute()
+
+
 def await_backup(cluster_id: str) -> None:
     """Make an empty database a read-only placeholder for the cluster's lost one until a backup is restored.
 
@@ -194,7 +198,7 @@ def allow_writes(operator: str, grace_us: int, *, sells: bool, force: bool) -> R
 
     The checks are an inventory of each node and a comparison of payments with Campay. `sells` means the gateway has a
     Campay account. The generation is increased, so if the old server is still running, it stops when it sees the new
-    generation. Other timelines on the nodes expire after `grace_us`.
+    generation. Other timelines stay on the nodes for at least `grace_us`.
 
     Raises: NotRestored, DriveReplaced, BackupAwaited, NotReconciled.
     """
@@ -212,7 +216,8 @@ def allow_writes(operator: str, grace_us: int, *, sells: bool, force: bool) -> R
     # This `Backup` row is a placeholder for the restored backup and all later ones, because the admin may still want to
     # restore one of them instead.
     hold = Backup.create(backup_id=new_id(), began_at=row.backup_made_at or 0, made_at=now())
-    abandoned_timelines.start_expiry(grace_us, hold.backup_id)
+    is_earlier_point = LastRestore.select().where(LastRestore.is_earlier_point).exists()
+    abandoned_timelines.start_expiry(grace_us, hold.backup_id, is_earlier_point=is_earlier_point)
     reconciled = kinds.ClusterReconciled(
         not_waited_for=pending,
         chunks_lost=progress.lost.chunks,

@@ -76,9 +76,14 @@ def record(divergence: TimelineDivergence, grace_us: int, retention_us: int) -> 
         # An admin who restores an earlier point knows what they leave behind, but not if the log has two branches of
         # the same generation and the recovery picked one.
         own_ends = [LogPoint(name, writer, {}) for writer, name in change_log.get_history(log).items() if writer]
-        is_rival = is_same_generation and not all(map(point.includes, own_ends))
-        needs_report = is_rival or divergence.has_stranded_files
-        abandoned_timelines.add(divergence, is_reported=False, is_reported_on_opening=needs_report)
+        is_continuation = all(map(point.includes, own_ends))
+        needs_report = (is_same_generation and not is_continuation) or divergence.has_stranded_files
+        abandoned_timelines.add(
+            divergence,
+            is_reported=False,
+            is_reported_on_opening=needs_report,
+            is_kept=needs_report or not is_continuation,
+        )
     elif is_same_generation and not divergence.is_brief:
         _wait_for_admin(divergence, log.position_at or cluster.created_at)
     else:
@@ -125,6 +130,13 @@ def expire_timelines() -> None:
     """Clear warnings about expired timelines, and let garbage collection delete chunks that only they used."""
     if abandoned_timelines.release_expired():
         restore_mode.adopt_unknown_files()
+
+
+def give_up(point: LogPoint | None, operator: str) -> None:
+    """Call `abandoned_timelines.give_up`, and release what the timelines held. Raises: DriveMoving, DriveRestored."""
+    restore_mode.check_writable()
+    abandoned_timelines.give_up(point, operator)
+    expire_timelines()
 
 
 def clear_for_restore() -> JournalRecords:

@@ -192,6 +192,9 @@ def iter_missing(
         target_owner = target_owners.get(owner.account_id)
         if target_owner is None and _was_erased(owner, source, target, shared):
             continue
+        # A third timeline erased it, and the replay could only disable it.
+        if target.get_disabled_reason(owner.account_id) == REMOVED_REASON:
+            continue
         # Signing up again mustn't unlock a disabled account's files.
         if target_owner is None and source.get_disabled_reason(owner.account_id) is None:
             target_owner = newcomers.get(owner.email)

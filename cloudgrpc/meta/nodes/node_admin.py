@@ -13,6 +13,7 @@ from cloudgrpc.core.replication.placement import count_target_copies
 from cloudgrpc.core.replication.scrub import NodeProofHistory
 from cloudgrpc.errors import LastNode, NodeNameReused, NodeNotEmpty, NodeNotOffline, NodeNotRemoved, NodeUnknown
 from cloudgrpc.meta.accounts.models import Account
+from cloudgrpc.meta.backups import abandoned_timelines
 from cloudgrpc.meta.db import is_postgres, locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.events.models import Event
@@ -201,7 +202,7 @@ def remove(node_id: str, operator: str, *, is_lost: bool, forgotten: int = 0) ->
     concurrent upload keeps its copies on other nodes, and fails if there aren't enough of them. `forgotten` is the
     number of copies that `delete_redundant_copies` has already deleted.
 
-    Raises: NodeUnknown, NodeNotEmpty, NodeNotOffline.
+    Raises: NodeUnknown, NodeNotEmpty, NodeNotOffline, FilesNotRecovered.
     """
     if is_postgres():
         # Wait for running transactions that add copies to the node, and block new ones. Otherwise, copies that are
@@ -212,6 +213,9 @@ def remove(node_id: str, operator: str, *, is_lost: bool, forgotten: int = 0) ->
         raise NodeNotOffline(node_id=node_id)
     if not is_lost and _has_copies(node_id):
         raise NodeNotEmpty(node_id=node_id, copies=f"{count_copies(node_id):,}")
+    if not is_lost:
+        # Draining doesn't move the chunks that only an abandoned timeline has.
+        abandoned_timelines.check_all_recovered()
     loss = _calculate_loss(node_id)
     loss = replace(loss, copies=loss.copies + forgotten)
     audit.request_recount(chunk_id for (chunk_id,) in rows(Copy.select(Copy.chunk).where(Copy.node == node_id)))

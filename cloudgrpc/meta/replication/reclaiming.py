@@ -15,7 +15,7 @@ from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.replication.pool import MIN_COUNTED_CHUNK_BYTES
 from cloudgrpc.errors import DriveRestored
 from cloudgrpc.meta.backups.models import Backup
-from cloudgrpc.meta.backups.recent_backups import refers_to_chunk, was_used_in_backup
+from cloudgrpc.meta.backups.recent_backups import holds_kept_timeline, refers_to_chunk, was_used_in_backup
 from cloudgrpc.meta.backups.restore_mode import is_read_only, is_restored
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.db import locked, now, rows
@@ -174,7 +174,7 @@ def estimate_reclaim(until_at: int | None, grace_us: int) -> ReclaimEstimate:
     """
     if until_at is None:
         until_at = int(Chunk.select(fn.MAX(Chunk.unreferenced_at)).scalar() or 0)
-    unused = Chunk.unreferenced_at <= until_at
+    unused = _is_reclaimable(until_at)
     losses = (
         Backup.select(Backup.began_at, fn.SUM(Chunk.length))
         .join(Chunk, on=refers_to_chunk(grace_us))
@@ -190,7 +190,7 @@ def estimate_reclaim(until_at: int | None, grace_us: int) -> ReclaimEstimate:
 def reclaim(until_at: int, operator: str, limit: int) -> int:
     """Mark all copies of up to `limit` chunks unused as of `until_at` for deletion. Return the chunk count."""
     check_reconciled()
-    chosen = _lock_deletable(Chunk.unreferenced_at <= until_at, True, limit)
+    chosen = _lock_deletable(_is_reclaimable(until_at), True, limit)
     if size := _mark_for_deletion(chosen, True):
         events.record(kinds.SpaceReclaimed(bytes=size), operator=operator)
     return len(chosen)
@@ -204,6 +204,11 @@ def sum_unused_bytes(node_id: str) -> int:
 def sum_pending_bytes() -> int:
     """Return the total size of the unused copies that are marked for deletion but haven't been deleted yet."""
     return _sum_copy_bytes((Copy.state == "doomed") & NOT_GOOD & _IS_UNUSED)
+
+
+def _is_reclaimable(until_at: int) -> Expression:
+    kept_timelines = Backup.select(SQL("1")).where(holds_kept_timeline() & was_used_in_backup())
+    return (Chunk.unreferenced_at <= until_at) & ~fn.EXISTS(kept_timelines)
 
 
 def _is_unused_in_account(account_id: str) -> Expression:

@@ -28,7 +28,6 @@ if TYPE_CHECKING:
     from drive_model.model import ClusterModel
 
 BEHIND = "database_behind"
-ABANDONED = "timeline_abandoned"
 
 # Leaves time for other steps to create links and files between forks.
 STEPS_BETWEEN_FORKS = 12
@@ -82,14 +81,14 @@ def _restore_older_snapshot(history: ModelHistory, *, returns_to_nodes: bool) ->
         history.model.given |= past.model.given
     history.invariants.check_visitors(is_full=True)
     _reopen_for_writes(history)
-    require(ABANDONED in drive.warning_codes(), 1, "no warning says when the files expire")
     _recover_files(history, abandoned, shared_ids)
     history.check(is_giving=False, is_full=True)
 
 
 def _has_expiring_timeline(history: ModelHistory) -> bool:
     """Return whether the server has abandoned a timeline. There's no warning about one without files."""
-    return any(item.expires_at for item in history.drive.call_as_admin("ListNodeBackups", compare_files=True).timelines)
+    timelines = history.drive.call_as_admin("ListNodeBackups", compare_files=True).timelines
+    return any(timeline.expires_at or timeline.is_kept for timeline in timelines)
 
 
 def _list_log_pieces(history: ModelHistory) -> set[Path]:
@@ -130,10 +129,9 @@ def _upload_to_branch(history: ModelHistory, branch: ClusterModel) -> None:
 
 def _recover_files(history: ModelHistory, abandoned: ClusterModel, shared_ids: set[str]) -> None:
     """Recover the other branch's files into the model, so that the invariants check them and who can see them."""
-    history.append_to_log(", and brings back the other branch's files")
+    history.append_to_log(", and the server brings back the other branch's files")
     model = history.model
-    timelines = history.drive.call_as_admin("ListNodeBackups", compare_files=True).timelines
-    history.drive.call_as_admin("RecoverFiles", timeline=max(timeline.name for timeline in timelines))
+    history.drive.cluster.run_round("expiring files")
     for owner in model.active_users():
         for folder in history.users[owner].ls().folders:
             if folder.folder_name.startswith("Recovered") and folder.folder_id not in model.entries:

@@ -116,6 +116,10 @@ class AdminDatabase:
     async def RecoverFiles(
         self, request: pb.RecoverFilesRequest, admin: AdminIdentity, _context: Context
     ) -> AsyncIterator[pb.RecoverFilesResponse]:
+        if request.give_up:
+            await self.file_recovery.give_up(request.timeline, admin.name)
+            yield pb.RecoverFilesResponse()
+            return
         async with aclosing(self.file_recovery.recover(request.timeline, admin.name)) as progress:
             async for drives in progress:
                 yield pb.RecoverFilesResponse(drives=map(_serialize_drive, drives))
@@ -169,13 +173,13 @@ class AdminDatabase:
             )
         elif request.action == "cancel":
             former_state = await self.server_move.cancel(admin, force=request.force)
-            self.other_timelines.review_requested.set()
+            self.timelines.copy_requested.set()
             message = {
                 "open": "No move is in progress.",
                 "moving": "The move was cancelled, and this server is accepting changes again.",
                 "replaced": (
-                    "This server is accepting changes again. Keep the other server shut down. To bring back any files "
-                    f"that were saved on it, run: {format_command('admin recover-files')}"
+                    "This server is accepting changes again. Keep the other server shut down. Any files that were "
+                    "saved on it will be copied to a Recovered folder in each owner's drive."
                 ),
             }[former_state]
         elif request.action == "take_over":
@@ -227,7 +231,7 @@ class AdminDatabase:
         # Read the latest generation from them, and store the new one once this server is writable.
         await self.server_move.check_marks()
         if request.open:
-            self.other_timelines.review_requested.set()
+            self.timelines.copy_requested.set()
         return pb.ReconcileClusterResponse(
             success=True,
             message=_format_state_message(result, is_open=request.open),
@@ -288,6 +292,8 @@ def _serialize_timeline(report: TimelineReport) -> pb.TimelineInfo:
         is_alternative=report.is_alternative,
         nodes_missing=report.nodes_missing,
         revokes_keys=report.revokes_keys,
+        is_kept=report.is_kept,
+        files_copied=report.copied_count,
     )
 
 
@@ -299,14 +305,13 @@ def _serialize_finding(finding: ConsistencyFinding) -> pb.CheckClusterResponse:
 
 
 def _format_state_message(result: Reconciliation, *, is_open: bool) -> str:
-    unknown_files = ""
-    if result.files_unknown and not result.newer_state_at:
-        unknown_files = f" {result.files_unknown} files on the nodes are newer than the backup:"
     if is_open:
-        return "The server is accepting writes again." + (
-            f"{unknown_files} they will be deleted after the grace period." if unknown_files else ""
+        message = "The server is accepting writes again."
+    else:
+        message = f"The server is read-only; {result.describe_pending() or 'all checks are complete'}."
+    if result.files_unknown and not result.newer_state_at:
+        message += (
+            f" {result.files_unknown} files on the nodes are newer than the backup. Any that the change log doesn't "
+            "list will be deleted after the grace period."
         )
-    progress = result.describe_pending() or "all checks are complete"
-    return f"The server is read-only; {progress}." + (
-        f"{unknown_files} they will be deleted if you reopen the server for writes." if unknown_files else ""
-    )
+    return message

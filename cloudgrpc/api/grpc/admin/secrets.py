@@ -23,7 +23,12 @@ class AdminSecrets:
     ) -> pb.ListMasterKeysResponse:
         usages, gateways = await self.master_keys.list_usage()
         keys = [pb.MasterKeyInfo(**asdict(usage), used_by=gateways.list_users(usage.key_id)) for usage in usages]
-        return pb.ListMasterKeysResponse(success=True, keys=keys, is_incomplete=None in gateways.reports.values())
+        return pb.ListMasterKeysResponse(
+            success=True,
+            keys=keys,
+            is_incomplete=None in gateways.reports.values(),
+            has_unrecovered_files=await self.master_keys.has_unrecovered_files(),
+        )
 
     async def CreateRecoveryCode(
         self, _request: pb.CreateRecoveryCodeRequest, _admin: AdminIdentity

@@ -142,8 +142,6 @@ class DatabaseComponents:
         check_marks = MaintenanceTask(self.server_move.check_marks, is_pausable=False, has_work=nodes.has_absent_nodes)
         registry.add({"generation marks": check_marks})
         self.other_timelines = OtherTimelines(database, store, self.timelines)
-        review = MaintenanceTask(self.other_timelines.review, wanted=self.other_timelines.review_requested)
-        registry.add({"expiring files": review})
         self.recovery = ClusterRecovery(
             database, self.backups, store, nodes, self.timelines, others=self.other_timelines
         )

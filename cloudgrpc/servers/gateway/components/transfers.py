@@ -114,6 +114,8 @@ class TransferComponents:
             timelines=database_components.timelines,
             others=database_components.other_timelines,
         )
+        copying = MaintenanceTask(self.file_recovery.run_once, wanted=database_components.timelines.copy_requested)
+        registry.add({"expiring files": copying})
         expiry = UploadExpiry(database, config.upkeep.upload_record_s)
         registry.add(
             {

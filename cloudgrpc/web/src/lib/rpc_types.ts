@@ -3513,6 +3513,8 @@ export interface TimelineInfo {
   isAlternative?: boolean;
   nodesMissing?: string[];
   revokesKeys?: boolean;
+  isKept?: boolean;
+  filesCopied?: string;
 }
 
 export interface RestoreMetadataRequest {
@@ -3586,6 +3588,7 @@ export interface RestoreNewerStateResponse {
 
 export interface RecoverFilesRequest {
   timeline?: string;
+  giveUp?: boolean;
 }
 
 export interface RecoverFilesResponse {
@@ -3670,6 +3673,7 @@ export interface ListMasterKeysResponse {
   success?: boolean;
   keys?: MasterKeyInfo[];
   isIncomplete?: boolean;
+  hasUnrecoveredFiles?: boolean;
 }
 
 export interface MasterKeyInfo {
@@ -4217,14 +4221,8 @@ export interface Concerns {
   "database_empty": { node_id: string };
   "restored": { node_id: string; restored_at: number };
   "database_behind": { node_id: string; newer_at: number };
-  "timeline_abandoned": { node_id: string; made_at: number; expires_at: number; name: string };
-  "timeline_abandoned.unreadable": {
-    node_id: string;
-    made_at: number;
-    expires_at: number;
-    error: string;
-    name: string;
-  };
+  "timeline_abandoned": { node_id: string; made_at: number; expires_at: number | null; name: string };
+  "timeline_abandoned.unreadable": { node_id: string; made_at: number; error: string };
   "moving": { node_id: string };
   "replaced": { node_id: string };
   "former_name": { node_id: string };
@@ -4751,6 +4749,7 @@ export interface Events {
   "cluster.marked_reverted": object;
   "backup.file_recovered": { version_id: string };
   "backup.abandoned": { made_at: number; expires_at: number };
+  "backup.given_up": { made_at: number };
   "cluster.reconciled": { not_waited_for: string; chunks_lost: number; files_lost: number; files_unknown: number };
   "payment.unknown": { transaction: string; reference: string; payment_id: string };
   "webhook.called": { payment_id: string; is_refused: boolean; method: string; field_names: (string)[] };

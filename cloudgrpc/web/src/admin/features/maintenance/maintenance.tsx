@@ -162,7 +162,7 @@ async function findAlternative(): Promise<TimelineInfo | undefined> {
   return timelines?.find((each) => each.isAlternative);
 }
 
-function describeChoice(other: TimelineInfo | undefined, graceS: number): string[] {
+function describeChoice(other: TimelineInfo | undefined): string[] {
   const counts = other
     ? [
       t("Files only in this database: {count}", { count: formatCount(other.filesOnlyHere) }),
@@ -175,8 +175,7 @@ function describeChoice(other: TimelineInfo | undefined, graceS: number): string
   return [
     ...counts,
     t(
-      "Payments and revocations from both sides will be kept. Once you allow writes, you'll have {period} to bring back the other side's files with: {command}",
-      { period: duration(graceS), command: formatCommand("admin recover-files") },
+      "Payments and revocations from both sides will be kept. Once you allow writes, the other side's files will be copied to a Recovered folder in each owner's drive.",
     ),
   ];
 }
@@ -193,7 +192,7 @@ export async function restoreNewerState(): Promise<unknown> {
     lines: [
       t("The database will be replaced with the state on the nodes, and everyone will be signed out."),
       ...(other?.revokesKeys ? [keysWarning] : []),
-      ...describeChoice(other, num(found.graceS)),
+      ...describeChoice(other),
     ],
     fields: (
       <>
@@ -218,9 +217,9 @@ export async function reconcile(): Promise<unknown> {
   const found = await call("ReconcileCluster", {});
   return confirmAction({
     title: t("Allow writes again?"),
-    lines: found.newerStateAt ? describeChoice(await findAlternative(), num(found.graceS)) : [
+    lines: found.newerStateAt ? describeChoice(await findAlternative()) : [
       t(
-        "Files that this database lacks will be deleted from the nodes after {period}. To bring them back before then, run: {command}",
+        "Newer files will be copied to a Recovered folder in each owner's drive. If you chose an earlier restore point, they'll be deleted after {period} instead, unless you run: {command}",
         { period: duration(num(found.graceS)), command: formatCommand("admin recover-files") },
       ),
       t(
