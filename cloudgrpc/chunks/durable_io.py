@@ -28,6 +28,9 @@ T = TypeVar("T")
 # Errors that mean the disk or the user's disk quota is full, rather than that the disk is broken.
 FULL_ERRNOS = frozenset({errno.ENOSPC, errno.EDQUOT})
 
+# A new chunk may need a subfolder as well as its file.
+MIN_FREE_INODES = 2
+
 # Files in this size range bypass the kernel's page cache, because chunks are mostly written and rarely read twice in a
 # row. Measured on a virtual machine, in CPU-seconds per GiB: writing takes 0.4 with direct I/O and 0.5 to 3.7 through
 # the cache; reading takes 0.25 with direct I/O and 1.5 through the cache.
@@ -129,6 +132,12 @@ class DiskOperations:
         """Return the free space available to non-root users."""
         volume = os.statvfs(folder)
         return volume.f_bavail * volume.f_frsize
+
+
+def lacks_inodes(folder: Path) -> bool:
+    """Return whether the folder's file system can't create more files. One without a fixed number reports none."""
+    volume = os.statvfs(folder)
+    return volume.f_files > 0 and volume.f_favail < MIN_FREE_INODES
 
 
 @dataclass(frozen=True)

@@ -7,7 +7,7 @@ import secrets
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.chunks.durable_io import FULL_ERRNOS, DiskOperations, NewFile, write_durably
+from cloudgrpc.chunks.durable_io import FULL_ERRNOS, DiskOperations, NewFile, lacks_inodes, write_durably
 from cloudgrpc.core.nodes import problems
 
 if TYPE_CHECKING:
@@ -63,6 +63,7 @@ class ReadOnlyTracker:
         try:
             is_read_only = self._disk.is_read_only(self._folder.path)
             free = self._disk.free_bytes(self._folder.path)
+            is_out_of_inodes = lacks_inodes(self._folder.path)
         except OSError as error:
             log.warning("%s: %s", self._folder.path, error)
             return problems.SpaceUnknown(error=error.strerror or str(error))
@@ -78,7 +79,7 @@ class ReadOnlyTracker:
             return problems.ReadOnlyMount()
         if free < self._reserve_bytes:
             return problems.ReserveReached(free_bytes=free, reserve_bytes=self._reserve_bytes)
-        return self._get_write_problem()
+        return problems.NoInodes() if is_out_of_inodes else self._get_write_problem()
 
     def prepare_write_test(self) -> Callable[[], None] | None:
         """Return a function that tests whether the disk is writable again, or None if no test is due.

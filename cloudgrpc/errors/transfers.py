@@ -66,6 +66,13 @@ class ArchiveTooLarge(Limit):
     most: int
 
 
+class ServerFull(Unavailable):
+    code = "server_full"
+    words = "The server's own disk is too full to handle this request."
+    hint = "Try again later, or ask the admin to free up space on the server."
+    customer_words = "The server is full. Try again later, or contact the admin."
+
+
 class TooManySlow(Limit):
     code = "too_many_slow"
     words = "Too many slow uploads are in progress."

@@ -14,15 +14,16 @@ import mmap
 import sqlite3
 import tempfile
 import time
+from collections import deque
 from contextvars import ContextVar
-from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
+from typing import TYPE_CHECKING, Any, NamedTuple, ParamSpec, TypeVar
 
 import peewee
 
 from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, DatabaseLoginRejected
 from cloudgrpc.errors import DatabaseDamaged, DatabaseUnavailable, SqliteTooOld, SqliteUnsupported
 from cloudgrpc.meta import connection, prepared, sqlite_writer
-from cloudgrpc.meta.db_errors import translate_error
+from cloudgrpc.meta.db_errors import is_disk_failure, translate_error
 from cloudgrpc.meta.events.event_notifier import EventNotifier, PostgresNotifier
 from cloudgrpc.meta.lanes import Call, Lane
 from cloudgrpc.meta.models import DATABASE
@@ -62,6 +63,8 @@ MAX_SQLITE_READS = 128
 
 LOCK_WAIT_S = 10
 
+MAX_REJECTED_WRITES = 10
+
 # A function that runs at the start of each of the current task's transactions and can reject it.
 PRECONDITION: ContextVar[Callable[[], None] | None] = ContextVar("precondition", default=None)
 
@@ -85,6 +88,12 @@ READER_CACHE_KIB = 12_000
 PRAGMAS = {**DURABILITY_PRAGMAS, "journal_mode": "wal", "foreign_keys": 1, "cache_size": -READER_CACHE_KIB}
 
 
+class RejectedWrite(NamedTuple):
+    # By the monotonic clock.
+    at_s: float
+    reason: str
+
+
 class _TooManyRows(Exception):
     """A function running in the event loop would block the loop for too long."""
 
@@ -97,6 +106,8 @@ class Database:
         self.notifier = notifier
         # The number of `run` calls that failed because the database was unavailable.
         self.failed_writes = 0
+        # The latest of those that PostgreSQL's disk caused.
+        self.rejected_writes: deque[RejectedWrite] = deque(maxlen=MAX_REJECTED_WRITES)
         # The reason from the first error that indicated database corruption, or "".
         self.damage = ""
         self._writers = writers
@@ -144,8 +155,10 @@ class Database:
 
         try:
             return await self._await_result(self._writers.submit(work))
-        except DatabaseUnavailable:
+        except DatabaseUnavailable as error:
             self.failed_writes += 1
+            if is_disk_failure(error):
+                self.rejected_writes.append(RejectedWrite(clock.monotonic(), str(error.reason)))
             raise
 
     async def read(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:

@@ -63,6 +63,12 @@ def reports_damage(error: BaseException) -> bool:
     return error.__context__ is not None and reports_damage(error.__context__)
 
 
+def is_disk_failure(error: DatabaseUnavailable) -> bool:
+    """Return whether PostgreSQL rejected a statement because its disk is full or failing."""
+    cause = error.__cause__ and _find_root_cause(error.__cause__)
+    return getattr(cause, "pgcode", None) in {errorcodes.DISK_FULL, errorcodes.IO_ERROR}
+
+
 def is_from_sqlite(error: DatabaseUnavailable) -> bool:
     """Return whether it was SQLite that failed during a copy to PostgreSQL."""
     return isinstance(error.__cause__, sqlite3.Error)

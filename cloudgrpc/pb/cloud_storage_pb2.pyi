@@ -11824,6 +11824,7 @@ class RegisterNodeRequest(_message.Message):
     CLOCK_ID_FIELD_NUMBER: _builtins.int
     PROGRAM_FIELD_NUMBER: _builtins.int
     PROCESS_ID_FIELD_NUMBER: _builtins.int
+    GIVEN_BYTES_FIELD_NUMBER: _builtins.int
     node_id: _builtins.str
     host: _builtins.str
     port: _builtins.int
@@ -11848,6 +11849,8 @@ class RegisterNodeRequest(_message.Message):
     """as in HeartbeatRequest"""
     process_id: _builtins.int
     """as in HeartbeatRequest"""
+    given_bytes: _builtins.int
+    """the size that the node was started with; storage_capacity is less if other files fill its disk"""
     @_builtins.property
     def problem(self) -> Global___Coded: ...
     @_builtins.property
@@ -11873,10 +11876,11 @@ class RegisterNodeRequest(_message.Message):
         clock_id: _builtins.str = ...,
         program: Global___NodeProgram | None = ...,
         process_id: _builtins.int = ...,
+        given_bytes: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["problem", b"problem", "program", b"program"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["chunk_count", b"chunk_count", "clock_id", b"clock_id", "cluster_id", b"cluster_id", "cpu_cores", b"cpu_cores", "host", b"host", "instance_id", b"instance_id", "metrics_address", b"metrics_address", "node_id", b"node_id", "opens_tunnels", b"opens_tunnels", "port", b"port", "problem", b"problem", "process_id", b"process_id", "program", b"program", "read_only", b"read_only", "read_only_reason", b"read_only_reason", "storage_capacity", b"storage_capacity", "storage_used", b"storage_used", "zone", b"zone"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["chunk_count", b"chunk_count", "clock_id", b"clock_id", "cluster_id", b"cluster_id", "cpu_cores", b"cpu_cores", "given_bytes", b"given_bytes", "host", b"host", "instance_id", b"instance_id", "metrics_address", b"metrics_address", "node_id", b"node_id", "opens_tunnels", b"opens_tunnels", "port", b"port", "problem", b"problem", "process_id", b"process_id", "program", b"program", "read_only", b"read_only", "read_only_reason", b"read_only_reason", "storage_capacity", b"storage_capacity", "storage_used", b"storage_used", "zone", b"zone"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -15361,10 +15365,13 @@ class StartRepairResponse(_message.Message):
     CHUNKS_MISSING_FIELD_NUMBER: _builtins.int
     CHUNKS_LOST_FIELD_NUMBER: _builtins.int
     NODES_UNCHECKED_FIELD_NUMBER: _builtins.int
+    CHUNKS_UNREACHABLE_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     message: _builtins.str
     chunks_missing: _builtins.int
     chunks_lost: _builtins.int
+    chunks_unreachable: _builtins.int
+    """subset of chunks_missing: chunks whose good copies are all on offline nodes"""
     @_builtins.property
     def nodes_unchecked(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """with now: online nodes that are still being compared with the database"""
@@ -15377,10 +15384,11 @@ class StartRepairResponse(_message.Message):
         chunks_missing: _builtins.int = ...,
         chunks_lost: _builtins.int = ...,
         nodes_unchecked: _abc.Iterable[_builtins.str] | None = ...,
+        chunks_unreachable: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["chunks_lost", b"chunks_lost", "chunks_missing", b"chunks_missing", "message", b"message", "nodes_unchecked", b"nodes_unchecked", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["chunks_lost", b"chunks_lost", "chunks_missing", b"chunks_missing", "chunks_unreachable", b"chunks_unreachable", "message", b"message", "nodes_unchecked", b"nodes_unchecked", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

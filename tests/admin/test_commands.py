@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shutil
 import signal
 import stat
@@ -264,7 +265,7 @@ def test_repair_now_starts_immediately(site: LocalCluster, alice: GrpcUser) -> N
     try:
         site.take_offline(offline)
         output = admin(site, "repair", "--now", "--yes")
-        assert "with too few copies" in output
+        assert "Repair started." in output
         online = {"node1", "node2", "node3"} - {offline}
         site.wait(lambda: all(online <= set(site.holders(chunk)) for chunk in held), REPAIR_S, "the copies made again")
         assert event_details(site, "repair.asked")[0]["operator"] == OWN_KEY
@@ -283,6 +284,20 @@ def test_scrub_wait_reports_damaged_copies(site: LocalCluster, alice: GrpcUser) 
     assert f"1 on {holder}" in admin(site, "scrub", holder, "--wait", "--yes")
     site.wait(lambda: not path.exists() or path.read_bytes() == data, what="the bad copy put away")
     site.wait(lambda: is_settled(site), REPAIR_S, "the copy made again")
+
+
+def test_scrub_repair_and_check_agree_with_status_about_unreadable_and_lost_files(make_cluster) -> None:
+    cluster = make_cluster(nodes=1, cluster_replication_factor=1, cluster_write_quorum=1)
+    anna = cluster.enroll("anna@example.org")
+    anna.upload("only on node1", b"notes")
+    cluster.take_offline("node1")
+    cluster.start_nodes("node2")
+    for words in (["scrub", "--wait", "--yes"], ["repair", "--now", "--yes"], ["check"]):
+        output = cluster.run(*admin_args(cluster, *words)).stdout
+        assert "can't be read or repaired until an offline node returns" in output
+        assert not re.search("are intact|be restored", output)
+    admin(cluster, "node", "remove", "node1", "--lost", "--yes")
+    assert "Some files are lost" in admin(cluster, "scrub", "--wait", "--yes")
 
 
 # Check, backup and restore

@@ -1,8 +1,11 @@
-"""Tests for starting a gateway and a node on a completely full disk."""
+"""Tests for a gateway, a node and PostgreSQL on a completely full disk."""
 
 from __future__ import annotations
 
+import os
+import shutil
 import subprocess
+import tempfile
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -11,7 +14,7 @@ import grpc
 import pytest
 import requests
 
-from support.clients.admin_cli import admin_json
+from support.clients.admin_cli import admin, admin_json
 from support.clients.grpc_user import CALL_S, rejected
 from support.processes.installed_programs import installed
 from support.processes.program import free_port
@@ -39,6 +42,17 @@ def small_disk(cluster: LocalCluster) -> Iterator[Path]:
         for program in cluster.programs.values():
             program.prefix = [installed("nsenter"), f"--mount=/proc/{holder.pid}/ns/mnt"]
         yield Path(f"/proc/{holder.pid}/root{cluster.data}")
+
+
+@contextmanager
+def mounted(options: str) -> Iterator[Path]:
+    """Yield a small disk that every process and user can reach."""
+    with tempfile.TemporaryDirectory(dir="/tmp") as folder:
+        subprocess.run([installed("mount"), "-t", "tmpfs", "-o", options, "tmpfs", folder], check=True)
+        try:
+            yield Path(folder)
+        finally:
+            subprocess.run([installed("umount"), "--lazy", folder], check=True)
 
 
 def fill(filler: Path) -> None:
@@ -102,3 +116,66 @@ def test_gateway_on_full_disk_starts_alerts_serves_downloads_and_recovers(make_c
         cluster.wait((disk / "metadata.sqlite3-shm").exists, what="a database that other programs can open")
         cluster.wait(lambda: admin_json(cluster, "--status")["state"] == "healthy", what="health")
         assert downloads()
+
+
+def test_full_postgres_disk_is_alerted_until_it_has_space(make_production, postgres, httpserver):
+    httpserver.expect_request("/topic").respond_with_data("")
+    database = postgres.fresh_database()
+    with mounted("size=64m") as disk:
+        (disk / "pages").mkdir()
+        os.chown(disk / "pages", Path(f"/proc/{postgres.pid}").stat().st_uid, -1)
+        postgres.move_to(database, disk / "pages")
+        cluster = make_production(database=database, alerts_webhook_url=httpserver.url_for("/topic"))
+        anna = cluster.enroll("anna@example.org")
+        fill(disk / "filler")
+        for number in range(40):
+            with suppress(grpc.RpcError):
+                anna.upload(f"{number:0200}", b"notes")
+
+        def alerts_sent():
+            cluster.pass_time(60)
+            return "".join(request.get_data(as_text=True) for request, _ in httpserver.log)
+
+        cluster.wait(lambda: "PostgreSQL can't write to its disk" in alerts_sent(), what="the alert")
+        cluster.pass_time(600)
+        status = admin_json(cluster, "--status")
+        assert (status["state"], status["warning_codes"][0]) == ("no_writes", "database_fails.writes")
+
+        (disk / "filler").unlink()
+        cluster.pass_time(61)
+        assert admin_json(cluster, "--status")["can_write"]
+        anna.upload("later", b"notes")
+        cluster.stop_gateway()
+        postgres.drop(database)
+
+
+@pytest.mark.parametrize("accepted_copies", [0, 2])
+def test_second_disk_that_other_files_fill_stops_uploads_and_lack_of_inodes_is_named(make_cluster, accepted_copies):
+    settings = {"cluster_accepted_copies": accepted_copies, "drive_shared_space": True, "drive_new_account_mb": 0}
+    cluster = make_cluster(nodes=0, node_disk_reserve_mb=0, node_disk_grows=False, **settings)
+    with mounted("size=64m,nr_inodes=2000") as disk:
+        cluster.start_node("node1", capacity_gb=0.05)
+        shutil.copytree(cluster.data / "secrets", disk / "data/secrets")
+        cluster.start_node("node2", capacity_gb=0.05, data=disk / "data")
+        anna = cluster.enroll("anna@example.org")
+        anna.upload("first", PHOTO)
+
+        def uploads_stop():
+            try:
+                anna.upload("second", os.urandom(1 << 20))
+            except grpc.RpcError:
+                return True
+            return False
+
+        fill(disk / "filler")
+        cluster.wait(lambda: cluster.rows("SELECT 1 FROM node WHERE capacity_bytes < 1000000"), what="a heartbeat")
+        cluster.wait(uploads_stop, what="a rejected upload")
+        assert cluster.used_bytes(anna.email)[0] < 10 << 20
+        assert "too_small" not in admin_json(cluster, "--status")["warning_codes"]
+
+        (disk / "filler").unlink()
+        with suppress(OSError):
+            for number in range(2000):
+                (disk / str(number)).touch()
+        cluster.wait(lambda: "run out of inodes" in admin(cluster, "--nodes"), what="the reason")
+        cluster.stop("node2")

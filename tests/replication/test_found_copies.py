@@ -15,8 +15,9 @@ from cloudgrpc.core.replication.drain import forecast_drain
 from cloudgrpc.core.replication.scrub import VerificationResult
 from cloudgrpc.errors import ChunkCorrupt, NodeNameReused, NodeNotEmpty, NodeRemoved, NodeUnavailable
 from cloudgrpc.meta.db import now
+from cloudgrpc.meta.monitoring import overview
 from cloudgrpc.meta.nodes import node_admin, node_processes, nodes
-from cloudgrpc.meta.replication import consistency, inventories, spread
+from cloudgrpc.meta.replication import consistency, inventories, orphans, spread
 from support.metadata.meta_database import HOUR, node_registration
 from support.metadata.transfers import FakeNode, Gateway
 
@@ -156,6 +157,9 @@ def test_readmitted_folder_is_drained_and_cannot_be_removed_unchecked(site, data
     site.register("node2", chunk_count=2)
     with pytest.raises(NodeNotEmpty):
         database.run(node_admin.remove, "node2", "key", is_lost=False)
+    # The inventory has listed the copy, but hasn't verified it yet.
+    database.run(orphans.record_differences, "node2", [site.chunk_id], ("", ""), database.read(now), 2)
+    assert not any(record.copies_stuck for record in database.read(overview.list_node_records))
     site.take_inventories()
     assert database.state(site.chunk_id, "node2") == "good"
     assert database.rows("SELECT node_id FROM node WHERE draining_at IS NOT NULL AND is_collecting") == [("node2",)]

@@ -12,7 +12,7 @@ import pytest
 from cloudgrpc.actions.transfers.budget import MemoryBudget
 from cloudgrpc.actions.transfers.spool import MEMORY_BYTES, SpoolFile, open_spool
 from cloudgrpc.actions.transfers.upload_buffer import UploadBuffer
-from cloudgrpc.errors import BodyTooLarge
+from cloudgrpc.errors import ServerFull
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -24,7 +24,7 @@ pytestmark = pytest.mark.quick
 def test_spool_on_full_disk_rejects_first_bytes_beyond_memory(tmp_path: Path) -> None:
     with open_spool(tmp_path, min_reserve_bytes=1 << 60) as spool:
         spool.write_sync(bytes(MEMORY_BYTES))
-        with pytest.raises(BodyTooLarge):
+        with pytest.raises(ServerFull):
             spool.write_sync(b"x")
 
 

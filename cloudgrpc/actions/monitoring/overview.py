@@ -304,5 +304,6 @@ def _to_node_facts(node: NodeView, *, has_proofs: bool) -> NodeHealthInputs:
         is_long_gone=node.record.silent_us > DAY_US,
         is_unproven=has_proofs and node.record.unproven_us > PROOF_OVERDUE_US,
         registered_at=state.registered_at,
+        size_bytes=state.size_bytes,
         is_duplicated=state.saw_duplicate_within(DUPLICATE_WARNING_US),
     )

@@ -33,10 +33,9 @@ INVENTORY_POLL_S = 0.1
 
 @dataclass(frozen=True)
 class RepairStart:
-    """The numbers of under-replicated and lost chunks, and the nodes whose inventories could still change them."""
+    """The status's counts, and the nodes whose inventories could still change them."""
 
-    missing: int
-    lost: int
+    totals: cluster_totals.ClusterTotals
     unchecked_ids: Sequence[str]
 
 
@@ -118,7 +117,7 @@ class NodeAdmin:
         self._wake_maintenance()
         unchecked_ids = await self._wait_for_inventories() if is_immediate else []
         totals = await self._db.read(cluster_totals.count, self._nodes.settings.replication_factor)
-        return RepairStart(totals.missing, totals.lost, unchecked_ids)
+        return RepairStart(totals, unchecked_ids)
 
     async def scrub(self, admin: AdminIdentity, node_id: str) -> Sequence[str]:
         """Start a scrub on a node, or on all nodes if `node_id` is "". Return their IDs. Raises: NodeUnknown."""

@@ -479,19 +479,25 @@ class NodeRegistry:
         staying = [node for node in view.values() if node.draining_at is None]
         staying.sort(key=lambda node: node.registered_at)
         usage = {node.node_id: (node.capacity_bytes - self._free_bytes(node), node.capacity_bytes) for node in staying}
-        outgrown_ids = find_outgrown_node_ids(usage, self.settings.replication_factor, self.settings.accepted_copies)
+        sizes = [node.size_bytes for node in staying]
+        outgrown_ids = find_outgrown_node_ids(
+            usage, sizes, self.settings.replication_factor, self.settings.accepted_copies
+        )
         return [node for node in staying if node.node_id not in outgrown_ids]
 
     def _copy_counts(self, view: dict[str, NodeState]) -> tuple[int, int]:
         """Return the target and minimum number of copies."""
         factor = self.settings.replication_factor
         staying_count = sum(node.draining_at is None for node in view.values())
-        required_count = len(self.find_required_nodes(view))
+        required = self.find_required_nodes(view)
+        required_count = len(required)
         quorum = placement.write_quorum(
             self.settings.write_quorum, placement.count_target_copies(factor, required_count)
         )
         if self.settings.accepted_copies:
-            quorum = placement.lower_quorum(quorum, required_count)
+            full_problems = (*problems.OUT_OF_SPACE, problems.NoInodes)
+            full_count = sum(isinstance(self.health(node).problem, full_problems) for node in required)
+            quorum = placement.lower_quorum(quorum, required_count, full_count)
         return placement.count_target_copies(factor, staying_count), quorum
 
     def _key(self, node: NodeState) -> tuple[str, str, int]:

@@ -22,7 +22,7 @@ from cloudgrpc.core.photos.media import MAX_CONVERTED_BYTES, MOTION_PHOTO_EXTENS
 from cloudgrpc.core.transfers.chunking import count_chunks
 from cloudgrpc.decoder import programs
 from cloudgrpc.decoder.messages import Conversion, PdfLayout
-from cloudgrpc.errors import BodyTooLarge, DecoderUnavailable, Missing
+from cloudgrpc.errors import DecoderUnavailable, Missing, ServerFull
 from cloudgrpc.meta.files import chunk_lists
 from cloudgrpc.system.fair_semaphore import ACCOUNT
 
@@ -65,7 +65,7 @@ class ConvertedFile:
         self.digest.update(piece)
         try:
             await self.spool.write(piece)
-        except (OSError, BodyTooLarge) as error:
+        except (OSError, ServerFull) as error:
             raise DecoderUnavailable(reason="the gateway's disk is full") from error
 
 

@@ -12,7 +12,7 @@ from contextlib import ExitStack, suppress
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.transfers.spool import MIN_RESERVE_BYTES, open_spool
-from cloudgrpc.errors import BodyTooLarge
+from cloudgrpc.errors import ServerFull
 from cloudgrpc.network.rpc import PIECE_BYTES
 
 if TYPE_CHECKING:
@@ -138,7 +138,7 @@ class DownloadBuffer:
 
     async def _spill(self) -> None:
         """Move the chunk to disk. If the disk is full, keep it in spare memory if possible, or drop it."""
-        with suppress(OSError, BodyTooLarge):
+        with suppress(OSError, ServerFull):
             spool = self._files.enter_context(open_spool(self._spool_folder, MIN_RESERVE_BYTES))
             for piece in self._pieces:
                 await spool.write(piece)

@@ -15,8 +15,7 @@ from typing import IO, TYPE_CHECKING
 
 from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 
-from cloudgrpc.core.units import SizeFact
-from cloudgrpc.errors import BodyTooLarge
+from cloudgrpc.errors import ServerFull
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -53,7 +52,7 @@ class SpoolFile:
         self._decryptor = cipher.decryptor()
 
     async def write(self, *pieces: bytes | bytearray | memoryview) -> None:
-        """Append bytes. Raises: BodyTooLarge if the disk is nearly full."""
+        """Append bytes. Raises: ServerFull if the disk is nearly full."""
 
         def write_all() -> None:
             for piece in pieces:
@@ -73,7 +72,7 @@ class SpoolFile:
         """Append bytes like `write`, but in the current thread."""
         reserve_bytes = self._reserve_bytes if self.size_bytes >= PIECE_BYTES else self._min_reserve_bytes
         if self.size_bytes + len(data) > MEMORY_BYTES and shutil.disk_usage(self._folder).free < reserve_bytes:
-            raise BodyTooLarge(most=SizeFact(size_bytes=self.size_bytes))
+            raise ServerFull
         self.size_bytes += self._file.write(self._encryptor.update(data))
 
     def read_at(self, offset: int, length: int) -> memoryview:

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.transfers.spool import MIN_RESERVE_BYTES, open_spool
-from cloudgrpc.errors import BodyTooLarge, TooManySlow
+from cloudgrpc.errors import ServerFull, TooManySlow
 from cloudgrpc.system.fair_semaphore import Share
 
 if TYPE_CHECKING:
@@ -58,7 +58,7 @@ class UploadBuffer:
                 except BaseException:
                     reservation.release()
                     raise
-        except (BodyTooLarge, OSError) as error:
+        except (ServerFull, OSError) as error:
             # Either the disk is full, or we timed out waiting for a spool slot.
             raise TooManySlow from error
         return self._parts, reservation

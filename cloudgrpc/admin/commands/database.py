@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import backup_file, common, restored_access
-from cloudgrpc.admin.views import node_text
+from cloudgrpc.admin.views import node_text, status_text
 from cloudgrpc.core.units import format_size
 from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import DriveReplaced, Exit, Unexpected, UsageWrong
@@ -74,8 +74,8 @@ def _check_parser() -> CommandParser:
     Compare the metadata with the chunks on the nodes. Missing copies are queued for repair, and lost files are marked
     as damaged.
 
-    Exit codes: 0 no problems, 3 copies are missing and repair will restore them, 4 data is lost, 1 the metadata is
-    inconsistent or a node didn't respond.
+    Exit codes: 0 no problems, 3 copies are missing, 4 data is lost, 1 the metadata is inconsistent or
+    a node didn't respond.
     """
     parser = CommandParser(prog, description, f"{prog}\n{prog} --json")
     parser.set_defaults(handler=_check)
@@ -181,7 +181,7 @@ def _check(client: AdminClient, args: argparse.Namespace) -> int:
     if args.json:
         render.print_json({"findings": findings, "summary": _summary_to_json(summary)})
     else:
-        _show_summary(summary)
+        _show_summary(client, summary)
         if routine - Counter(MAX_LISTED_CHUNKS):
             common.print_status(f"To list every chunk, run: {format_command('admin check --verbose')}")
     return check_exit_code(summary)
@@ -200,7 +200,7 @@ def check_exit_code(summary: pb.CheckSummary) -> int:
     return Exit.MISSING if summary.missing else Exit.OK
 
 
-def _show_summary(summary: pb.CheckSummary) -> None:
+def _show_summary(client: AdminClient, summary: pb.CheckSummary) -> None:
     checked = (
         f"{render.count(summary.files, 'file')}, {render.count(summary.chunks, 'chunk')}, {summary.copies:,} copies"
     )
@@ -210,12 +210,18 @@ def _show_summary(summary: pb.CheckSummary) -> None:
         (summary.lost, "Lost chunks (no intact copy)"),
         (summary.wrong, "Metadata inconsistencies"),
         (summary.nodes_unreachable, "Unreachable nodes"),
-        (summary.missing, "Chunks with missing copies (repair will restore them)"),
+        (summary.missing, "Chunks with missing copies"),
         (summary.unknown, "Unused files on nodes (will be deleted after the grace period)"),
     ]
     for count, label in results:
         if count:
             print(f"{label}: {count:,}")
+    if summary.missing:
+        counts = client.status().chunks
+        # The findings have already listed the lost files.
+        counts.lost = 0
+        for problem in status_text.describe_files(counts):
+            common.print_status(problem)
     if summary.lost:
         common.print_status(node_text.format_readmit_hint())
     if not any(count for count, _ in results[:-1]):

@@ -6,11 +6,12 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common, node_upgrades
 from cloudgrpc.admin.commands.accounts import parse_absolute_size
-from cloudgrpc.admin.views import node_text
+from cloudgrpc.admin.views import node_text, status_text
 from cloudgrpc.core.units import format_size
 from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import NodeNotEmpty
 from cloudgrpc.languages import placeholders
+from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.flags import add_yes
 from cloudgrpc.terminal.parser import CommandParser
@@ -21,7 +22,6 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from cloudgrpc.admin.client import AdminClient
-    from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 NODE = "node"
 REPAIR = "repair"
@@ -135,6 +135,8 @@ def _drain(client: AdminClient, args: argparse.Namespace) -> None:
     if args.wait:
         common.watch(lambda: _drain_progress(client, node.node_id), f"the drain of {node.node_id}")
         _print_drained(node.node_id, client.nodes())
+        for line in status_text.describe_files(client.status().chunks):
+            common.print_status(line)
     else:
         common.print_status(
             f"To check progress, run: {format_command('admin node drain', node.node_id, '--wait')}   or: "
@@ -317,11 +319,12 @@ def _repair(client: AdminClient, args: argparse.Namespace) -> None:
     if not common.confirm_unless_yes(args, [f"The repair will start immediately.{no_wait_note}"], "Start repair?"):
         return
     reply = client.repair(args.now)
-    missing = render.count(reply.chunks_missing, "chunk")
-    print(f"Repair started: {missing} with too few copies, {reply.chunks_lost:,} with none.")
+    counts = pb.ChunkCounts(missing=reply.chunks_missing, lost=reply.chunks_lost, unreachable=reply.chunks_unreachable)
+    print("Repair started.")
+    for line in status_text.describe_files(counts) or ["No copies are known to be missing."]:
+        common.print_status(line)
     common.print_warnings(_describe_unchecked(reply.nodes_unchecked))
     if reply.chunks_lost:
-        common.print_status(f"To see which files are lost, run: {format_command('admin check')}")
         common.print_status(node_text.format_readmit_hint())
     else:
         common.print_status(f"To check progress, run: {format_command('admin --status')}")
@@ -341,7 +344,7 @@ def _scrub(client: AdminClient, args: argparse.Namespace) -> None:
     if not started:
         print("There are no nodes to scrub.")
         return
-    common.print_status(f"Started scrubbing {', '.join(started)}. Damaged copies will be restored automatically.")
+    common.print_status(f"Started scrubbing {', '.join(started)}. Damaged copies will be replaced from intact ones.")
     if not args.wait:
         common.print_status(f"To see progress and results, run: {format_command('admin --nodes')}")
         return
@@ -353,9 +356,15 @@ def _scrub(client: AdminClient, args: argparse.Namespace) -> None:
     common.watch(lambda: _scrub_progress(client, online_ids, before), "reading")
     damaged_counts = {node.node_id: node.scrub_bad for node in client.nodes() if node.node_id in online_ids}
     damaged = ", ".join(f"{count:,} on {node_id}" for node_id, count in damaged_counts.items() if count)
-    common.print_status(
-        f"Scrub finished. Damaged copies: {damaged}." if damaged else "Scrub finished. All copies are intact."
-    )
+    problems = status_text.describe_files(client.status().chunks)
+    if damaged:
+        common.print_status(f"Scrub finished. Damaged copies: {damaged}.")
+    elif problems or len(online_ids) < len(client.nodes()):
+        common.print_status("Scrub finished. No damage was found in the copies that it read.")
+    else:
+        common.print_status("Scrub finished. All copies are intact.")
+    for line in problems:
+        common.print_status(line)
     common.print_status(
         f"To list the damaged copies, run: {format_command('admin --events --type copy.bad')}"
         if damaged

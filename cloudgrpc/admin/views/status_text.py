@@ -15,6 +15,7 @@ from cloudgrpc.core.monitoring.admin_warnings import (
 from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.core.units import format_percent, format_size
+from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import Exit
 from cloudgrpc.terminal.render import count
 
@@ -31,7 +32,7 @@ class ClusterState(Enum):
     LOST = "data loss detected"
     RESTORED = "restored from backup, read-only"
     MOVING = "moving to another server, read-only"
-    NO_WRITES = "not enough writable nodes"
+    NO_WRITES = "new files can't be stored"
     MISSING = "copies are missing"
     DISK_LOW = "the server's local disk is almost full"
     HEALTHY = "healthy"
@@ -83,6 +84,27 @@ def get_allocation(status: pb.SystemStatusResponse) -> tuple[str, int]:
 
 def describe_chunks(counts: pb.ChunkCounts) -> str:
     return f"{counts.whole:,} complete, {counts.missing:,} with too few copies, {counts.lost:,} lost"
+
+
+def describe_files(counts: pb.ChunkCounts) -> list[str]:
+    """Return what's wrong with the stored files, worst first. Commands use this so that they agree with the status."""
+    lines = []
+    if counts.lost:
+        lines.append(
+            f"Some files are lost: there's no intact copy of {count(counts.lost, 'chunk')}. To list the files, run: "
+            f"{format_command('admin check')}"
+        )
+    if counts.unreachable:
+        lines.append(
+            f"Some files can't be read or repaired until an offline node returns, because it has the only copies of "
+            f"{count(counts.unreachable, 'chunk')}."
+        )
+    if repairable := counts.missing - counts.unreachable:
+        lines.append(
+            f"Copies of {count(repairable, 'chunk')} are missing. They'll be restored once enough nodes are online "
+            "and have space."
+        )
+    return lines
 
 
 def describe_copies(counts: pb.ChunkCounts) -> str:

@@ -25,6 +25,7 @@ from cloudgrpc.errors import (
     LinkUsedUp,
     Overloaded,
     PeerSilent,
+    ServerFull,
     Status,
     TooMany,
 )
@@ -189,7 +190,7 @@ def build_error_response(error: CloudError) -> Response:
     headers = {"Cache-Control": "no-store"}
     if isinstance(error, TooMany | Overloaded):
         headers["Retry-After"] = str(error.facts.get("seconds", 1))
-    if isinstance(error, BodyTooLarge | PeerSilent):
+    if isinstance(error, BodyTooLarge | PeerSilent | ServerFull):
         # The connection can't be reused, because the rest of the body won't be read.
         headers["Connection"] = "close"
     return JSONResponse(body, STATUS_OVERRIDES.get(type(error), HTTP_STATUS[error.status]), headers)

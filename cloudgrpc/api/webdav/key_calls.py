@@ -17,7 +17,7 @@ from starlette.routing import Route
 from cloudgrpc.api.calls import is_write
 from cloudgrpc.api.webdav import headers, replies
 from cloudgrpc.api.webdav.mounts import check_user
-from cloudgrpc.errors import AccessKeyReadOnly, BodyTooLarge, Missing, PeerSilent, QuotaExceeded
+from cloudgrpc.errors import AccessKeyReadOnly, BodyTooLarge, Missing, PeerSilent, QuotaExceeded, ServerFull
 from cloudgrpc.meta.accounts.devices import REJECTION_ERRORS
 
 if TYPE_CHECKING:
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 
 def build_xml_error_response(_request: Request, error: CloudError) -> Response:
     response = replies.build_error_response(error)
-    if isinstance(error, BodyTooLarge | PeerSilent):
+    if isinstance(error, BodyTooLarge | PeerSilent | ServerFull):
         # The rest of the body hasn't been read, so the connection can't be reused.
         response.headers["Connection"] = "close"
     return response

@@ -453,6 +453,13 @@ class ServerDiskFull(ServerDiskLow):
     words = "The server's own disk is full. Downloads still work, but uploads and new sign-ins will fail."
 
 
+class ServerInodesExhausted(ServerDiskFull):
+    code = "disk_low.inodes"
+    words = "The server's own disk has run out of inodes, so it can't create files and uploads may fail."
+    hint = "Delete some of the many small files on the disk that contains {folder}. To check, run: df -i"
+    extra_hint = ""
+
+
 class DatabaseFailing(AdminWarning):
     code = "database_fails"
     harm = Harm.UPLOADS
@@ -460,6 +467,12 @@ class DatabaseFailing(AdminWarning):
     gravity = "critical"
     hint = "{error} To diagnose the problem, run: {cloudgrpc:doctor}"
     error: str
+
+
+class DatabaseRejectsWrites(DatabaseFailing):
+    code = "database_fails.writes"
+    words = "Uploads and other changes are failing because PostgreSQL can't write to its disk."
+    hint = "Free up space on the database's disk, or check that disk for faults. The last error was: {error}"
 
 
 class DatabaseLoginRejected(AdminWarning):

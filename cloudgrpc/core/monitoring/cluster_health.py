@@ -81,6 +81,8 @@ class NodeHealthInputs:
     disk: LocalDisk | None = None
     # Two processes are using the ID of this node's data folder.
     is_duplicated: bool = False
+    # See `NodeState.size_bytes`.
+    size_bytes: int = 0
 
     @property
     def fill(self) -> float:
@@ -142,8 +144,13 @@ class ClusterHealthInputs:
         return sum(node.takes_chunks for node in self.nodes)
 
     @property
-    def can_write(self) -> bool:
+    def has_write_quorum(self) -> bool:
         return self.writable_node_count >= self.quorum
+
+    @property
+    def can_write(self) -> bool:
+        is_rejecting = any(isinstance(warning, admin_warnings.DatabaseRejectsWrites) for warning in self.others)
+        return self.has_write_quorum and not is_rejecting
 
 
 def compute_score(inputs: ClusterHealthInputs) -> float:
@@ -187,7 +194,7 @@ def _merge_full_disk_warnings(warnings: list[AdminWarning], inputs: ClusterHealt
         if isinstance(warning, admin_warnings.NodeRejectingChunks)
         and isinstance(warning.problem, problems.OUT_OF_SPACE)
     ]
-    if inputs.can_write or inputs.writable_node_count + len(rejections) < inputs.quorum:
+    if inputs.has_write_quorum or inputs.writable_node_count + len(rejections) < inputs.quorum:
         return warnings
     no_writes = next(warning for warning in warnings if isinstance(warning, admin_warnings.WriteQuorumLost))
     effects = admin_warnings.PoolFullWarning, admin_warnings.NodeFull, admin_warnings.NodeTooSmall
@@ -203,6 +210,7 @@ def _rank(warning: AdminWarning) -> int:
         warning,
         admin_warnings.MasterKeyMissingWarning
         | admin_warnings.ServerDiskFull
+        | admin_warnings.DatabaseRejectsWrites
         | admin_warnings.DataLostWarning
         | admin_warnings.NodeDiskFailed,
     ):
@@ -265,7 +273,8 @@ def _iter_small_node_warnings(inputs: ClusterHealthInputs) -> Iterator[AdminWarn
     """Yield a warning for each undersized node that has filled up, leaving new chunks with one less copy."""
     remaining = sorted((node for node in inputs.nodes if not node.is_draining), key=lambda node: node.registered_at)
     usage = {node.node_id: (node.used_bytes, node.capacity_bytes) for node in remaining}
-    for node_id in find_outgrown_node_ids(usage, inputs.copies_promised, inputs.copies_accepted):
+    sizes = [max(node.size_bytes, node.capacity_bytes) for node in remaining]
+    for node_id in find_outgrown_node_ids(usage, sizes, inputs.copies_promised, inputs.copies_accepted):
         yield admin_warnings.NodeTooSmall(node_id=node_id)
 
 
@@ -280,7 +289,7 @@ def _iter_data_warnings(inputs: ClusterHealthInputs) -> Iterator[AdminWarning]:
         yield admin_warnings.DataLostWarning(count=inputs.lost)
     if inputs.unreachable:
         yield admin_warnings.FilesUnreadable(count=inputs.unreachable)
-    if not inputs.can_write:
+    if not inputs.has_write_quorum:
         yield admin_warnings.WriteQuorumLost(takers=inputs.writable_node_count, quorum=inputs.quorum)
     if inputs.awaits_backup:
         yield admin_warnings.DatabaseEmpty()

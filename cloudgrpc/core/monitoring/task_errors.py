@@ -47,7 +47,7 @@ _CAUSES: dict[tuple[type[errors.CloudError], ...], Causes] = {
     (errors.CopiesUnreachable,): (*_NODE_CAUSES, warnings.FilesUnreadable),
     (errors.DataLost, errors.ChunkMissing, errors.ChunkCorrupt): (warnings.DataLostWarning,),
     (errors.PoolFull,): (warnings.PoolFullWarning, warnings.WriteQuorumLost),
-    (errors.DatabaseUnavailable,): (warnings.ServerDiskFull, warnings.DatabaseCorrupt),
+    (errors.DatabaseUnavailable,): (warnings.ServerDiskFull, warnings.DatabaseCorrupt, warnings.DatabaseRejectsWrites),
     (errors.DriveRestored,): (warnings.ReadOnlyAfterRestore, warnings.DatabaseBehind, warnings.DatabaseEmpty),
     (errors.KeyDamaged,): (warnings.KeysDamaged,),
     (errors.MailFailed, errors.MailBusy): (warnings.EmailFailing, warnings.EmailDelayed),

@@ -51,6 +51,8 @@ class NodeRegistration:
     way: str = INBOUND
     # A random number in hexadecimal, which changes whenever the node starts.
     process_id: str = ""
+    # The capacity that the node was started with, or 0 if it didn't say.
+    given_bytes: int = 0
 
 
 def validate_registration(
@@ -69,6 +71,7 @@ def validate_registration(
     metrics_address: str = "",
     machine: str = "",
     process_id: int = 0,
+    given_bytes: int = 0,
 ) -> NodeRegistration:
     """Validate a registering node's details and return them. Raises: InvalidField.
 
@@ -108,6 +111,7 @@ def validate_registration(
         zone=zone,
         metrics_address=metrics_address,
         machine=sanitise_line(machine),
+        given_bytes=min(max(0, given_bytes), MAX_BYTES),
         process_id=format_process_id(process_id),
     )
 

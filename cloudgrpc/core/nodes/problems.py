@@ -104,6 +104,11 @@ class ReserveReached(NodeProblem):
     reserve_bytes: int
 
 
+class NoInodes(NodeProblem):
+    code = "no_inodes"
+    words = "its disk has run out of inodes, so it can't create files even though it has free space"
+
+
 class SpaceUnknown(NodeProblem):
     code = "space_unknown"
     words = "its free disk space can't be determined: {error}"

@@ -67,15 +67,17 @@ def write_quorum(setting: int, wanted: int) -> int:
     return max(1, min(setting, wanted))
 
 
-def lower_quorum(quorum: int, node_count: int) -> int:
+def lower_quorum(quorum: int, node_count: int, full_count: int = 0) -> int:
     """Lower the write quorum for a cluster whose admin has accepted fewer copies.
 
     This keeps uploads working when one disk is dead and a remote node is asleep at the same time. Uploads still write
     as many copies as the healthy online nodes allow, and repair creates the rest. Once enough nodes have been added,
     the full quorum applies again, even though the setting is still in the settings file.
+
+    `full_count` of the nodes are online but full. Repair couldn't give them their copies, so they aren't left out.
     """
     tolerated_offline_count = 2
-    return max(1, min(quorum, node_count - tolerated_offline_count))
+    return min(quorum, max(1, node_count - tolerated_offline_count, min(1 + full_count, node_count)))
 
 
 def rank_candidates(

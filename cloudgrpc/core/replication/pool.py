@@ -52,14 +52,16 @@ class PoolUsage:
         return self.live_bytes + self.history_bytes + self.deleted_bytes + self.replica_bytes
 
 
-def compute_storable_bytes(capacities: Sequence[int], copies: int, accepted: int = 0) -> int:
+def compute_storable_bytes(capacities: Sequence[int], copies: int, accepted: int = 0, sizes: Sequence[int] = ()) -> int:
     """Return how much content fits on nodes with these capacities, listed in the order the nodes joined.
 
     Each copy of a chunk goes to a different node. Zones don't limit the result, because copies can share a zone when
     the other zones are full. With fewer nodes than copies, space is still reserved for the missing copies, unless the
-    admin has `accepted` fewer. Adding a node never lowers the result: see `_count_required_nodes`.
+    admin has `accepted` fewer. Adding a node never lowers the result: see `_count_required_nodes`. `sizes` are the
+    sizes that the nodes were given, if they differ from the capacities.
     """
-    return _compute_storable_on_all(capacities[: _count_required_nodes(capacities, copies, accepted)], copies, accepted)
+    required_count = _count_required_nodes(sizes or capacities, copies, accepted)
+    return _compute_storable_on_all(capacities[:required_count], copies, accepted)
 
 
 def compute_uploadable_bytes(usage: Collection[tuple[int, int]], copies: int) -> int:
@@ -72,12 +74,15 @@ def compute_uploadable_bytes(usage: Collection[tuple[int, int]], copies: int) ->
     return _compute_storable_separately(free[:required_count], min(copies, required_count))
 
 
-def find_outgrown_node_ids(usage: Mapping[str, tuple[int, int]], copies: int, accepted: int = 0) -> list[str]:
+def find_outgrown_node_ids(
+    usage: Mapping[str, tuple[int, int]], sizes: Sequence[int], copies: int, accepted: int = 0
+) -> list[str]:
     """Return the nodes that uploads skip because they're nearly full and would reduce the cluster's capacity.
 
     `usage` contains the used bytes and capacity of each node that isn't draining, in the order the nodes joined.
+    `sizes` are the sizes that they were given, because a disk that other files have filled isn't a small node.
     """
-    required_count = _count_required_nodes([capacity for _, capacity in usage.values()], copies, accepted)
+    required_count = _count_required_nodes(sizes, copies, accepted)
     later_ids = list(usage)[required_count:]
     return [node_id for node_id in later_ids if compute_excess_bytes(*usage[node_id], is_read_only=False)]
 

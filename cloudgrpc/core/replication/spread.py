@@ -46,6 +46,8 @@ class ReplicaNode:
     is_often_away: bool = False
     is_expected_back: bool = False
     registered_at: int = 0
+    # See `NodeState.size_bytes`.
+    size_bytes: int = 0
 
     @property
     def fullness(self) -> float:

@@ -25,6 +25,8 @@ from cloudgrpc.old_formats.shared_space import is_measured_quota
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from cloudgrpc.core.replication.spread import ReplicaNode
+
 IDLE_US = 30 * DAY_US
 
 
@@ -166,16 +168,21 @@ def compute_limit_bytes(policy: OvercommitPolicy) -> int:
         # A disk that is dead, distrusted or being replaced reduces the number of copies, but mustn't make accounts
         # read-only.
         accepted = min(policy.accepted_copies or policy.copies, max(1, len(staying)))
-        return compute_storable_bytes([node.capacity_bytes for node in staying], policy.copies, accepted)
+        return _compute_storable_bytes(staying, policy.copies, accepted)
     if policy.accepted_copies:
         # A cluster whose admin has accepted fewer copies keeps accepting uploads while a node is offline. So count
         # offline nodes too: a sleeping remote node mustn't reduce the capacity.
-        capacities = [node.capacity_bytes for node in staying if node.is_trusted]
-        return int(compute_storable_bytes(capacities, policy.copies, policy.accepted_copies) * policy.overcommit)
-    fitting_bytes = compute_storable_bytes([node.capacity_bytes for node in staying], policy.copies)
+        trusted = [node for node in staying if node.is_trusted]
+        return int(_compute_storable_bytes(trusted, policy.copies, policy.accepted_copies) * policy.overcommit)
+    fitting_bytes = _compute_storable_bytes(staying, policy.copies)
     # Don't sell the capacity of offline or distrusted nodes.
     usable_bytes = sum(node.capacity_bytes for node in staying if node.is_online and node.is_trusted)
     return int(min(fitting_bytes, usable_bytes // policy.copies) * policy.overcommit)
+
+
+def _compute_storable_bytes(nodes: list[ReplicaNode], copies: int, accepted: int = 0) -> int:
+    sizes = [node.size_bytes for node in nodes]
+    return compute_storable_bytes([node.capacity_bytes for node in nodes], copies, accepted, sizes)
 
 
 def get_zone_safe_bytes(policy: OvercommitPolicy) -> int:

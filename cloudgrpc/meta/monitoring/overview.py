@@ -122,7 +122,10 @@ def list_node_records() -> list[NodeRecord]:
             row,
             states[row.node_id],
             estimate_copies(row.node_id) if row.draining_at else 0,
-            count_stuck_copies(row.node_id) if row.draining_at else 0,
+            # The copies that an inventory finds count as bad until it has verified them.
+            count_stuck_copies(row.node_id)
+            if row.draining_at and row.inventory_at and not row.inventory_asked_at
+            else 0,
             silent_us=uptime.measure_since(states[row.node_id].last_heartbeat_at),
             unproven_us=uptime.measure_since(row.proved_at),
         )

@@ -108,6 +108,8 @@ class Node(Table):
     machine = TextField(default="")
     # The capacity reported by the node.
     offered_bytes = BigIntegerField(default=0)
+    # The capacity that the node was started with, or 0. It offers less if other files fill its disk.
+    given_bytes = BigIntegerField(default=0)
     # The capacity limit set by an admin. 0 means no limit.
     limit_bytes = BigIntegerField(default=0)
 

@@ -71,6 +71,7 @@ class NodeState:
     is_unreachable: bool
     machine: str
     offered_bytes: int
+    given_bytes: int
     limit_bytes: int
     proofs: int
     proofs_owed: int
@@ -105,6 +106,11 @@ class NodeState:
     @property
     def free_bytes(self) -> int:
         return max(0, self.capacity_bytes - self.used_bytes)
+
+    @property
+    def size_bytes(self) -> int:
+        """The capacity that the node would have if no other files filled its disk."""
+        return max(self.capacity_bytes, min(self.given_bytes, self.limit_bytes or self.given_bytes))
 
     @property
     def exclusion_reason(self) -> problems.NodeProblem | None:
@@ -170,6 +176,7 @@ def register(registration: NodeRegistration, silence_us: int = 0) -> int:
         Node.host: registration.host,
         Node.port: registration.port,
         **build_capacity_columns(registration.capacity_bytes, limit_bytes),
+        Node.given_bytes: registration.given_bytes,
         Node.machine: registration.machine or (existing.machine if existing else ""),
         Node.used_bytes: registration.used_bytes,
         Node.chunk_count: registration.chunk_count,

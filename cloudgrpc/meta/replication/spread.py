@@ -193,6 +193,7 @@ def _build_member(node: NodeState, delay_us: int, repair_asked_at: int, takers: 
         is_often_away=is_often_away,
         is_expected_back=is_relied_on and is_often_away and has_left_within(absences.EXPECTED_BACK_US),
         registered_at=node.registered_at,
+        size_bytes=node.size_bytes,
     )
 
 

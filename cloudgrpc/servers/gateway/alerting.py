@@ -11,6 +11,7 @@ from urllib.parse import urlsplit
 
 from cloudgrpc.actions.monitoring.alerts import AlertSender
 from cloudgrpc.actions.read_cache import ReadCache
+from cloudgrpc.chunks.durable_io import lacks_inodes
 from cloudgrpc.core.accounts import notifications
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.monitoring import admin_warnings
@@ -82,6 +83,8 @@ class AlertProbes:
         if (disk := shutil.disk_usage(self._folder)).free < min(LOW_DISK_BYTES, disk.total * LOW_DISK_FRACTION):
             warning = admin_warnings.ServerDiskFull if disk.free < FULL_BYTES else admin_warnings.ServerDiskLow
             warnings.insert(0, warning(free_bytes=disk.free, folder=str(self._folder)))
+        elif lacks_inodes(self._folder):
+            warnings.insert(0, admin_warnings.ServerInodesExhausted(free_bytes=disk.free, folder=str(self._folder)))
         return (
             [admin_warnings.EmailFailing(error=error), *warnings]
             if (error := self._external.mail_fault())

@@ -86,6 +86,8 @@ class NodeProfile:
     disk_share: float | None = None
     # False for an object store.
     stores_on_disk: bool = True
+    # The capacity that the node was started with.
+    given_bytes: int = 0
 
 
 @dataclass
@@ -363,6 +365,7 @@ class ClusterMembership:
             storage_capacity=await self._refresh_capacity_bytes(),
             clock_id=read_clock_id(),
             cpu_cores=self._profile.cpu_cores,
+            given_bytes=self._profile.given_bytes,
             instance_id=identity.instance_id,
             cluster_id=identity.cluster_id or "",
             storage_used=usage.used_bytes,

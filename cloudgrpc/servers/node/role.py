@@ -150,6 +150,7 @@ async def serve(
                 storage.reserve_bytes(config, store),
                 storage.get_disk_share(config, store),
                 stores_on_disk=storage.is_disk(store),
+                given_bytes=int(capacity_gb * GIB),
             )
             dialer = TunnelDialer(
                 (node_id, store.identity.instance_id), (host, port), gateway, secret, trust.tls if trust else None

@@ -122,6 +122,11 @@ class Postgres:
         self.drop(database)
         self._sql(f"CREATE DATABASE {database.name} TEMPLATE {template.name}")
 
+    def move_to(self, database: Database, folder: Path) -> None:
+        """Store a database in a tablespace of its own."""
+        self._sql(f"CREATE TABLESPACE {database.name} LOCATION '{folder}'")
+        self._sql(f"ALTER DATABASE {database.name} SET TABLESPACE {database.name}")
+
     def drop(self, database: Database) -> None:
         """Drop a database, closing any connections that a killed program has left open."""
         self._sql(f"DROP DATABASE IF EXISTS {database.name} WITH (FORCE)")

@@ -65,11 +65,16 @@ class AdminNodes:
 
     async def StartRepair(self, request: pb.StartRepairRequest, admin: AdminIdentity) -> pb.StartRepairResponse:
         start = await self.node_admin.repair(admin, is_immediate=request.now)
+        totals = start.totals
         return pb.StartRepairResponse(
             success=True,
-            message=f"Chunks with too few copies: {start.missing}. Chunks with no intact copy: {start.lost}.",
-            chunks_missing=start.missing,
-            chunks_lost=start.lost,
+            message=(
+                f"Chunks with too few copies: {totals.missing}. Chunks only on offline nodes: {totals.unreachable}. "
+                f"Chunks with no intact copy: {totals.lost}."
+            ),
+            chunks_missing=totals.missing,
+            chunks_lost=totals.lost,
+            chunks_unreachable=totals.unreachable,
             nodes_unchecked=start.unchecked_ids,
         )
 

@@ -95,6 +95,7 @@ class NodeService(NodeServiceServicer):
             metrics_address=request.metrics_address,
             machine=request.clock_id,
             process_id=request.process_id,
+            given_bytes=request.given_bytes,
         )
         await self._cluster_choice.consider_node(request.cluster_id, registration.instance_id)
         pool, way = await self._nodes.register(registration, request.cluster_id, opens_tunnels=request.opens_tunnels)

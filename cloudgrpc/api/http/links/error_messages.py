@@ -41,6 +41,7 @@ ERROR_MESSAGES: dict[type[errors.CloudError], str] = {
     errors.PositionStays: LOCATION_NOT_REMOVABLE,
     errors.LinkFull: STORAGE_FULL,
     errors.FormUploadTooLarge: NEEDS_JAVASCRIPT,
+    errors.ServerFull: STORAGE_FULL,
     errors.BodyTooLarge: STORAGE_FULL,
     errors.ArchiveTooLarge: TOO_MANY_FILES,
     errors.TooMany: TOO_MANY_ATTEMPTS,

@@ -9,7 +9,7 @@ from cloudgrpc.actions.events.event_feed import EventFeed
 from cloudgrpc.actions.events.trimming import RecordTrimmer
 from cloudgrpc.actions.export import schedule
 from cloudgrpc.actions.maintenance import MaintenanceTask, make_periodic_task
-from cloudgrpc.actions.monitoring import speeds
+from cloudgrpc.actions.monitoring import rejected_writes, speeds
 from cloudgrpc.actions.monitoring.cluster_totals import ClusterTotalsReader
 from cloudgrpc.actions.monitoring.overview import StatusCollector
 from cloudgrpc.actions.monitoring.readiness import ReadinessCheck
@@ -69,6 +69,7 @@ class MonitoringComponents:
         registry.add(warnings=self.placeholder_secrets.get_warnings)
         probes = AlertProbes(config, dependencies.external)
         registry.add(warnings=probes.get_warnings)
+        registry.add(warnings=partial(rejected_writes.get_warnings, database))
         registry.add(warnings=partial(schedule.get_warnings, config.data_folder))
         self.status_collector = StatusCollector(
             database,

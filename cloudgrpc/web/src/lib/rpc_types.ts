@@ -3333,6 +3333,7 @@ export interface StartRepairResponse {
   chunksMissing?: string;
   chunksLost?: string;
   nodesUnchecked?: string[];
+  chunksUnreachable?: string;
 }
 
 export interface StartScrubRequest {
@@ -4247,7 +4248,9 @@ export interface Concerns {
   "gateway_clock": { node_id: string; ahead_s: number; behind_s: number };
   "disk_low": { node_id: string; free_bytes: number; folder: string };
   "disk_low.full": { node_id: string; free_bytes: number; folder: string };
+  "disk_low.inodes": { node_id: string; free_bytes: number; folder: string };
   "database_fails": { node_id: string; error: string };
+  "database_fails.writes": { node_id: string; error: string };
   "database_login_rejected": { node_id: string; error: string };
   "database_damaged": { node_id: string; reason: string };
   "keys_damaged": { node_id: string; count: number };
@@ -4325,6 +4328,7 @@ export interface NodeProblems {
   "low_score": { score: number };
   "full": { used_bytes: number; capacity_bytes: number };
   "reserve_reached": { free_bytes: number; reserve_bytes: number };
+  "no_inodes": object;
   "space_unknown": { error: string };
   "read_failed": { error: string };
   "mounted_read_only": object;

@@ -30,6 +30,9 @@ export function healthText(status: SystemStatusResponse): string {
   if (num(chunks.lost)) return t("Some files can't be read because they have no intact copies left.");
   if (num(chunks.unreachable)) return t("Some files can't be read until an offline node comes back online.");
   if (status.mode === "restored") return t("The server was restored from a backup and is read-only.");
+  if (concerns.some(({ coded }) => coded?.code === "database_fails.writes")) {
+    return t("New data can't be saved because the database can't write to its disk.");
+  }
   if (concerns.some(({ coded }) => coded?.code === "disk_low.full")) {
     return t("New data can't be saved because the server's disk is full.");
   }

@@ -185,11 +185,13 @@ export function repair(): Promise<unknown> {
     button: t("Repair"),
     submit: async ({ now }) => {
       const found = await call("StartRepair", { now: !!now });
-      const started = t("Repair started. Chunks with too few copies: {n}. Chunks with no copies: {lost}.", {
+      const started = t("Repair started. Chunks with too few copies: {n}. Lost chunks: {lost}.", {
         n: num(found.chunksMissing),
         lost: num(found.chunksLost),
       });
-      return [started, describeUnchecked(found.nodesUnchecked), num(found.chunksLost) ? readmitHint() : ""]
+      const offline = num(found.chunksUnreachable) &&
+        t("Some files can't be read or repaired until an offline node comes back online.");
+      return [started, offline, describeUnchecked(found.nodesUnchecked), num(found.chunksLost) ? readmitHint() : ""]
         .filter(Boolean).join(" ");
     },
   });
