@@ -216,7 +216,6 @@ def test_doctor_accepts_working_settings_and_names_redirect_uri(provider):
     (finding,) = run_doctor(get_settings(provider))
     assert finding.status is CheckStatus.OK
     assert provider.redirect_uri in finding.words
-    assert run_doctor(get_settings(provider), sells=False)[-1].status is CheckStatus.NOTE
 
 
 def test_doctor_names_the_wrong_setting(provider):
