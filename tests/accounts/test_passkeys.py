@@ -192,14 +192,15 @@ def test_passkey_survives_own_sign_out_and_sign_out_of_unrelated_device(drive, a
     assert phone.log_in(drive).user_id == account.user_id
 
 
-def test_passkey_is_rejected_only_while_account_is_disabled(drive, account, phone):
+def test_passkey_is_rejected_while_account_is_disabled_and_revoked_by_enabling(drive, account, phone):
     request = pb.SetUserDisabledRequest(admin_key=admin_key(drive), user=account.email, disabled=True)
     drive.admin.SetUserDisabled(request)
     with rejected("PERMISSION_DENIED", "account_disabled"):
         phone.log_in(drive)
     request.disabled = False
     drive.admin.SetUserDisabled(request)
-    assert phone.log_in(drive).user_id == account.user_id
+    with rejected("FAILED_PRECONDITION", "passkey_refused"):
+        phone.log_in(drive)
 
 
 def test_passkeys_per_account_are_limited(account):

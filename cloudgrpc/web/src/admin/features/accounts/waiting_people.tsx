@@ -10,11 +10,11 @@ import { Section, Table } from "../../ui/parts.tsx";
 import { inviteWaiting } from "./actions.tsx";
 import { createSignInLink } from "./sign_in_links.tsx";
 
-const LEFT_OUT_REASONS = new Map([
-  ["revoked", msg("Invitation revoked")],
-  ["removed", msg("Account deleted")],
-  ["blocked_domain", msg("Blocked domain")],
-]);
+const LEFT_OUT_REASONS = {
+  revoked: msg("Invitation revoked"),
+  removed: msg("Account deleted"),
+  blocked_domain: msg("Blocked domain"),
+};
 
 export function WaitingPeople({ hasNoCodes }: { hasNoCodes: boolean }): JSX.Element | null {
   const { waiting = [], leftOut = [] } = useLive(() => call("ListInvitations", { withWaiting: true })).data ?? {};
@@ -48,7 +48,7 @@ export function WaitingPeople({ hasNoCodes }: { hasNoCodes: boolean }): JSX.Elem
 }
 
 function WaitingAddress({ email, leftOutReason = "" }: WaitingPerson): JSX.Element {
-  const reason = LEFT_OUT_REASONS.get(leftOutReason);
+  const reason = LEFT_OUT_REASONS[leftOutReason as keyof typeof LEFT_OUT_REASONS];
   return (
     <>
       {email}
