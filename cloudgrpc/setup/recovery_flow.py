@@ -83,7 +83,7 @@ def run(missing: recovery.MissingNodes, update: DataFolderUpdate, *, is_confirme
     )
     result.has_changed |= bool(result.copied_count)
     if missing.is_asking:
-        update.confirm_newer_code()
+        result.has_changed |= update.confirm_newer_code()
     _record_timelines(result, comparison)
     _record_status(result)
     if update.has_replaced_code():

@@ -122,10 +122,11 @@ class DataFolderUpdate:
         with self.as_service():
             return bool(NewerCodes(self.config).find())
 
-    def confirm_newer_code(self) -> None:
-        """Ask for the current sheet if the disks have a newer code or kit, and take that kit's secrets."""
-        if self._has_asked or not self.has_replaced_code():
-            return
+    def confirm_newer_code(self) -> bool:
+        """Ask for the sheet if the disks have a newer code or kit, and return whether any of its secrets were taken."""
+        has_skipped_sheet = self._has_asked and self._kit is None
+        if has_skipped_sheet or not self.has_replaced_code():
+            return False
         self._has_asked = True
         must_restart = False
         with self.as_service():
@@ -136,6 +137,7 @@ class DataFolderUpdate:
         if must_restart:
             self.has_new_settings = True
             self.restart([])
+        return must_restart
 
     def has_all_keys(self) -> bool:
         """Return whether the data folder is known to have every master key in the disks' kit."""

@@ -188,7 +188,7 @@ def test_both_sides_keep_their_files_and_a_replaced_sheet_is_reported(tmp_path):
 
         home.put_back(newer)
         server.start(until="is storing files")
-        output = server.recover([(MENU, "3"), (MENU, "3"), NO_SHEET])
+        output = server.recover([(MENU, "3"), ("Continue from the disks?", "n"), (MENU, "3"), NO_SHEET])
         assert COMPLETE in output
         assert output.count("may work again") == 1
         server.wait_for("(?s)is running at.*newer recovery code.*confirm")

@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import os
 import shutil
 import sys
 from contextlib import closing
@@ -13,9 +14,11 @@ import pytest
 from cloudgrpc.actions.nodes.recovery_kit_delivery import RecoveryKitDelivery
 from cloudgrpc.errors import Exit, LocalFile
 from cloudgrpc.serve import settings
-from cloudgrpc.trust import recovery_kit_sealing, sealed_recovery_kit, secrets_backup
+from cloudgrpc.trust import kit_secrets, recovery_kit_sealing, sealed_recovery_kit, secrets_backup
 from cloudgrpc.trust.newer_codes import CodeReport, NewerCodes
 from cloudgrpc.trust.sealing_keys import SealingKeys
+from cloudgrpc.trust.secret_files import list_statuses
+from cloudgrpc.trust.secrets import ADMIN, CLUSTER, DIGEST, ensure_shared_secret
 from support.clients.admin_cli import admin_json, warning_codes
 from support.clients.dav_client import DavClient
 from support.clients.file_transfers import CHUNK, content, new_user
@@ -261,3 +264,19 @@ def test_uploads_by_every_route_wait_for_first_code_unless_server_was_restored(m
     cluster.change("INSERT INTO last_restore (restored_at, are_payments_compared) VALUES (1, false)")
     anna.upload("file", b"notes")
     assert "recovery_code_needed" not in warning_codes(cluster)
+
+
+def test_kit_only_replaces_secrets_that_have_not_changed_since_it_was_sealed(tmp_path):
+    config = settings.load(tmp_path)
+    for key in (CLUSTER, DIGEST, ADMIN):
+        ensure_shared_secret(config, key)
+    delivered = [fingerprint for status in list_statuses(config) for fingerprint in status.fingerprints]
+    secrets_backup.record_delivery(config, secrets_backup.DeliveredRecoveryKit(1, delivered))
+    kit_secrets.advance_known_date(config, 1_000_000)
+    (tmp_path / "secrets/admin.key").unlink()
+    ensure_shared_secret(config, ADMIN)
+
+    assert kit_secrets.list_outdated(config, 1_000_000, None) == []
+    assert kit_secrets.list_outdated(config, 5_000_000, None) == [CLUSTER, DIGEST]
+    os.utime(tmp_path / "secrets/admin.key", (2, 2))
+    assert kit_secrets.list_outdated(config, 5_000_000, None) == [CLUSTER, DIGEST, ADMIN]
