@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from contextlib import nullcontext, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from functools import partial
 from typing import TYPE_CHECKING
 
 import msgspec
 
 from cloudgrpc.admin.secrets.code import adopt_newer_code, report_added_keys, report_replaced_secrets
-from cloudgrpc.errors import RecoveryCodeIncomplete, SettingsWrong
+from cloudgrpc.errors import RecoveryCodeIncomplete, RecoveryCodeWrong, SettingsWrong
 from cloudgrpc.network import home_address
 from cloudgrpc.setup import recovery_address, recovery_damage
 from cloudgrpc.setup.flags import OWN_DISKS
@@ -73,6 +74,7 @@ class DataFolderUpdate:
     _has_asked: bool = False
     _is_restored: bool = False
     _kit: dict[str, bytes] | None = None
+    _code: str = field(default="", repr=False)
 
     def add_keys(self) -> bool:
         """Add the kit's master keys and recovery code, and return whether any key was new."""
@@ -128,12 +130,17 @@ class DataFolderUpdate:
         if has_skipped_sheet or not self.has_replaced_code():
             return False
         self._has_asked = True
+        adopt = partial(adopt_newer_code, self.config, self.settings_folder / SETTINGS_FILE)
         must_restart = False
         with self.as_service():
-            _announce_newer_kit()
-            config_file = self.settings_folder / SETTINGS_FILE
-            with suppress(RecoveryCodeIncomplete):
-                must_restart = recovery_kit.ask_code(lambda code: adopt_newer_code(self.config, config_file, code))
+            if self._code:
+                # A disk that the data folder didn't know can have a later kit than the one that was opened.
+                with suppress(RecoveryCodeWrong):
+                    must_restart = adopt(self._code)
+            else:
+                _announce_newer_kit()
+                with suppress(RecoveryCodeIncomplete):
+                    must_restart = recovery_kit.ask_code(adopt)
         if must_restart:
             self.has_new_settings = True
             self.restart([])
@@ -167,13 +174,21 @@ class DataFolderUpdate:
         else:
             _announce_newer_kit()
             try:
-                kit = recovery_kit.open_newest([newest[1]])
+                kit = recovery_kit.ask_code(partial(self._unseal, newest[1]))
             except RecoveryCodeIncomplete:
                 self._has_asked = True
                 return None
         with self.as_service():
             recovery_damage.check_kit({}, kit, self.config.data_folder)
         self._has_asked, self._kit = True, kit
+        return kit
+
+    def _unseal(self, path: Path, code: str) -> dict[str, bytes]:
+        """Open a sealed kit, and remember its code. Raises: RecoveryCodeWrong."""
+        kit = recovery_kit_sealing.unseal(sealed_recovery_kit.read(path), code)
+        if kit is None:
+            raise RecoveryCodeWrong
+        self._code = code
         return kit
 
     def _find_kit_date(self) -> int:
