@@ -602,7 +602,7 @@ class TimelineAbandoned(ClusterEvent):
     expires_at: int
 class TimelineGivenUp(ClusterEvent):
     code = "backup.given_up"
-    words = "the remaining files of an abandoned timeline were given up"
+    words = "the remaining files on an abandoned timeline were marked for deletion"
     made_at: int
 class ClusterReconciled(ClusterEvent):
     code = "cluster.reconciled"

@@ -67,7 +67,7 @@ class FilesNotRecovered(NotNow):
     code = "files_not_recovered"
     words = "Some files haven't been copied back since the last restore, and may need this node or master key."
     hint = (
-        "To copy them, run `{cloudgrpc:admin recover-files}`. If they can't be copied, give them up: "
+        "To copy them, run `{cloudgrpc:admin recover-files}`. If they can't be copied, permanently delete them: "
         "{cloudgrpc:admin recover-files --give-up}"
     )
     shown_in = Shown.CONSOLE

@@ -75,7 +75,7 @@ def describe_vanished_server(folders: list[Path], data_folder: Path) -> str:
     return tr(
         "A server has used {folder} before, but its data isn't there now. Waiting for it to return…\n"
         "If that folder's disk isn't mounted, mount it, and the server will start.\n"
-        "If it's lost, mount your storage disks, find your recovery code and run:  {command}\n"
+        "If the data is lost, mount your storage disks, find your recovery code and run:  {command}\n"
         "To start a new, empty server there instead, run:  {forget_command}",
         folder=data_folder,
         command=format_command("serve", "--recover"),

@@ -83,7 +83,7 @@ def format_enable_preview(client: AdminClient, details: pb.UserDetailsResponse) 
     if user.is_removal_pending:
         lines.append("Its removal will be undone.")
     if user.is_deletion_paused:
-        lines.append("The owner closed this account, so the waiting time before its deletion will start again.")
+        lines.append("The owner closed this account, so the waiting period before it's deleted will start again.")
     return lines
 
 

@@ -164,7 +164,7 @@ def _build_user_parser() -> CommandParser:
     description = "Disable an account, and delete it and its files after 30 days (by default) unless you enable it."
     remove = _add_action(actions, "remove", description, f"{prog} remove alice@example.org")
     remove.set_defaults(handler=_remove)
-    remove.add_argument("--permanent", action="store_true", help="delete it now, which can't be undone")
+    remove.add_argument("--permanent", action="store_true", help="delete the account now; this can't be undone")
     return parser
 
 

@@ -26,12 +26,12 @@ UNREACHABLE = "They may be on a node that's offline, or need a master key that t
 
 def build_parser(_subcommand: str) -> CommandParser:
     description = """
-    Copy the files that only an abandoned timeline has to a new, private Recovered folder in each owner's drive, even
+    Copy files that exist only on an abandoned timeline to a new, private Recovered folder in each owner's drive, even
     if that exceeds their quota. The owners are notified. If you run the command again, only missing files are copied.
     Accounts that were created on that timeline are recreated. Disabled accounts get their files, but stay disabled.
 
-    The server does this by itself when it opens, unless you chose an earlier restore point. Files that can't be copied
-    stay on the nodes until you use --give-up.
+    The server does this by itself once it allows writes, unless you chose an earlier restore point. Files that can't be
+    copied stay on the nodes until you use --give-up.
 
     Exits with code 1 if any files are left on the timeline.
     """

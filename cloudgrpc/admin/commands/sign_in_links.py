@@ -34,7 +34,9 @@ def build_parser(_subcommand: str) -> CommandParser:
     )
     parser.set_defaults(handler=_create)
     parser.add_argument("who", metavar="ADDRESS", help="email address, or a username for someone without one")
-    parser.add_argument("--name", metavar="NAME", default="", help="user's name; fails if the account has another name")
+    parser.add_argument(
+        "--name", metavar="NAME", default="", help="user's name; fails if the account has a different name"
+    )
     common.add_json(parser)
     return parser
 

@@ -31,7 +31,7 @@ def create(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
     if not (sheet or args.json or terminal.can_ask()):
         raise UsageWrong(reason=tr("use --sheet FILE or --json when running without a terminal"))
     if args.confirm and sheet and sheet.resolve().is_relative_to(config.data_folder.resolve()):
-        raise UsageWrong(reason=tr("the sheet would be lost with the data folder, so choose another place for it"))
+        raise UsageWrong(reason=tr("the recovery sheet would be lost along with the data folder, so save it elsewhere"))
     if sheet and sheet.exists():
         raise NameTaken.with_message(tr("{sheet} already exists.", sheet=sheet))
     with invocation.as_service():
@@ -62,7 +62,7 @@ def confirm(config: Config, _args: argparse.Namespace, role_args: argparse.Names
     def check(code: str) -> None:
         with role_args.invocation.as_service():
             if adopt_newer_code(config, role_args.config, code):
-                print(tr("Restart the server now, because it accepts the old secrets until then."))
+                print(tr("Restart the server now. Until you do, it will keep accepting the old secrets."))
         _confirm(config, role_args.invocation, code)
 
     recovery_kit.ask_code(check)

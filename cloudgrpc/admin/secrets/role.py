@@ -75,7 +75,7 @@ def _add_code(actions: SubcommandSet) -> None:
     )
     code.set_defaults(module="code", handler="create")
     code.add_argument("--sheet", metavar="FILE", type=Path, help="save the code to a new file for printing")
-    help_text = "with --sheet or --json, also confirm the code; your script must store it away from this machine"
+    help_text = "with --sheet or --json, also confirm the code; your script must store it on another machine"
     code.add_argument("--confirm", action="store_true", help=help_text)
     common.add_json(code)
     help_text = "Confirm a new recovery code, or check your recovery sheet. The code is read from standard input."

@@ -868,8 +868,8 @@ class AccountEnabledNotification(Notification):
     page = "/shared?by=me"
     subject = "An admin enabled your account"
     closing = (
-        "To protect your account, its apps, access keys, passkeys and single sign-on were disconnected, and its links "
-        "were suspended. Check what you're sharing, and turn the links that you need back on."
+        "To protect your account, your apps, access keys, passkeys and single sign-on were revoked, and your links "
+        "were suspended. Check what you're sharing, and turn any links you still need back on."
     )
     email: str
 

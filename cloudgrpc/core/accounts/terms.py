@@ -48,9 +48,9 @@ PARAGRAPHS = (
     TranslatableText(
         "How long we keep your data\n"
         "We delete items in the trash after {trash_days} days, closed or removed accounts after {closed_days} days, "
-        "and activity history after {event_days} days. Until then, our admins can see your email address in that "
-        "history, even if your account has been deleted. If we disable an account that you closed, we'll tell you, "
-        "and its deletion is paused. Deleted data remains on our disks and in automatic backups for about "
+        "and activity history after {event_days} days. While we keep that history, our admins can see your email "
+        "address in it, even if your account has been deleted. If we disable an account that you closed, we'll pause "
+        "its deletion and let you know. Deleted data remains on our disks and in automatic backups for about "
         "{backup_days} more days.[{sells:if} We keep payment records.][ If you're over your storage limit for "
         "{excess_days} days, we'll warn you and then delete the excess.][{sells:if} If an empty free account isn't "
         "used for {idle_days} days, we'll warn its owner and then delete it.][{sells:unless} If an empty account "

@@ -172,7 +172,7 @@ class TimelineAbandonedWarning(AdminWarning):
         "{expires_at:minute}]. Payments and revocations aren't affected."
     )
     hint = (
-        "[Their restore point is {name}. ]To bring back the files, or see why they can't be copied, run: "
+        "[They're in restore point {name}. ]To bring back the files, or see why they can't be copied, run: "
         "{cloudgrpc:admin recover-files}"
     )
     made_at: int
@@ -456,7 +456,7 @@ class ServerDiskFull(ServerDiskLow):
 class ServerInodesExhausted(ServerDiskFull):
     code = "disk_low.inodes"
     words = "The server's own disk has run out of inodes, so it can't create files and uploads may fail."
-    hint = "Delete some of the many small files on the disk that contains {folder}. To check, run: df -i"
+    hint = "Delete small files that you don't need from the disk that contains {folder}. To check, run: df -i"
     extra_hint = ""
 
 

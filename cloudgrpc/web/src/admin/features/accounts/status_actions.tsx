@@ -44,7 +44,7 @@ export async function enableUser(userId?: string): Promise<unknown> {
       user.disabledReason,
       user.isRemovalPending && t("Its removal will be undone."),
       user.isDeletionPaused &&
-      t("The owner closed this account, so the waiting time before its deletion will start again."),
+      t("The owner closed this account, so the waiting period before it's deleted will start again."),
       t("Its shares will work again. Each link will be suspended until the owner turns it back on."),
     ],
     fields: <ListWarning title={t("These will be revoked:")} lines={listCredentials(keys, details)} />,

@@ -190,7 +190,7 @@ export function repair(): Promise<unknown> {
         lost: num(found.chunksLost),
       });
       const offline = num(found.chunksUnreachable) &&
-        t("Some files can't be read or repaired until an offline node comes back online.");
+        t("Some files can't be read or repaired until the node that stores them is back online.");
       return [started, offline, describeUnchecked(found.nodesUnchecked), num(found.chunksLost) ? readmitHint() : ""]
         .filter(Boolean).join(" ");
     },
