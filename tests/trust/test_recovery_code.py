@@ -12,6 +12,7 @@ import pexpect
 import pytest
 
 from cloudgrpc.actions.nodes.recovery_kit_delivery import RecoveryKitDelivery
+from cloudgrpc.core.encryption import recovery_code
 from cloudgrpc.errors import Exit, LocalFile
 from cloudgrpc.serve import settings
 from cloudgrpc.trust import kit_secrets, recovery_kit_sealing, sealed_recovery_kit, secrets_backup
@@ -249,6 +250,15 @@ def test_one_command_confirms_code_unless_its_sheet_is_in_the_data_folder(tmp_pa
     code = json.loads(run_secrets(data, "code", "--confirm", "--json"))["code"]
     assert not keys.is_code_awaited()
     run_secrets(data, "confirm", typed=code)
+
+
+def test_first_code_opens_a_disk_as_soon_as_it_is_confirmed(make_cluster):
+    cluster = make_cluster(nodes=1)
+    keys = SealingKeys(cluster.data / "secrets")
+    keys.require_code()
+    code = json.loads(run_secrets(cluster.data, "code", "--confirm", "--json"))["code"]
+    (kit,) = cluster.data.glob("node_storage_*/recovery.sealed")
+    assert recovery_kit_sealing.unseal(sealed_recovery_kit.read(kit), recovery_code.parse(code))
 
 
 def test_uploads_by_every_route_wait_for_first_code_unless_server_was_restored(make_cluster):

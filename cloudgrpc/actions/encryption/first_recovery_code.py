@@ -15,7 +15,7 @@ from cloudgrpc.core.encryption import recovery_code
 from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import RecoveryCodeExists
 from cloudgrpc.meta.encryption import first_code, sealing
-from cloudgrpc.trust import secrets_backup
+from cloudgrpc.trust import first_kit, secrets_backup
 from cloudgrpc.trust.sealing_keys import SealingKeys
 from cloudgrpc.trust.secrets import ADMIN, secret_path, secrets_folder
 
@@ -77,5 +77,7 @@ class FirstRecoveryCode:
 
     async def confirm(self, typed: str) -> None:
         """Raises: RecoveryCodeIncomplete, RecoveryCodeMistyped, RecoveryCodeWrong, RecoveryCodeExists."""
-        await asyncio.to_thread(self._keys.confirm, recovery_code.parse(typed), only_first=True)
+        code = recovery_code.parse(typed)
+        await asyncio.to_thread(first_kit.wait_until_stored, self._config)
+        await asyncio.to_thread(self._keys.confirm, code, only_first=True)
         log.info("an admin confirmed the recovery code")

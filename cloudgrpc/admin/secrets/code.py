@@ -11,7 +11,7 @@ from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import Exit, NameTaken, RecoveryCodeWrong, UsageWrong
 from cloudgrpc.terminal import recovery_kit, recovery_sheet, render, terminal
 from cloudgrpc.terminal.language import tr
-from cloudgrpc.trust import held_kits, secrets_backup
+from cloudgrpc.trust import first_kit, held_kits, secrets_backup
 from cloudgrpc.trust.newer_codes import NewerCodes
 from cloudgrpc.trust.sealing_keys import SealingKeys
 from cloudgrpc.trust.secrets import MASTER, secret_path, secrets_folder
@@ -155,6 +155,7 @@ def _confirm(config: Config, invocation: Invocation, code: str) -> None:
         previous = keys.load_confirmed_key()
         if previous and keys.is_awaiting_confirmation(code):
             held_kits.check_none_missing(config)
+        first_kit.wait_until_stored(config)
         keys.confirm(code)
         is_replaced = previous not in {None, keys.load_confirmed_key()}
     print(tr("Recovery code confirmed."))
