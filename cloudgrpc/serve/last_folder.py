@@ -11,6 +11,7 @@ import shlex
 import sys
 from contextlib import suppress
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from cloudgrpc import deployment
 from cloudgrpc.errors import CloudError
@@ -19,12 +20,15 @@ from cloudgrpc.system import files
 from cloudgrpc.terminal.language import tr
 from cloudgrpc.trust import private_files
 
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
 RECORD_FILE = "last-data-folder"
-# Contains a file for each data folder.
+# Contains a file for each data folder, with its path and those of its disks, separated by null bytes.
 USED_FOLDERS = "data-folders"
 
 
-def remember(data_folder: Path) -> None:
+def remember(data_folder: Path, disk_folders: Sequence[str] = ()) -> None:
     if deployment.is_container():
         return
     # A service's user may not have a home folder.
@@ -33,7 +37,7 @@ def remember(data_folder: Path) -> None:
         private_files.write(files.config_folder() / RECORD_FILE, os.fsencode(data_folder))
         record = _get_record_path(data_folder)
         record.parent.mkdir(mode=0o700, exist_ok=True)
-        private_files.write(record, os.fsencode(data_folder))
+        private_files.write(record, b"\0".join(map(os.fsencode, [str(data_folder), *disk_folders])))
 
 
 def find_record(data_folder: Path) -> Path | None:
@@ -42,6 +46,13 @@ def find_record(data_folder: Path) -> Path | None:
         record = _get_record_path(data_folder)
         return record if record.exists() else None
     return None
+
+
+def list_disks(record: Path) -> list[str]:
+    """Return the disks that a record's server last started with."""
+    with suppress(OSError):
+        return [os.fsdecode(path) for path in record.read_bytes().split(b"\0")[1:]]
+    return []
 
 
 def _get_record_path(data_folder: Path) -> Path:

@@ -72,13 +72,15 @@ def describe_vanished_server(folders: list[Path], data_folder: Path) -> str:
         return ""
     if disks.find_stores([*folders, data_folder]):
         return ""
+    # The list of disks was in the data folder, so the recovery has to be given them.
+    disk_options = [word for folder in folders or last_folder.list_disks(record) for word in ("--disk", folder)]
     return tr(
         "A server has used {folder} before, but its data isn't there now. Waiting for it to return…\n"
         "If that folder's disk isn't mounted, mount it, and the server will start.\n"
         "If the data is lost, mount your storage disks, find your recovery code and run:  {command}\n"
         "To start a new, empty server there instead, run:  {forget_command}",
         folder=data_folder,
-        command=format_command("serve", "--recover"),
+        command=format_command("serve", "--recover", *disk_options),
         forget_command=shlex.join(["rm", str(record)]),
     )
 

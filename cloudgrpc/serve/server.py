@@ -103,7 +103,7 @@ class Server:
             self._wait_for_repair()
             self._wait_for_recovery()
             config = self._start()
-            last_folder.remember(self._folder)
+            last_folder.remember(self._folder, read_state(self._folder).folders)
             threading.Thread(target=self._supervisor.watch, name="watch", daemon=True).start()
             while self._maintain(config):
                 self._stop_children()

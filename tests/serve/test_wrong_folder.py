@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from cloudgrpc.serve import last_folder
+from cloudgrpc.serve import last_folder, lost_data
 from support.processes.environment import clean_environment
 
 
@@ -40,3 +40,12 @@ def test_last_folder_is_not_named_if_one_was_chosen_or_it_is_gone(data_folder, r
     assert run("serve --check --data-dir other") == ""
     (data_folder / "serve.json").unlink()
     assert run("serve --check") == ""
+
+
+@pytest.mark.parametrize("is_given", [False, True])
+def test_recovery_command_for_vanished_data_folder_names_the_disks(tmp_path, monkeypatch, is_given):
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
+    disks = [tmp_path / "Anna's disk", tmp_path / "second"]
+    last_folder.remember(tmp_path / "data", ["/mnt/old"] if is_given else list(map(str, disks)))
+    message = lost_data.describe_vanished_server(disks if is_given else [], tmp_path / "data")
+    assert shlex.join(["--recover", "--disk", str(disks[0]), "--disk", str(disks[1])]) + "\n" in message
