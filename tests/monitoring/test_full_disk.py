@@ -14,7 +14,7 @@ import grpc
 import pytest
 import requests
 
-from support.clients.admin_cli import admin, admin_json
+from support.clients.admin_cli import admin, admin_json, warning_codes
 from support.clients.grpc_user import CALL_S, rejected
 from support.processes.installed_programs import installed
 from support.processes.program import free_port
@@ -171,7 +171,7 @@ def test_second_disk_that_other_files_fill_stops_uploads_and_lack_of_inodes_is_n
         cluster.wait(lambda: cluster.rows("SELECT 1 FROM node WHERE capacity_bytes < 1000000"), what="a heartbeat")
         cluster.wait(uploads_stop, what="a rejected upload")
         assert cluster.used_bytes(anna.email)[0] < 10 << 20
-        assert "too_small" not in admin_json(cluster, "--status")["warning_codes"]
+        assert "too_small" not in warning_codes(cluster)
 
         (disk / "filler").unlink()
         with suppress(OSError):
