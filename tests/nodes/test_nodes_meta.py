@@ -76,6 +76,13 @@ def shortages(
 # Joining, going offline and coming back
 
 
+def test_node_is_judged_by_its_given_size_unless_an_admin_limits_it(database: Meta) -> None:
+    register(database, "node1", capacity_bytes=GB, given_bytes=10 * GB)
+    assert get_node(database, "node1").size_bytes == 10 * GB
+    database.sql(f"UPDATE node SET limit_bytes = {2 * GB}")
+    assert get_node(database, "node1").size_bytes == 2 * GB
+
+
 def test_node_capacity_is_added_to_pool_immediately_and_only_once(database: Meta) -> None:
     assert database.add_node("node1", capacity=GB) == GB
     assert database.add_node("node2", capacity=2 * GB) == 3 * GB

@@ -11,7 +11,13 @@ import pytest
 from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 
-from cloudgrpc.core.replication.placement import PlacementCandidate, count_target_copies, rank_candidates, write_quorum
+from cloudgrpc.core.replication.placement import (
+    PlacementCandidate,
+    count_target_copies,
+    lower_quorum,
+    rank_candidates,
+    write_quorum,
+)
 from cloudgrpc.core.replication.pool import compute_storable_bytes, compute_zone_safe_bytes
 
 if TYPE_CHECKING:
@@ -229,3 +235,11 @@ def test_new_node_claiming_huge_capacity_earns_its_share_gradually() -> None:
         return firsts.count("new") / len(firsts)
 
     assert 0.01 < share(0) < 0.04 < share(0.2) < 0.2 < share(0.5) < 0.9 < share(1)
+
+
+@pytest.mark.parametrize(
+    ("quorum", "node_count", "full_count", "expected"),
+    [(2, 2, 0, 1), (2, 2, 1, 2), (2, 1, 1, 1), (3, 2, 2, 2), (1, 2, 1, 1), (2, 4, 0, 2)],
+)
+def test_lowered_quorum_counts_full_nodes_but_never_exceeds_the_node_count(quorum, node_count, full_count, expected):
+    assert lower_quorum(quorum, node_count, full_count) == expected
