@@ -17,7 +17,7 @@ from cloudgrpc.core.backups.timelines import LogPoint
 from cloudgrpc.errors import FilesNotRecovered
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.backups import change_log, revocations
-from cloudgrpc.meta.backups.models import AbandonedTimeline, Backup
+from cloudgrpc.meta.backups.models import AbandonedTimeline, Backup, SettledTimeline
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.events import events
@@ -74,11 +74,25 @@ def add(
         expires_at=expires_at,
         hold_id=hold_id,
         is_reported_on_opening=is_reported_on_opening,
-        is_kept=is_kept and not was_let_go,
+        is_kept=is_kept and not (was_let_go or _is_settled(point)),
         copied_count=sum(row.copied_count for row in earlier),
     )
     if expires_at is not None:
         events.record(kinds.TimelineAbandoned(made_at=divergence.made_at, expires_at=expires_at))
+        _record_settled()
+
+
+def _is_settled(point: LogPoint) -> bool:
+    return any(_POINT_DECODER.decode(row.point).includes(point) for row in SettledTimeline.select())
+
+
+def _record_settled() -> None:
+    settled = AbandonedTimeline.select(AbandonedTimeline.position, AbandonedTimeline.point).where(
+        AbandonedTimeline.expires_at.is_null(False), ~AbandonedTimeline.is_kept
+    )
+    SettledTimeline.insert_from(
+        settled, [SettledTimeline.position, SettledTimeline.point]
+    ).on_conflict_ignore().execute()
 
 
 def mark_replayed(position: str, restore_name: str) -> None:
@@ -129,11 +143,13 @@ def start_expiry(grace_us: int, hold_id: str, *, is_earlier_point: bool = False)
     report = AbandonedTimeline.update(is_reported=True, is_reported_on_opening=False)
     report.where(AbandonedTimeline.is_reported_on_opening).execute()
     if not is_earlier_point:
-        AbandonedTimeline.update(is_kept=True).where(AbandonedTimeline.expires_at.is_null()).execute()
+        positions = [row.position for row in list_undecided() if not _is_settled(decode_point(row))]
+        AbandonedTimeline.update(is_kept=True).where(AbandonedTimeline.position.in_(positions)).execute()
     for row in list_undecided():
         events.record(kinds.TimelineAbandoned(made_at=row.made_at, expires_at=expires_at))
     change = AbandonedTimeline.update(expires_at=expires_at, hold_id=hold_id)
     change.where(AbandonedTimeline.expires_at.is_null()).execute()
+    _record_settled()
 
 
 def list_expiring() -> list[AbandonedTimeline]:
@@ -170,6 +186,7 @@ def give_up(point: LogPoint | None, operator: str) -> None:
             change = AbandonedTimeline.update(is_kept=False, expires_at=confirmed_now())
             change.where(AbandonedTimeline.position == row.position).execute()
             events.record(kinds.TimelineGivenUp(made_at=row.made_at), operator=operator)
+    _record_settled()
 
 
 def forget(position: str) -> None:
@@ -187,6 +204,7 @@ def clear_warning(position: str) -> None:
     is_settled = AbandonedTimeline.is_replayed & AbandonedTimeline.expires_at.is_null(False)
     change = AbandonedTimeline.update(is_reported=False, has_no_files_left=True, is_kept=False)
     change.where(AbandonedTimeline.position == position, is_settled).execute()
+    _record_settled()
 
 
 def has_expired(row: AbandonedTimeline) -> bool:

@@ -134,6 +134,17 @@ class AbandonedTimeline(Table):
     copied_count = BigIntegerField(default=0)
 
 
+class SettledTimeline(Table):
+    """An abandoned timeline whose files have been copied or let go.
+
+    Backups include this table, because a later recovery finds the timeline again and mustn't copy those files.
+    """
+
+    # See `AbandonedTimeline` for both columns.
+    position = TextField(primary_key=True)
+    point = TextField()
+
+
 class LastRestore(Table):
     """The last time this database was restored, or found to be behind the nodes. The table has at most one row."""
 
