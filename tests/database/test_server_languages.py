@@ -69,7 +69,7 @@ def get_startup_error(make_cluster, database):
     result = cluster.run("gateway", "--data-dir", str(cluster.data), timeout_s=2 * PATIENCE_S)
     assert result.returncode == Exit.UNAVAILABLE
     assert "Traceback" not in result.stderr
-    assert "check [database] host, port, name, user, password" in result.stderr
+    assert "check [database] host, port, name, user and password" in result.stderr
     return result.stderr
 
 
