@@ -48,8 +48,8 @@ def test_doctor_shows_every_warning_and_fails_on_harm_to_files_backups_or_upload
     files = "lost unreadable keys_damaged master_key_missing gateway_lacks_key database_damaged"
     deletions = "timeline_abandoned timeline_abandoned.unreadable retention_lowered"
     backups = "backup.failed backup.money backup.missing backup.old export_overdue"
-    uploads = "no_writes no_writes.disks_full disk_low.full restored moving replaced proxy_down"
-    database = "database_empty database_behind database_fails"
+    uploads = "no_writes no_writes.disks_full disk_low.full disk_low.inodes restored moving replaced proxy_down"
+    database = "database_empty database_behind database_fails database_fails.writes"
     failures = {code for code, status in statuses.items() if status == "wrong"}
     assert failures == set(f"{files} {deletions} {backups} {uploads} {database}".split())
     assert set(statuses.values()) == {"wrong", "note"}

@@ -30,8 +30,8 @@ def read_latest_version(database, file_id):
 def original(database, alice):
     """A file in a folder, with a value in every copied column of its version.
 
-    The upload fills all but `link_target` and `is_foreign`, which are set directly, and the mark that only a
-    file request sets.
+    The upload fills all but `link_target`, `is_foreign` and `is_from_visitor`, which are set directly, and the mark
+    that only a file request sets.
     """
     attributes = FileAttributes(modified_ns=5_000_000_000, creation_s=4, mode=0o640)
     request = replace(upload_request(alice, "a.txt", 7, parent_id=database.mkdir(alice, "docs")), attributes=attributes)
@@ -51,9 +51,10 @@ def original(database, alice):
     assert {name for name, value in read_latest_version(database, result.file_id).items() if not value} == {
         "link_target",
         "is_foreign",
+        "is_from_visitor",
         "is_hidden_on_arrival",
     }
-    database.run(Version.update(link_target="b", is_foreign=True).execute)
+    database.run(Version.update(link_target="b", is_foreign=True, is_from_visitor=True).execute)
     return database.run(tree.resolve_entry, alice, result.file_id)
 
 
