@@ -8,10 +8,12 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.actions.sharing.sharing import ShareManager
+from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.events import folder_history
+from cloudgrpc.meta.events.models import Event
 from cloudgrpc.meta.files import changes, trash, tree, versions
 from cloudgrpc.meta.links import invitation_limits
-from cloudgrpc.meta.models import new_id
+from cloudgrpc.meta.models import get_fields, new_id
 from cloudgrpc.meta.sharing import (
     access_reports,
     contacts,
@@ -47,7 +49,9 @@ def list_shown(database: Meta, owner: Caller, folder_id: str) -> list[str]:
 
 
 def is_in_history(database: Meta, owner: Caller, text: str) -> bool:
-    return text in str(database.rows(f"SELECT * FROM event WHERE account_id = '{owner.account_id}'"))
+    """Search every column except `actor_email`, which only admins see."""
+    columns = [field for field in get_fields(Event) if field is not Event.actor_email]
+    return text in str(database.read(rows, Event.select(*columns).where(Event.account_id == owner.account_id)))
 
 
 @pytest.mark.parametrize("is_blocked", [False, True])

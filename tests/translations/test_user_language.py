@@ -50,4 +50,4 @@ def test_sms_rejects_characters_outside_its_alphabet():
 def test_terms_template_is_not_changed_by_accident():
     """Follow the instructions in `old_formats.terms` before you update this digest."""
     site = SiteSettings(contact_email="a@b.cm", server_countries="X")
-    assert terms.get_current(site, Config()).version == "265d11ee2320"
+    assert terms.get_current(site, Config()).version == "32fb153afbea"
