@@ -41,9 +41,9 @@ def try_payment(dialogue: LiveTestDialogue) -> None:
         raise StepSkipped("sells_nothing", tr("this server doesn't sell storage"))
     if not dialogue.config.campay.mode:
         raise no_campay
+    dialogue.ask_consent(tr("Make a test payment? You'll see the price before you confirm."))
     if is_test_mode_hidden(dialogue.config, dialogue.account()):
         raise StepSkipped("no_campay", tr("test payments are only offered to the addresses in [alerts] emails"))
-    dialogue.ask_consent(tr("Make a test payment? You'll see the price before you confirm."))
     with _open_session(dialogue) as session:
         catalogue = payments.tiers(dialogue.gateway, session.token)
         if not (catalogue.has_campay and catalogue.tiers):

@@ -120,8 +120,9 @@ def invite_class(school, admin):
     expect(admin.page.get_by_text("Waiting for an invitation")).to_have_count(0)
 
     school.server.run("admin", "invite", "revoke", PAUL, "--yes")
-    assert PAUL in school.server.run("admin", "invite", "waiting").stdout
     school.server.run("admin", "invite", "waiting", "--invite", "--yes")
+    assert [invited["email"] for invited in school.server.admin("invite")] == [LEA, ZOE]
+    school.server.run("admin", "invite", "add", PAUL, "--yes")
     assert [invited["email"] for invited in school.server.admin("invite")] == [LEA, PAUL, ZOE]
 
 

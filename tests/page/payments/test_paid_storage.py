@@ -45,7 +45,7 @@ def test_console_edits_free_storage_and_previews_refund_and_removal(make_cluster
     assert ann.quota() == 120 * MIB
 
     seller.page.goto(f"/admin/people/{ann.email}")
-    seller.press("Delete")
+    seller.press("Remove account")
     expect(seller.page.get_by_role("dialog")).to_contain_text(MONTH["name"])
 
     seller.page.goto("/admin/payments")
