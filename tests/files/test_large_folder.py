@@ -31,8 +31,10 @@ PAGE = 1000
 MAX_GROWTH_MIB = 40
 
 # The readers, the writer and the event loop each have a SQLite connection with its own page cache. Which caches fill up
-# depends on thread scheduling.
-PAGE_CACHES_MIB = {"sqlite": ((SQLITE_READER_THREADS + 1) * READER_CACHE_KIB + WRITER_CACHE_KIB) / 1024, "postgres": 0}
+# depends on thread scheduling, so the growth on SQLite varies by tens of megabytes between runs and gets a margin. The
+# PostgreSQL case checks the gateway's own memory without one.
+SQLITE_CACHES_MIB = ((SQLITE_READER_THREADS + 1) * READER_CACHE_KIB + WRITER_CACHE_KIB) / 1024
+PAGE_CACHES_MIB = {"sqlite": 1.25 * SQLITE_CACHES_MIB, "postgres": 0}
 
 
 @pytest.mark.parametrize("engine", ["sqlite", "postgres"])
