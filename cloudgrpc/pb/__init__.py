@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 014bdcd13bd6dac9b56c793d9bdee7aefb70e9b531178b2ebe6fd7f05307ea46
+# sha256 of the proto: 149d0981b46fc347528d3784e966c3f24531a995b222106e63a33d6911c410d7

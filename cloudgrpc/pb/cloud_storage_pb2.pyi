@@ -19822,6 +19822,7 @@ class NodeInfo(_message.Message):
     DRAIN_COPIES_WANTED_FIELD_NUMBER: _builtins.int
     DRAIN_COPIES_BEFORE_FIELD_NUMBER: _builtins.int
     DRAIN_BYTES_SHORT_FIELD_NUMBER: _builtins.int
+    SIZE_BYTES_FIELD_NUMBER: _builtins.int
     node_id: _builtins.str
     host: _builtins.str
     port: _builtins.int
@@ -19897,6 +19898,8 @@ class NodeInfo(_message.Message):
     """the same, with this node"""
     drain_bytes_short: _builtins.int
     """the other online nodes need at least this much more space to finish the drain"""
+    size_bytes: _builtins.int
+    """what storage_capacity would be if no other files filled the node's disk"""
     @_builtins.property
     def problem(self) -> Global___Coded:
         """reason in coded form"""
@@ -19949,10 +19952,11 @@ class NodeInfo(_message.Message):
         drain_copies_wanted: _builtins.int = ...,
         drain_copies_before: _builtins.int = ...,
         drain_bytes_short: _builtins.int = ...,
+        size_bytes: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["problem", b"problem"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["chunk_count", b"chunk_count", "collecting", b"collecting", "copies_left", b"copies_left", "copies_stuck", b"copies_stuck", "cpu_cores", b"cpu_cores", "distrusted_since", b"distrusted_since", "drain_bytes_short", b"drain_bytes_short", "drain_copies_before", b"drain_copies_before", "drain_copies_wanted", b"drain_copies_wanted", "drain_seconds_left", b"drain_seconds_left", "draining_since", b"draining_since", "earned", b"earned", "error_rate", b"error_rate", "failure_zone", b"failure_zone", "health_score", b"health_score", "heartbeat_age_s", b"heartbeat_age_s", "host", b"host", "instance_id", b"instance_id", "inventory_at", b"inventory_at", "last_answer", b"last_answer", "last_heartbeat", b"last_heartbeat", "latency_ms", b"latency_ms", "limit_bytes", b"limit_bytes", "metrics_address", b"metrics_address", "node_id", b"node_id", "offered_bytes", b"offered_bytes", "offline_since", b"offline_since", "port", b"port", "problem", b"problem", "read_bytes_s", b"read_bytes_s", "reason", b"reason", "registered_at", b"registered_at", "scrub_bad", b"scrub_bad", "scrub_progress", b"scrub_progress", "scrubbed_at", b"scrubbed_at", "status", b"status", "storage_capacity", b"storage_capacity", "storage_used", b"storage_used", "unreachable", b"unreachable", "upgrade", b"upgrade", "upgrade_reason", b"upgrade_reason", "version", b"version", "way", b"way", "write_bytes_s", b"write_bytes_s", "zone", b"zone"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["chunk_count", b"chunk_count", "collecting", b"collecting", "copies_left", b"copies_left", "copies_stuck", b"copies_stuck", "cpu_cores", b"cpu_cores", "distrusted_since", b"distrusted_since", "drain_bytes_short", b"drain_bytes_short", "drain_copies_before", b"drain_copies_before", "drain_copies_wanted", b"drain_copies_wanted", "drain_seconds_left", b"drain_seconds_left", "draining_since", b"draining_since", "earned", b"earned", "error_rate", b"error_rate", "failure_zone", b"failure_zone", "health_score", b"health_score", "heartbeat_age_s", b"heartbeat_age_s", "host", b"host", "instance_id", b"instance_id", "inventory_at", b"inventory_at", "last_answer", b"last_answer", "last_heartbeat", b"last_heartbeat", "latency_ms", b"latency_ms", "limit_bytes", b"limit_bytes", "metrics_address", b"metrics_address", "node_id", b"node_id", "offered_bytes", b"offered_bytes", "offline_since", b"offline_since", "port", b"port", "problem", b"problem", "read_bytes_s", b"read_bytes_s", "reason", b"reason", "registered_at", b"registered_at", "scrub_bad", b"scrub_bad", "scrub_progress", b"scrub_progress", "scrubbed_at", b"scrubbed_at", "size_bytes", b"size_bytes", "status", b"status", "storage_capacity", b"storage_capacity", "storage_used", b"storage_used", "unreachable", b"unreachable", "upgrade", b"upgrade", "upgrade_reason", b"upgrade_reason", "version", b"version", "way", b"way", "write_bytes_s", b"write_bytes_s", "zone", b"zone"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -14,7 +14,7 @@ import grpc
 import pytest
 import requests
 
-from support.clients.admin_cli import admin, admin_json, warning_codes
+from support.clients.admin_cli import admin, admin_args, admin_json, warning_codes
 from support.clients.grpc_user import CALL_S, rejected
 from support.processes.installed_programs import installed
 from support.processes.program import free_port
@@ -150,7 +150,9 @@ def test_full_postgres_disk_is_alerted_until_it_has_space(make_production, postg
 
 
 @pytest.mark.parametrize("accepted_copies", [0, 2])
-def test_second_disk_that_other_files_fill_stops_uploads_and_lack_of_inodes_is_named(make_cluster, accepted_copies):
+def test_second_disk_that_other_files_fill_stops_uploads_and_lack_of_inodes_is_named(
+    make_cluster, tmp_path, accepted_copies
+):
     settings = {"cluster_accepted_copies": accepted_copies, "drive_shared_space": True, "drive_new_account_mb": 0}
     cluster = make_cluster(nodes=0, node_disk_reserve_mb=0, node_disk_grows=False, **settings)
     with mounted("size=64m,nr_inodes=2000") as disk:
@@ -172,6 +174,10 @@ def test_second_disk_that_other_files_fill_stops_uploads_and_lack_of_inodes_is_n
         cluster.wait(uploads_stop, what="a rejected upload")
         assert cluster.used_bytes(anna.email)[0] < 10 << 20
         assert "too_small" not in warning_codes(cluster)
+        (tmp_path / "Old").mkdir()
+        (tmp_path / "Old/film").write_bytes(bytes(2 << 20))
+        forecast = cluster.run(*admin_args(cluster, "import", tmp_path / "Old", "--to", anna.email, "--dry-run"))
+        assert "isn't enough space on the nodes" in forecast.stdout
 
         (disk / "filler").unlink()
         with suppress(OSError):

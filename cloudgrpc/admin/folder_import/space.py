@@ -46,7 +46,7 @@ def measure(client: AdminClient, session: Session, plan: MergePlan) -> ImportSpa
     return ImportSpace(
         needed_bytes=plan.added_bytes,
         quota_free_bytes=storage.available_bytes + sum(upload.file_size for upload in resumed),
-        nodes_free_bytes=compute_uploadable_bytes(usage, copies) + stored_bytes,
+        nodes_free_bytes=compute_uploadable_bytes(usage, [node.size_bytes for node in nodes], copies) + stored_bytes,
         replicable_bytes=compute_zone_safe_bytes(free, copies) + stored_bytes,
         copies=copies,
     )

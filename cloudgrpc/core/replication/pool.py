@@ -64,12 +64,13 @@ def compute_storable_bytes(capacities: Sequence[int], copies: int, accepted: int
     return _compute_storable_on_all(capacities[:required_count], copies, accepted)
 
 
-def compute_uploadable_bytes(usage: Collection[tuple[int, int]], copies: int) -> int:
+def compute_uploadable_bytes(usage: Collection[tuple[int, int]], sizes: Sequence[int], copies: int) -> int:
     """Return how much more content the nodes can accept.
 
-    `usage` lists each node's used bytes and capacity, in the order the nodes joined.
+    `usage` lists each node's used bytes and capacity, in the order the nodes joined. `sizes` are the sizes that they
+    were given.
     """
-    required_count = _count_required_nodes([capacity for _, capacity in usage], copies, accepted=0)
+    required_count = _count_required_nodes(sizes, copies, accepted=0)
     free = [max(0, capacity - used) for used, capacity in usage]
     return _compute_storable_separately(free[:required_count], min(copies, required_count))
 

@@ -133,6 +133,7 @@ def serialize_node_info(node: NodeView) -> pb.NodeInfo:
         host=row.host,
         port=row.port,
         storage_capacity=row.capacity_bytes,
+        size_bytes=node.record.state.size_bytes,
         storage_used=row.used_bytes,
         status=node.status,
         last_heartbeat=format_rfc3339(node.record.state.last_heartbeat_at),

@@ -2474,6 +2474,7 @@ export interface NodeInfo {
   drainCopiesWanted?: number;
   drainCopiesBefore?: number;
   drainBytesShort?: string;
+  sizeBytes?: string;
 }
 
 export interface UserDetailsRequest {
