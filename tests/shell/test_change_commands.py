@@ -275,6 +275,15 @@ def test_delete_by_id_works_on_trashed_file(alice: ShellUser, alice_api: GrpcUse
     assert "root folder" in alice.run_in_process("delete", "/", exit_code=Exit.USAGE)
 
 
+def test_permanent_delete_of_folder_needs_yes_in_script(alice: ShellUser, alice_api: GrpcUser) -> None:
+    folder_id = alice_api.mkdir("folder")
+    for target in ("folder", folder_id):
+        assert "add --yes" in alice.run_in_process("delete", "--permanent", target, exit_code=Exit.USAGE)
+    alice.run_in_process("delete", "folder")
+    assert "add --yes" in alice.run_in_process("delete", "--permanent", folder_id, exit_code=Exit.USAGE)
+    assert "Permanently deleted" in alice.run_in_process("delete", "--permanent", "--yes", folder_id)
+
+
 def test_permanent_rm_of_folder_or_several_files_asks_for_confirmation(alice: ShellUser, alice_api: GrpcUser) -> None:
     for name in ("a", "b", "c", "d"):
         alice_api.upload(name, b"x")

@@ -120,6 +120,7 @@ def _build_delete_parser() -> CommandParser:
     )
     REMOTE.apply_to(parser.add_argument("path", metavar="PATH_OR_ID", help="file or folder to delete"))
     parser.add_argument("--permanent", action="store_true", help=PERMANENT_HELP)
+    add_yes(parser)
     return parser
 
 
@@ -170,7 +171,9 @@ class ChangeCommands:
         removal.remove(args.paths, RemoveOptions(args.recursive, args.permanent, args.yes, args.if_version, args.force))
 
     def _delete(self, args: argparse.Namespace) -> None:
-        EntryRemover(self._session(), self._places()).delete(args.path, args.permanent)
+        EntryRemover(self._session(), self._places()).delete(
+            args.path, is_permanent=args.permanent, is_confirmed=args.yes
+        )
 
     def _file_operations(self, *, is_confirmed: bool = False) -> ShellFileOperations:
         return ShellFileOperations(self._session(), self._places(), is_confirmed=is_confirmed)

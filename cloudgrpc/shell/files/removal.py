@@ -6,13 +6,13 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client import changes, history
+from cloudgrpc.client import changes, history, losses
 from cloudgrpc.client.address import DRIVE_PREFIX, ID
 from cloudgrpc.client.places import RemotePlace
 from cloudgrpc.errors import CloudError, Missing
 from cloudgrpc.shell.files.bulk_operations import BulkOperation
 from cloudgrpc.shell.files.changes import check_if_version, format_path
-from cloudgrpc.shell.files.confirmation import confirm_entries, needs_confirmation
+from cloudgrpc.shell.files.confirmation import confirm_delete, confirm_entries, needs_confirmation
 from cloudgrpc.terminal import render, terminal
 
 if TYPE_CHECKING:
@@ -74,7 +74,7 @@ class EntryRemover:
         self._print_restore_hint(trashed)
         operation.finish("deleted")
 
-    def delete(self, path_or_id: str, is_permanent: bool) -> None:
+    def delete(self, path_or_id: str, *, is_permanent: bool, is_confirmed: bool) -> None:
         """Delete a file or folder by path or ID.
 
         IDs aren't looked up first, because an item in the trash has an ID but no path.
@@ -85,9 +85,16 @@ class EntryRemover:
             if ID.fullmatch(path_or_id)
             else self._places.find(path_or_id)
         )
-        is_permanent = changes.delete(self._session, changes.require_editable_id(place), is_permanent=is_permanent)
+        entry_id = changes.require_editable_id(place)
         # If the user typed an ID, only the gateway knows whether it refers to a folder.
         label = format_path(place) if place.folder else render.printable(place.path)
+        may_ask = is_permanent and not is_confirmed and not place.file
+        counted = losses.preview_entries(self._session, [entry_id]) if may_ask else []
+        if any(loss.folders for loss in counted) and not confirm_delete([f"{label.rstrip('/')}/"], counted):
+            print("Nothing was deleted.")
+            return
+        token = counted[0].change_token if counted else ""
+        is_permanent = changes.delete(self._session, entry_id, is_permanent=is_permanent, if_match=token)
         if is_permanent:
             print(f"Permanently deleted {label}.")
         else:
