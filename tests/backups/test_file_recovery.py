@@ -26,6 +26,7 @@ from cloudgrpc.errors import DriveRestored, Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json, start_in_terminal, warning_codes
 from support.clients.file_transfers import MIB, content
+from support.clients.s3_client import S3Client
 from support.clusters.exports import export, export_args, tree
 from support.clusters.node_backups import (
     flip_last_bit,
@@ -35,6 +36,7 @@ from support.clusters.node_backups import (
     rotate_master_key,
     upload_and_log,
 )
+from support.processes.program import free_port
 from support.servers.remote_nodes import run_secrets
 
 pytestmark = pytest.mark.slow
@@ -254,6 +256,21 @@ def test_files_newer_than_a_restored_backup_file_are_copied_on_opening(launch_cl
     cluster.start_gateway()
     cluster.run_round("timelines", "expiring files")
     assert ABANDONED_WARNING not in warning_codes(cluster)
+
+
+def test_recovered_object_keeps_its_s3_metadata(launch_cluster, tmp_path):
+    cluster, alice, _ = launch_cluster(web_port=free_port())
+    admin(cluster, "backup", tmp_path / "before")
+    s3 = S3Client(alice, "data")
+    s3.create_bucket()
+    etag = s3.put("vault", b"ciphertext", Metadata={"wrapped-key": "secret"})
+    cluster.run_round("change log")
+    lose_database(cluster)
+    admin(cluster, "restore", tmp_path / "before", "--yes")
+    reopen_server(cluster)
+    cluster.run_round("timelines", "expiring files")
+    recovered = S3Client(cluster.login(alice.email), "Recovered").head_object(Key="data/vault")
+    assert (recovered["ETag"], recovered["Metadata"]) == (etag, {"wrapped-key": "secret"})
 
 
 def test_open_straight_after_use_nodes_waits_for_the_checks(launch_cluster, tmp_path):

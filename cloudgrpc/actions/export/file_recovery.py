@@ -192,6 +192,7 @@ class FileRecovery:
                 attributes=FileAttributes(entry.modified_ns, entry.mode, entry.link_target),
                 ignores_quota=True,
                 is_moved_on_commit=True,
+                get_s3_metadata=lambda: file.decrypt(sealing.keyring(), origin.s3_metadata),
             )
             async with aclosing(self._read(source, file)) as pieces:
                 # Read first, so that offline nodes don't fill the owner's activity with aborted uploads.

@@ -48,6 +48,8 @@ class PathPart(NamedTuple):
 class VersionOrigin(NamedTuple):
     mime_type: str
     made_by: str
+    # Encrypted, as it's stored.
+    s3_metadata: str
     is_foreign: bool
     is_hidden_on_arrival: bool
     is_from_visitor: bool
@@ -72,10 +74,13 @@ class TimelineFile:
 
     def get_verified_digest(self, keyring: Keyring) -> str:
         """Return the digest, or "" if it's unreadable or was only claimed by the uploader."""
-        digest = "" if self.entry.claimed_by else self.entry.digest
+        return self.decrypt(keyring, "" if self.entry.claimed_by else self.entry.digest)
+
+    def decrypt(self, keyring: Keyring, stored: str) -> str:
+        """Return the plain text of the version's digest or S3 metadata, or "" if it's unreadable."""
         try:
             cipher = self.get_seal(keyring)
-            return cipher.decrypt_digest(digest) if cipher and digest.startswith(SEALED_PREFIX) else digest
+            return cipher.decrypt_digest(stored) if cipher and stored.startswith(SEALED_PREFIX) else stored
         except (MasterKeyMissing, KeyDamaged):
             return ""
 
@@ -86,7 +91,7 @@ class TimelineSnapshot(ExportSnapshot):
     columns: ClassVar = {
         "account": f"{COLUMNS['account']}, disabled_at, disabled_reason",
         "entry": f"{COLUMNS['entry']}, is_foreign",
-        "version": f"{COLUMNS['version']}, mime_type, made_by, is_foreign, is_hidden_on_arrival, is_from_visitor",
+        "version": ", ".join([COLUMNS["version"], *VersionOrigin._fields]),
         "extent": COLUMNS["extent"],
         "chunk": COLUMNS["chunk"],
         "copy": "chunk_id, node_id, state",
@@ -153,8 +158,8 @@ class TimelineSnapshot(ExportSnapshot):
 
     def get_origin(self, version_id: str) -> VersionOrigin:
         query = f"SELECT {', '.join(VersionOrigin._fields)} FROM version WHERE version_id = ?"
-        mime_type, made_by, *marks = self._db.execute(query, [version_id]).fetchone()
-        return VersionOrigin(mime_type, made_by or "", *map(bool, marks))
+        mime_type, made_by, s3_metadata, *marks = self._db.execute(query, [version_id]).fetchone()
+        return VersionOrigin(mime_type, made_by or "", s3_metadata or "", *map(bool, marks))
 
     def describe_entry(self, entry: StoredEntry) -> PathPart:
         """Describe an entry. A `.nomedia` file becomes a mark on its folder, because it may not be recovered."""
