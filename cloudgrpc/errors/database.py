@@ -150,6 +150,17 @@ class SqliteNotMoved(NotNow):
     date: str
 
 
+class SqliteReplaced(NotNow):
+    code = "sqlite_replaced"
+    words = "This server has moved to PostgreSQL, but no database host is set."
+    hint = (
+        "Set DB_HOST or `host` in the database settings again. To go back to SQLite and lose the changes made since "
+        "the move, delete {marker}."
+    )
+    shown_in = Shown.TERMINAL
+    marker: Place
+
+
 class DatabasePrecious(NotNow):
     code = "database_precious"
     words = "{database} appears to be a production database: {reason}. Nothing was changed."

@@ -1,4 +1,4 @@
-"""Stop a gateway from starting on an empty PostgreSQL database while its data is still in SQLite.
+"""Stop a gateway from starting on an empty PostgreSQL before a move, or on the outdated SQLite file after it.
 
 The SQLite file is kept after a move, so a marker file records that it's out of date. With the marker, an empty
 PostgreSQL database was lost or reset, and the gateway has to start so that a backup can be restored.
@@ -6,12 +6,11 @@ PostgreSQL database was lost or reset, and the gateway has to start so that a ba
 
 from __future__ import annotations
 
-import logging
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.units import format_minute
-from cloudgrpc.errors import DatabaseUnavailable, LocalFile, SqliteNotMoved
+from cloudgrpc.errors import DatabaseUnavailable, LocalFile, SqliteNotMoved, SqliteReplaced
 from cloudgrpc.meta.backups import inspection
 from cloudgrpc.meta.db import SQLITE_FILE
 from cloudgrpc.trust import private_files
@@ -20,8 +19,6 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from cloudgrpc.config import Config
-
-log = logging.getLogger(__name__)
 
 MARKER_FILE = "sqlite-replaced"
 
@@ -41,6 +38,12 @@ def check(data_folder: Path) -> None:
     raise SqliteNotMoved(path=path, date=format_minute(changed_ns // 1000))
 
 
+def check_not_replaced(data_folder: Path) -> None:
+    """Check that SQLite is still the server's database. Raises: SqliteReplaced."""
+    if is_replaced(data_folder):
+        raise SqliteReplaced(marker=data_folder / MARKER_FILE)
+
+
 def mark_replaced(data_folder: Path) -> None:
     """Record that the SQLite file, if there is one, is no longer the server's database. Raises: LocalFile."""
     if _has_current_sqlite(data_folder):
@@ -52,17 +55,11 @@ def is_replaced(data_folder: Path) -> bool:
 
 
 def record_start(config: Config) -> None:
-    """Record which database the gateway has started on. An admin may go back to SQLite after testing a move."""
+    """Record which database the gateway has started on."""
     # The gateway must be able to start on a full disk.
     with suppress(LocalFile, OSError):
         if config.database.host:
             mark_replaced(config.data_folder)
-        elif is_replaced(config.data_folder):
-            log.warning(
-                "this gateway last used PostgreSQL, but is now using SQLite; if that's a mistake, stop it and set "
-                "[database] host (DB_HOST) again"
-            )
-            (config.data_folder / MARKER_FILE).unlink(missing_ok=True)
 
 
 def _has_current_sqlite(data_folder: Path) -> bool:

@@ -61,8 +61,11 @@ def test_empty_postgres_is_rejected_only_while_sqlite_has_the_current_data(stopp
     start_and_stop(stopped, postgres_database)
     empty_postgres()
 
-    # Back on SQLite, it gets some data.
-    stopped.database = None
+    # It only goes back to SQLite on purpose, and then gets some data.
+    error, advice = run_rejected(stopped, None, "gateway")
+    assert "has moved to PostgreSQL" in error
+    assert str(stopped.data / "sqlite-replaced") in advice
+    (stopped.data / "sqlite-replaced").unlink()
     stopped.start_node("node1", ready=False)
     stopped.start_gateway()
     stopped.wait(stopped.online, what="the node")
@@ -101,14 +104,6 @@ def test_sqlite_with_accounts_but_no_nodes_counts_as_used(tmp_path):
         connection.executescript("DELETE FROM node")
     with pytest.raises(SqliteNotMoved):
         unmoved_sqlite.check(tmp_path)
-
-
-def test_return_to_sqlite_is_logged_once(tmp_path, caplog):
-    (tmp_path / "metadata.sqlite3").touch()
-    for host in ("", "localhost", "", ""):
-        settings = config.Config(database=config.Database(host=host), data=config.Data(folder=str(tmp_path)))
-        unmoved_sqlite.record_start(settings)
-    assert caplog.text.count("last used PostgreSQL") == 1
 
 
 def test_unreadable_sqlite_counts_as_used_until_it_is_renamed(tmp_path):

@@ -128,7 +128,8 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
     """Run the gateway until a signal stops it.
 
     Raises: PlaintextRefused, PortInUse, FolderInUse, SchemaNewer, CopyUnfinished, SettingsWrong, DatabaseUnavailable,
-    MasterKeyMissing, MasterKeyElsewhere, UpgradeBackupFailed, PostgresUnreachable, DatabaseUnfit, SqliteNotMoved.
+    MasterKeyMissing, MasterKeyElsewhere, UpgradeBackupFailed, PostgresUnreachable, DatabaseUnfit, SqliteNotMoved,
+    SqliteReplaced.
     """
     certificates = GatewayCertificates.open(config)
     _check_settings(config, certificates)
@@ -289,6 +290,8 @@ async def _prepare_database(
     full_disk.begin()
     settings = config.database
     uses_postgres = bool(settings.host)
+    if not uses_postgres:
+        unmoved_sqlite.check_not_replaced(config.data_folder)
     failures = 0
     last_logged_error = ""
     while not stop.is_set():
