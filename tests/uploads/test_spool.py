@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 import asyncio
+import errno
 import io
+import shutil
+import tempfile
 from concurrent.futures import Future, ThreadPoolExecutor
+from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
 from cloudgrpc.actions.transfers.budget import MemoryBudget
-from cloudgrpc.actions.transfers.spool import MEMORY_BYTES, SpoolFile, open_spool
+from cloudgrpc.actions.transfers.spool import MEMORY_BYTES, PIECE_BYTES, SpoolFile, open_spool
 from cloudgrpc.actions.transfers.upload_buffer import UploadBuffer
 from cloudgrpc.errors import ServerFull
 
@@ -24,6 +28,26 @@ pytestmark = pytest.mark.quick
 def test_spool_on_full_disk_rejects_first_bytes_beyond_memory(tmp_path: Path) -> None:
     with open_spool(tmp_path, min_reserve_bytes=1 << 60) as spool:
         spool.write_sync(bytes(MEMORY_BYTES))
+        with pytest.raises(ServerFull):
+            spool.write_sync(b"x")
+
+
+def test_spool_on_disk_without_inodes_says_that_server_is_full(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    def fail(**_options: object) -> None:
+        raise OSError(errno.ENOSPC, "No space left on device")
+
+    monkeypatch.setattr(tempfile, "TemporaryFile", fail)
+    with open_spool(tmp_path, 0, 0) as spool, pytest.raises(ServerFull):
+        spool.write_sync(bytes(MEMORY_BYTES + 1))
+
+
+def test_spool_uses_small_disk_until_status_calls_it_low(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    disk = SimpleNamespace(total=2000 << 20, free=401 << 20)
+    monkeypatch.setattr(shutil, "disk_usage", lambda _folder: disk)
+    with open_spool(tmp_path) as spool:
+        spool.write_sync(bytes(PIECE_BYTES))
+        spool.write_sync(b"x")
+        disk.free = 399 << 20
         with pytest.raises(ServerFull):
             spool.write_sync(b"x")
 

@@ -15,6 +15,7 @@ from typing import IO, TYPE_CHECKING
 
 from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 
+from cloudgrpc.chunks.durable_io import FULL_ERRNOS
 from cloudgrpc.errors import ServerFull
 
 if TYPE_CHECKING:
@@ -28,6 +29,9 @@ RESERVE_BYTES = 1 << 30
 
 # A smaller reserve that applies to a spool's first piece. Thousands of these pieces can be waiting at the same time.
 MIN_RESERVE_BYTES = 128 << 20
+
+# The status only calls a disk low below this fraction of its size, so a small disk's reserve is no larger.
+LOW_DISK_FRACTION = 1 / 5
 
 # Data smaller than this stays in memory, and no file is created.
 MEMORY_BYTES = 32 << 10
@@ -71,9 +75,12 @@ class SpoolFile:
     def write_sync(self, data: bytes | bytearray | memoryview) -> None:
         """Append bytes like `write`, but in the current thread."""
         reserve_bytes = self._reserve_bytes if self.size_bytes >= PIECE_BYTES else self._min_reserve_bytes
-        if self.size_bytes + len(data) > MEMORY_BYTES and shutil.disk_usage(self._folder).free < reserve_bytes:
-            raise ServerFull
-        self.size_bytes += self._file.write(self._encryptor.update(data))
+        if self.size_bytes + len(data) > MEMORY_BYTES:
+            disk = shutil.disk_usage(self._folder)
+            if disk.free < min(reserve_bytes, max(self._min_reserve_bytes, disk.total * LOW_DISK_FRACTION)):
+                raise ServerFull
+        with _reporting_full_disk():
+            self.size_bytes += self._file.write(self._encryptor.update(data))
 
     def read_at(self, offset: int, length: int) -> memoryview:
         """Return up to `length` bytes starting at `offset`. This runs in the current thread, and is thread-safe."""
@@ -93,6 +100,18 @@ class SpoolFile:
 def open_spool(
     folder: Path, reserve_bytes: int = RESERVE_BYTES, min_reserve_bytes: int = MIN_RESERVE_BYTES
 ) -> Iterator[SpoolFile]:
-    folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+    with _reporting_full_disk():
+        folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     with tempfile.SpooledTemporaryFile(MEMORY_BYTES, dir=str(folder)) as file:
         yield SpoolFile(file, folder, reserve_bytes, min_reserve_bytes)
+
+
+@contextlib.contextmanager
+def _reporting_full_disk() -> Iterator[None]:
+    """Raise ServerFull if the disk has free space but has run out of inodes, or the user's disk quota is used up."""
+    try:
+        yield
+    except OSError as error:
+        if error.errno in FULL_ERRNOS:
+            raise ServerFull from error
+        raise

@@ -11,6 +11,7 @@ from urllib.parse import urlsplit
 
 from cloudgrpc.actions.monitoring.alerts import AlertSender
 from cloudgrpc.actions.read_cache import ReadCache
+from cloudgrpc.actions.transfers.spool import LOW_DISK_FRACTION
 from cloudgrpc.chunks.durable_io import lacks_inodes
 from cloudgrpc.core.accounts import notifications
 from cloudgrpc.core.accounts.locales import Locale
@@ -43,7 +44,6 @@ RECHECK_TIMEOUT_S = 2.0
 # Disk space is low when it's below both thresholds. The cache stops growing at 2 GiB of free space, so it never
 # triggers the warning.
 LOW_DISK_BYTES = 1536 << 20
-LOW_DISK_FRACTION = 1 / 5
 
 
 class AlertProbes:
