@@ -13,8 +13,10 @@ from cloudgrpc.errors import DriveMoving, DriveReplaced, DriveRestored, FilesNot
 from cloudgrpc.meta.backups import abandoned_timelines, change_log, recent_backups, restore_mode, rollback, server_move
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.nodes import node_admin
+from cloudgrpc.meta.nodes.models import Node
 from cloudgrpc.meta.payments import receipt_numbers
 from cloudgrpc.meta.payments.models import Countdown
+from cloudgrpc.meta.replication import orphans
 from support.metadata.backups import distrust_clock
 from support.metadata.purchases import begin
 
@@ -80,6 +82,20 @@ def test_replaced_server_stays_stopped_unless_forced_and_then_outranks_its_repla
     assert database.run(restore_mode.get_state).generation > LATER_GENERATION
     assert database.run(receipt_numbers.get_highest) >= receipt_numbers.SKIP_MARGIN
     assert database.run(abandoned_timelines.list_restorable_names) == [LATER_POSITION]
+
+
+def test_taking_disks_back_resumes_cleanup_but_keeps_other_servers_files(database, alice):
+    page = ("pool", ["ab" * 16], ("", ""), database.run(now), 1)
+    assert database.run(orphans.record_differences, *page).unknown == 1
+    database.run(lambda: Node.update(is_collecting=False, inventory_at=now()).execute())
+    database.age("stray", "first_seen_at", 2 * GRACE_US)
+    find_timeline(database, generation=LATER_GENERATION)
+    database.run(rollback.resume, "boss", GRACE_US, force=True)
+
+    assert database.rows("SELECT inventory_at FROM node") == [(None,)], "a new inventory is due"
+    assert not database.read(orphans.find_differences, *page).unknown
+    database.run(lambda: Node.update(is_collecting=True).execute())
+    assert not database.read(orphans.find_due_strays, "pool", 0, 1, 10)
 
 
 def test_reopened_server_outranks_every_generation_on_the_nodes(database):

@@ -237,9 +237,14 @@ def _start_grace_periods(restored_at: int) -> None:
     these chunks. The same applies to chunks from uploads that were in progress when the backup was made.
     """
     now_us = now()
-    Stray.update(first_seen_at=now_us).where(Stray.doomed_at.is_null()).execute()
     Chunk.update(unreferenced_at=now_us).where(Chunk.unreferenced_at >= restored_at).execute()
     kept_items.reconcile(now_us)
+    accept_unknown_files()
+
+
+def accept_unknown_files() -> None:
+    """Start a full grace period for the unknown files on the nodes, which the admin has accounted for."""
+    Stray.update(first_seen_at=now()).where(Stray.doomed_at.is_null()).execute()
     adopt_unknown_files()
 
 

@@ -99,7 +99,11 @@ def resume(operator: str, grace_us: int, *, force: bool) -> None:
     """Call `server_move.resume`, and abandon any changes that another server made in the meantime."""
     cluster = locked(Cluster.select()).get()
     server_move.resume(operator, force=force)
-    if cluster.replaced_by or abandoned_timelines.list_undecided():
+    undecided = abandoned_timelines.list_undecided()
+    # Only a recorded timeline explains the unknown files, and keeps them until they've been copied.
+    if undecided:
+        restore_mode.accept_unknown_files()
+    if cluster.replaced_by or undecided:
         restoring.skip_lost_changes(DAY_US)
         hold = Backup.create(backup_id=new_id(), began_at=change_log.get_state().position_at, made_at=now())
         abandoned_timelines.report_undecided()
