@@ -92,6 +92,12 @@ class AccountNameDiffers(Exists):
     code = "account_name_differs"
     words = "{email} already belongs to {existing_name}, so no link was created for {name}."
     hint = "For a different person, use another email address or username. For the same person, leave out the name."
+    console_words = (
+        (
+            "{email} already belongs to {existing_name}. For a different person, use another email address or "
+            "username. For the same person, leave out the name."
+        ),
+    )
     shown_in = Shown.CONSOLE
     email: str
     existing_name: str
@@ -299,6 +305,12 @@ class AccountClosed(NotNow):
         "account before then."
     )
     closes_at: str
+    # The account's email address, if an admin made the request.
+    user: str | None = None
+
+    @property
+    def fitting_hint(self) -> str:
+        return "To reopen it, run: {cloudgrpc:admin user reopen $user}" if self.user else self.hint
 
 
 class AccessKeyFolderGone(NotNow):
@@ -336,6 +348,12 @@ class AccountDisabled(NotAllowed):
     hint = "Contact the admin."
     customer_words = "An admin has disabled this account{why}. Contact the admin for help."
     why: str
+    # The account's email address, if an admin made the request.
+    user: str | None = None
+
+    @property
+    def fitting_hint(self) -> str:
+        return "To enable it, run: {cloudgrpc:admin user enable $user}" if self.user else self.hint
 
 
 class NotInvited(NotAllowed):

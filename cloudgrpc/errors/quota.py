@@ -108,7 +108,7 @@ class PropertiesFull(TooManyItems):
 class PoolPromised(Limit):
     code = "pool_promised"
     words = "The server can't allocate another {needed}: {promised} of {limit} is already allocated."
-    hint = "Ask the admin to add a storage node."
+    hint = "An admin can make room by adding a storage node or lowering some quotas."
     customer_words = "The server doesn't have enough storage for a new account. Contact the admin."
     needed: Entry
     promised: Entry

@@ -100,8 +100,9 @@ def test_link_is_invalidated_when_account_is_disabled(drive, email):
     drive.admin.SetUserDisabled(
         pb.SetUserDisabledRequest(admin_key=admin_key(drive), user=email, disabled=True), timeout=CALL_S
     )
-    with rejected("PERMISSION_DENIED", "account_disabled"):
+    with rejected("PERMISSION_DENIED", "account_disabled") as errors:
         make_link(drive, email)
+    assert errors[0].advice.endswith(f" user enable {email}")
     drive.admin.SetUserDisabled(pb.SetUserDisabledRequest(admin_key=admin_key(drive), user=email), timeout=CALL_S)
     with expect_link_rejected():
         sign_in(drive, email, link.code)

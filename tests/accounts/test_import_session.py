@@ -60,6 +60,13 @@ def test_import_rejects_closed_account(drive):
     link = drive.admin.MakeSignInLink(pb.MakeSignInLinkRequest(admin_key=admin_key(drive), email=email), timeout=CALL_S)
     closing = pb.CloseAccountRequest(session_token=session, verification_token=verify_code(drive, link.code, email))
     drive.auth.CloseAccount(closing, timeout=CALL_S)
-    with rejected("FAILED_PRECONDITION", "account_closed"):
+    with rejected("FAILED_PRECONDITION", "account_closed") as errors:
         begin_import(drive, email)
+    assert errors[0].advice.endswith(f" user reopen {email}")
     assert len(drive.auth.ListSessions(pb.ListSessionsRequest(session_token=session), timeout=CALL_S).sessions) == 1
+
+    disabling = pb.SetUserDisabledRequest(admin_key=admin_key(drive), user=email, disabled=True)
+    drive.admin.SetUserDisabled(disabling, timeout=CALL_S)
+    with rejected("PERMISSION_DENIED", "account_disabled") as errors:
+        begin_import(drive, email)
+    assert errors[0].advice.endswith(f" user enable {email}")

@@ -838,8 +838,8 @@ class AccountReopenedNotification(Notification):
     code = "account_reopened"
     words = "{email}"
     page = "/account"
-    subject = "An admin reopened your account"
-    closing = "Your files won't be deleted. To delete them, close the account again or contact the admin."
+    subject = "An admin cancelled the deletion of your account"
+    closing = "Your files won't be deleted. If you want them deleted, close the account or contact the admin."
     email: str
 
 

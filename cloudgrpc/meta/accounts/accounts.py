@@ -503,10 +503,13 @@ def _live_sessions_query(now_us: int) -> ModelSelect[Session]:
     return query.join(Account).where(Session.expires_at > now_us)
 
 
-def check_enabled(disabled_at: int | None, reason: str) -> None:
-    """Check an account's `disabled_at` and `disabled_reason` columns. Raises: AccountDisabled."""
+def check_enabled(disabled_at: int | None, reason: str, *, user: str | None = None) -> None:
+    """Check an account's `disabled_at` and `disabled_reason` columns. Raises: AccountDisabled.
+
+    For an admin's request, pass the account's email address as `user`.
+    """
     if disabled_at is not None:
-        raise AccountDisabled(why=f": {reason}" if reason else "")
+        raise AccountDisabled(why=f": {reason}" if reason else "", user=user)
 
 
 def sweep() -> None:

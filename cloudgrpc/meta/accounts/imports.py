@@ -14,8 +14,10 @@ def begin(user: str, session: accounts.NewSession, folder_name: str, operator: s
 
     Raises: UserUnknown, AccountDisabled, AccountClosed.
     """
-    caller = accounts.store_session(users.find(user), session)
+    account = users.find(user)
+    accounts.check_enabled(account.disabled_at, account.disabled_reason, user=account.email)
+    caller = accounts.store_session(account, session)
     if caller.closes_at is not None:
-        raise AccountClosed(closes_at=format_day(caller.closes_at))
+        raise AccountClosed(closes_at=format_day(caller.closes_at), user=account.email)
     event = kinds.ImportStarted(name=folder_name)
     events.record(event, account_id=caller.account_id, peer=session.peer, operator=operator)

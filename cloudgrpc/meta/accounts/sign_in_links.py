@@ -44,7 +44,7 @@ def create(
     account = Account.get(Account.email == email)
     if full_name and fold(full_name).split() != fold(account.full_name).split():
         raise AccountNameDiffers(email=email, existing_name=account.full_name, name=full_name)
-    accounts.check_enabled(account.disabled_at, account.disabled_reason)
+    accounts.check_enabled(account.disabled_at, account.disabled_reason, user=email)
     moment = now()
     accounts.revoke_sign_in_link(account.account_id)
     OperatorLink.create(account=account.account_id, digest=digest, expires_at=moment + VALID_US)
