@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from cloudgrpc.core.monitoring import alerts, cluster_health
+from cloudgrpc.core.monitoring import admin_warnings, alerts, cluster_health
 from cloudgrpc.core.monitoring.cluster_health import ClusterHealthInputs, NodeHealthInputs
 from cloudgrpc.core.nodes import problems
 from cloudgrpc.core.nodes.certificate_expiry import CertificateOwner, ExpiringCertificate
@@ -164,3 +164,8 @@ def test_small_second_node_triggers_warning_when_full() -> None:
     assert named(NODE, replace(small, used_bytes=GB // 2)) == []
     assert named(NODE, replace(small, is_draining=True)) == []
     assert named(NODE, OTHER, small) == []
+
+
+def test_cluster_cannot_write_while_database_rejects_writes():
+    assert HEALTHY.can_write
+    assert not replace(HEALTHY, others=[admin_warnings.DatabaseRejectsWrites(error="disk full")]).can_write

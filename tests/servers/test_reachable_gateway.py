@@ -8,6 +8,7 @@ import requests
 from cloudgrpc import config
 from cloudgrpc.config import GIB
 from cloudgrpc.core.accounts.site import from_config
+from cloudgrpc.core.payments.offers import is_test_mode_hidden
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.accounts import site
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -110,3 +111,17 @@ def test_migration_keeps_open_sign_up_and_marks_visitors_files(settings, tmp_pat
         database.run(schema.migrate)
         assert database.read(site.get_current, from_config(BEHIND_PROXY)).join == "open"
         assert database.rows("SELECT version_id FROM version WHERE is_from_visitor") == [("sent",)]
+
+
+@pytest.mark.quick
+@pytest.mark.parametrize(
+    ("host", "is_hidden"), [("localhost", True), ("demo.campay.net", True), ("www.campay.net", False)]
+)
+def test_reachable_gateway_only_offers_test_payments_to_admins(host, is_hidden):
+    settings = config.Config(
+        gateway=config.Gateway(behind_proxy=True),
+        campay=config.Campay(base_url=f"https://{host}/api", username="shop"),
+        alerts=config.Alerts(emails=["Boss@example.org"]),
+    )
+    emails = ("", "customer@example.org", "boss@example.org")
+    assert [is_test_mode_hidden(settings, email) for email in emails] == [is_hidden, is_hidden, False]
