@@ -26,7 +26,7 @@ from support.runs.waiting import wait_until
 from support.servers import docker_cache
 from support.servers.compose_project import EMAIL, PATIENCE_S, ComposeProject
 from support.servers.docker_engine import run_engine
-from support.servers.family import SIGN_IN_LINK, take_photo, upload_via_web_app
+from support.servers.family import SIGN_IN_LINK, create_key, take_photo, upload_via_web_app
 from support.servers.smtp import SelfSignedCertificate
 from support.servers.web_tunnel import TUNNEL_ADDRESS, WebTunnel
 
@@ -243,6 +243,15 @@ def use_web_app(link, photo):
         return key
 
 
+def sign_in_and_create_key(link):
+    with launch_browser("--no-proxy-server") as browser:
+        tab = BrowserTab(browser, None, "phone", base_url=HOME_URL)
+        tab.page.goto(link)
+        tab.press("Open my files")
+        tab.link("photo.jpg").wait_for()
+        return create_key(tab, "tablet")
+
+
 def upload_and_find(tab, path, content, word):
     """Upload a file, and wait until a search finds it by a word that isn't in its name."""
 
@@ -291,7 +300,8 @@ def upgrade_and_go_back(project, clone):
     project.cloudgrpc("admin restored-access --suspend --yes")
     project.wait(lambda: project.admin_json("reconcile").get("nodes_waiting") == [])
     project.cloudgrpc("admin reconcile --open --force --yes")
-    project.key = project.cloudgrpc(f"admin access-key add {EMAIL} tablet").strip()
+    link = project.admin_json(f"sign-in-link {EMAIL}")["url"]
+    project.key = project.engine.phone.call(lambda: sign_in_and_create_key(link))
     project.wait(lambda: project.succeeds("serve --check"))
     assert "after-upgrade" not in project.request("", "-X PROPFIND -H 'Depth: 1'")
     project.upload("after-restore")

@@ -219,10 +219,13 @@ def upload_via_web_app(tab: BrowserTab, link: str, photo: Path) -> str:
     tab.press("Open my files")
     tab.give(photo)
     tab.lists(photo.name)
+    return create_key(tab, "app")
 
+
+def create_key(tab: BrowserTab, name: str) -> str:
     tab.page.goto("/account")
     tab.expand("Access keys")
     tab.press("New key")
-    tab.field("What's this key for?").fill("app")
+    tab.field("What's this key for?").fill(name)
     tab.press("Create key")
     return tab.field("Access key").input_value()
