@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 from typing import TYPE_CHECKING
 
+from cloudgrpc.core.accounts.site import INVITATION
 from cloudgrpc.core.monitoring.admin_warnings import RecoveryCodeOutdatedWarning
 from cloudgrpc.deployment import format_command
 from cloudgrpc.serve import disks
@@ -43,6 +44,10 @@ def show(config: Config, notes: Sequence[str]) -> None:
         if len(state.disks) == 1 and len(client.nodes()) == 1:
             lines.append(tr("There's only ONE copy of each file. If the disk it's on fails, the file will be lost."))
         link = _create_first_link(client, config) if state.is_owner_pending else ""
+        if link and client.site().settings.join == INVITATION:
+            lines.append(
+                tr("Sign-up is by invitation. To let anyone sign up, run:  {cloudgrpc:admin site set --join open}")
+            )
     keys = SealingKeys(secrets_folder(config))
     if keys.is_code_awaited():
         lines += ["", recovery_sheet.describe_awaited_code()]
