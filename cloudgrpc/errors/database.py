@@ -154,8 +154,8 @@ class SqliteReplaced(NotNow):
     code = "sqlite_replaced"
     words = "This server has moved to PostgreSQL, but no database host is set."
     hint = (
-        "Set DB_HOST or `host` in the database settings again. To go back to SQLite and lose the changes made since "
-        "the move, delete {marker}."
+        "Set DB_HOST or `host` in the database settings again. To go back to SQLite instead, delete {marker}. You'll "
+        "lose any changes made since the move."
     )
     shown_in = Shown.TERMINAL
     marker: Place

@@ -839,7 +839,7 @@ class AccountReopenedNotification(Notification):
     words = "{email}"
     page = "/account"
     subject = "An admin cancelled the deletion of your account"
-    closing = "Your files won't be deleted. If you want them deleted, close the account or contact the admin."
+    closing = "Your files won't be deleted. If you want them deleted, close your account or contact the admin."
     email: str
 
 
