@@ -283,8 +283,8 @@ def _describe_move() -> str:
 def _confirm_unreadable_changes(made_at: str, *, is_asking: bool) -> bool:
     print(
         tr(
-            "Some changes made after {time} are damaged, or need a newer recovery kit. Without them, files and "
-            "payments may be missing, and revoked links or shares may work again.",
+            "Some changes made after {time} are damaged, or need a newer version or recovery kit. Without them, files "
+            "and payments may be missing, and revoked links or shares may work again.",
             time=made_at,
         ),
         flush=True,

@@ -77,7 +77,10 @@ def test_home_server_survives_restart_upgrade_and_losing_its_data(engine, tmp_pa
     project.wait(lambda: "serve --recover" in project.logs())
     assert not project.succeeds("serve --check")
     assert not list(project.folder.glob("data/secrets/*.key"))
-    project.cloudgrpc("serve --recover --yes", code)
+    # Only an admin at a terminal can agree to continue without the later release's changes.
+    assert "need a newer version" in project.cloudgrpc("serve --recover --yes || true", code)
+    recover = "docker compose exec cloudgrpc cloudgrpc serve --recover"
+    assert "Continue without" in project.sh(f"while sleep 2; do echo y; done | script -qec '{recover}' /dev/null")
     project.wait(lambda: project.succeeds("serve --check"))
     project.upload("after-recovery")
     project.check_files()
