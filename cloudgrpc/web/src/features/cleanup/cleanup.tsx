@@ -17,7 +17,7 @@ import { Icon } from "../../ui/parts.tsx";
 import { rich } from "../../ui/rich_text.tsx";
 import { reportTrashed, runForEach, withLiveVideos } from "../files/index.ts";
 import { findLastInFolders, getCopiesToDelete, getCopyToKeep, getExtraCopies } from "./duplicates.ts";
-import { type CleanupFile, type FileGroups, type ListName, loadNextPage, NO_GROUPS } from "./queries.ts";
+import { type CleanupFile, type FileGroups, type ListName, loadAllPages, loadNextPage, NO_GROUPS } from "./queries.ts";
 import { DuplicateRows, FileRows } from "./rows.tsx";
 
 const LISTS: Record<ListName, { tab: Message; empty: Message }> = {
@@ -134,6 +134,15 @@ function FileList({ list }: { list: ListName }): JSX.Element {
   const showMore = () =>
     work.run(() => loadNextPage(list, { groups, nextPageToken }).then(loaded.set, (error) => toast(errorText(error))));
 
+  const pickExtras = () =>
+    work.run(async () => {
+      pick([]);
+      const all = await loadAllPages(list, { groups, nextPageToken }).catch((error) => toast(errorText(error)));
+      if (!all) return;
+      loaded.set(all);
+      pick(all.groups.flatMap(getExtraCopies).map(({ id }) => id));
+    });
+
   const Rows = isOfCopies ? DuplicateRows : FileRows;
   return (
     <Shown of={loaded}>
@@ -141,7 +150,7 @@ function FileList({ list }: { list: ListName }): JSX.Element {
         <>
           {extras.length > 0 && (
             <div class="buttons">
-              <button type="button" class="button" onClick={() => pick(extras.map(({ id }) => id))}>
+              <button type="button" class="button" aria-disabled={work.isBusy} onClick={pickExtras}>
                 {t("Select extra copies")}
               </button>
             </div>

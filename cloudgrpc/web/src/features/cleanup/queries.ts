@@ -45,6 +45,13 @@ export async function loadNextPage(list: ListName, known: FileGroups): Promise<F
   return { groups: [...known.groups, ...added], nextPageToken: page.nextPageToken };
 }
 
+/** Return the known groups followed by all the others. */
+export async function loadAllPages(list: ListName, known: FileGroups): Promise<FileGroups> {
+  let read = known;
+  while (read.nextPageToken) read = await loadNextPage(list, read);
+  return read;
+}
+
 async function fetchPage(list: ListName, pageToken: string): Promise<FileGroups> {
   if (list === "copies") {
     const { groups = [], nextPageToken = "" } = await call("StorageService/ListDuplicates", { pageToken });

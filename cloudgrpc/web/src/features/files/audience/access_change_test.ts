@@ -1,18 +1,12 @@
 import { deepStrictEqual as equal } from "node:assert";
-import { browserTest, settle } from "../../../lib/testing/browser.ts";
+import { browserTest } from "../../../lib/testing/browser.ts";
+import { answerDialogs } from "../../../lib/testing/dialogs.ts";
 import { errorResponse } from "../../../lib/testing/fake_gateway.ts";
-import { Dialogs } from "../../../ui/dialogs.tsx";
 import { confirmAccessChange } from "./access_change.tsx";
 
 /** Return whether a move goes ahead if the user cancels every question. */
-async function moveWithoutAgreeing(): Promise<boolean> {
-  let isAllowed: boolean | undefined;
-  confirmAccessChange("move", ["file"], { targetFolderId: "folder" }).then((result) => isAllowed = result);
-  while (isAllowed === undefined) {
-    await settle();
-    for (const dialog of Dialogs().props.children) dialog.props.close();
-  }
-  return isAllowed;
+function moveWithoutAgreeing(): Promise<boolean> {
+  return answerDialogs(confirmAccessChange("move", ["file"], { targetFolderId: "folder" }));
 }
 
 browserTest("move that changes no one's access needs no confirmation", async ({ gateway }) => {

@@ -4,8 +4,8 @@ import { openActions, startRenaming } from "../actions/file_actions.tsx";
 import { isChangeable } from "../entries.ts";
 import { selectedEntries, shownEntries, shownIds } from "./listing.ts";
 import { getEventEntry, getTargets, openEntry } from "./pointer_events.ts";
+import { selectAll } from "./select_all.ts";
 import { clearSelection, findByPrefix, moveFocus, selection, toggleSelection } from "./selection.ts";
-import { selectAll } from "./timeline_queries.ts";
 
 const TYPEAHEAD_MS = 800; // Letters typed within this interval form one name prefix.
 

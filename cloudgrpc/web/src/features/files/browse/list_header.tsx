@@ -7,7 +7,8 @@ import { Icon, IconButton } from "../../../ui/parts.tsx";
 import { getActions, openOtherActions } from "../actions/file_actions.tsx";
 import { isGrid, searchOrder } from "./layout.ts";
 import { getOrder, isSortedByDate, listing, selectedEntries, shownIds } from "./listing.ts";
-import { clearSelection, selection, withAllSelected } from "./selection.ts";
+import { isListWhole, selectAll } from "./select_all.ts";
+import { clearSelection, selection } from "./selection.ts";
 import { type Column, nextSortOrder } from "./sorting.ts";
 
 const COLUMNS: [Column, Message][] = [["name", msg("Name")], ["changed", msg("Modified")], ["size", msg("Size")]];
@@ -55,7 +56,7 @@ function openSortMenu(beside: Element): void {
 
 export function ColumnHeaders(): JSX.Element {
   const tabIndex = selectedEntries.value.length ? -1 : 0; // The selection bar covers the column headers.
-  const isAll = selectedEntries.value.length === shownIds.value.length;
+  const isAll = isListWhole.value && selectedEntries.value.length === shownIds.value.length;
   const isSortable = !isSortedByDate(listing.value.path);
   const order = getOrder();
   const direction = order.value?.isDown ? "descending" : "ascending";
@@ -68,7 +69,7 @@ export function ColumnHeaders(): JSX.Element {
           type="checkbox"
           tabIndex={tabIndex}
           checked={isAll}
-          onChange={() => selection.value = (isAll ? clearSelection : withAllSelected)(selection.value, shownIds.value)}
+          onChange={() => isAll ? selection.value = clearSelection(selection.value) : selectAll()}
         />
         <span class="box">
           <Icon name="check" />

@@ -87,6 +87,8 @@ export const shownEntries = computed(() => {
 export const shownIds = computed(() => shownEntries.value.map(({ id }) => id));
 export const selectedEntries = computed(() => shownEntries.value.filter(({ id }) => selection.value.picked.has(id)));
 export const hasRefreshFailed = signal(false);
+/** Whether the list is being read from the server. Until that ends, it may lack entries. */
+export const isRefreshing = signal(false);
 /** The number of times a list has been refreshed. Every change causes a refresh. */
 export const refreshCount = signal(0);
 
@@ -111,7 +113,6 @@ const requestedPath = computed(() => {
   const { names, base } = folderFromUrl(list);
   return pathTo(names, base);
 });
-let isRefreshing = false;
 let pendingChanges = 0;
 /** The entries added since the latest refresh began, which its responses may not include. */
 let addedEntries: Entry[] = [];
@@ -174,7 +175,7 @@ export async function refresh(): Promise<void> {
   const read = refreshCount.value = refreshCount.peek() + 1;
   const { path, isComplete } = listing.value;
   announceChange("files");
-  isRefreshing = !!path;
+  isRefreshing.value = !!path;
   addedEntries = [];
   if (!path) return;
   let fresh: Partial<Listing> & Pick<Listing, "entries"> = { entries: [], error: undefined, isMiscounted: false };
@@ -201,7 +202,7 @@ export async function refresh(): Promise<void> {
   } catch (error) {
     if (read === refreshCount.peek()) await handleLoadError(error);
   } finally {
-    if (read === refreshCount.peek()) isRefreshing = false;
+    if (read === refreshCount.peek()) isRefreshing.value = false;
   }
 }
 
@@ -276,6 +277,19 @@ function openListing(path: string): void {
   refresh();
 }
 
+/** Continue a search of file contents that stopped or failed. It pauses again at its next limit. */
+export async function resumeSearch(): Promise<void> {
+  const startedAt = refreshCount.value;
+  try {
+    for await (const { entries, about } of listing.value.search?.resume?.() ?? []) {
+      if (refreshCount.value !== startedAt) return;
+      updateListing({ ...about, entries: [...listing.value.entries, ...entries] });
+    }
+  } catch (error) {
+    stopIfSignedOut(error);
+  }
+}
+
 export function updateListing(fresh: Partial<Listing> & Pick<Listing, "entries">): void {
   const { path, entries: known } = listing.value;
   const search = parse(path).query.get("q") ?? "";
@@ -316,7 +330,7 @@ async function findTransferredUrl(oldUrl: string): Promise<string | undefined> {
 
 async function poll(): Promise<void> {
   const { id, path, stamp, error, months, shared, isMiscounted } = listing.value;
-  if (document.hidden || isRefreshing || pendingChanges || !isOnline.value) return;
+  if (document.hidden || isRefreshing.value || pendingChanges || !isOnline.value) return;
   if (isConnectionError(error)) return refresh();
   if (!stamp) return;
   // Refresh while any loaded photo is still unprocessed. Processing sets the photo's date, which may move it to another

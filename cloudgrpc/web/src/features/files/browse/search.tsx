@@ -24,7 +24,7 @@ export function SearchPage({ children }: { children?: ComponentChildren }): JSX.
         : (
           <>
             <p>{t("Try searching for a name, a word in a document, a town, an album, a person or a date.")}</p>
-            <Link class="button" href="/trash">
+            <Link class="button" href={`/trash?${new URLSearchParams({ q: query.get("q") ?? "" })}`}>
               <Icon name="trash" />
               {t("Search the trash")}
             </Link>

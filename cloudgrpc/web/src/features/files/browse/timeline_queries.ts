@@ -5,7 +5,7 @@ import { type Entry, OWN_ROOT, toNestedEntry } from "../entries.ts";
 import { listing, refreshCount, shownEntries, shownIds, updateListing } from "./listing.ts";
 import { parsePhotoFilter } from "./photo_filter.ts";
 import { fetchPhotos } from "./photo_queries.ts";
-import { addToSelection, extendSelection, selection, withAllSelected } from "./selection.ts";
+import { addToSelection, extendSelection, selection } from "./selection.ts";
 import {
   countPhotos,
   getDateRange,
@@ -27,11 +27,9 @@ export function loadVisibleRange(range: PhotoRange): void {
   loadRange(() => visibleRange === range && range).catch(() => {}); // Retried on the next scroll or on reconnecting.
 }
 
-export function selectAll(): Promise<void> {
-  return loadAndSelect(
-    () => ({ month: "9999", from: 0, to: Infinity }),
-    () => withAllSelected(selection.value, shownIds.value),
-  );
+/** Load the rest of the timeline, for as long as `isWanted`. */
+export function loadAllPhotos(isWanted: () => boolean): Promise<void> {
+  return loadRange(() => isWanted() && { month: "9999", from: 0, to: Infinity });
 }
 
 /** Select all photos in a month, or deselect them if they're all already selected. */

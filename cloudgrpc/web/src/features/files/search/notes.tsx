@@ -5,7 +5,7 @@ import { address, navigate } from "../../../lib/router.ts";
 import { withoutMarks } from "../../../lib/direction_marks.ts";
 import { Link } from "../../../ui/link.tsx";
 import { Icon } from "../../../ui/parts.tsx";
-import { listing, refresh, refreshCount, stopIfSignedOut, updateListing } from "../browse/listing.ts";
+import { listing, refresh, resumeSearch } from "../browse/listing.ts";
 import { previewPageUrl, splitPath } from "../entries.ts";
 
 const REASONS: Record<string, Message> = {
@@ -132,16 +132,4 @@ function Note(
       <button type="button" class="button" onClick={run}>{action}</button>
     </div>
   );
-}
-
-async function resumeSearch(): Promise<void> {
-  const startedAt = refreshCount.value;
-  try {
-    for await (const { entries, about } of listing.value.search?.resume?.() ?? []) {
-      if (refreshCount.value !== startedAt) return;
-      updateListing({ ...about, entries: [...listing.value.entries, ...entries] });
-    }
-  } catch (error) {
-    stopIfSignedOut(error);
-  }
 }

@@ -1,0 +1,22 @@
+/** Answer the web app's dialogs in a test, and read its toast. */
+import { Dialogs, Toasts } from "../../ui/dialogs.tsx";
+import { settle } from "./browser.ts";
+
+/** Wait for `action`, closing its dialogs with `answers` in order. Any further ones are cancelled. */
+export async function answerDialogs<T>(action: Promise<T>, ...answers: unknown[]): Promise<T> {
+  let isDone = false;
+  action.catch(() => {}).finally(() => isDone = true);
+  while (!isDone) {
+    await settle();
+    for (const dialog of Dialogs().props.children) dialog.props.close(answers.shift());
+  }
+  return action;
+}
+
+export function getToastText(): string {
+  return Toasts().props.children?.props.children[0].props.children ?? "";
+}
+
+export function pressUndo(): void {
+  Toasts().props.children.props.children[1].props.onClick();
+}
