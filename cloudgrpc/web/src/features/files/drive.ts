@@ -8,6 +8,7 @@ const PAGE = 2000;
 /** A file or folder that exists on the server. */
 export interface ExistingItem {
   id: string;
+  name?: string;
   isFolder: boolean;
   version: number;
   checksum?: string | undefined;
@@ -17,6 +18,8 @@ export interface ExistingItem {
   storedAt?: string | undefined;
   marks?: string[] | undefined;
   isUnreadable?: boolean | undefined;
+  /** Only set for a folder: whether it's hidden from Photos. */
+  isHidden?: boolean | undefined;
 }
 
 /** Server operations for looking up names and creating folders. */
@@ -64,6 +67,7 @@ function collectItems(
   ) {
     found.set(normalizeName(filename), {
       id: fileId,
+      name: filename,
       isFolder: false,
       version,
       checksum,
@@ -74,7 +78,14 @@ function collectItems(
       isUnreadable,
     });
   }
-  for (const { folderId = "", folderName = "" } of folders) {
-    found.set(normalizeName(folderName), { id: folderId, isFolder: true, version: 0 });
+  for (const { folderId = "", folderName = "", marks, isHidden } of folders) {
+    found.set(normalizeName(folderName), {
+      id: folderId,
+      name: folderName,
+      isFolder: true,
+      version: 0,
+      marks,
+      isHidden,
+    });
   }
 }

@@ -1,7 +1,7 @@
 /** Put files in a folder, and ask the user how to resolve name conflicts. */
 import { call, isError } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
-import { freeName, normalizeName, numberedName, numberedPrefix } from "../../../lib/free_names.ts";
+import { freeName, normalizeName, numberedPrefix } from "../../../lib/free_names.ts";
 import { plural, t } from "../../../lib/language.ts";
 import { toast } from "../../../ui/dialogs.tsx";
 import { confirmAccessChange } from "../audience/access_change.tsx";
@@ -10,6 +10,8 @@ import { askAboutConflicts, type ConflictChoice } from "../dialogs/name_conflict
 import { drive, type ExistingItem } from "../drive.ts";
 import type { Entry } from "../entries.ts";
 import { type BulkOutcome, reportOutcome, runForEach } from "./bulk_operations.ts";
+import { canCombine, mergeFolders } from "./folder_merge.ts";
+import { putNumbered } from "./numbering.ts";
 import { findSidecars, followPhotos, type Sidecar, wouldReveal } from "./sidecars.ts";
 
 /**
@@ -82,33 +84,37 @@ export async function putInFolder(
   const taken = first.failed.filter(({ error }) => isError(error, "name_taken")).map(({ entry }) => entry);
   if (!taken.length) return first;
   const names = taken.map(({ name }) => name);
-  // If this lookup fails, the existing versions are unknown, so no file can be replaced.
-  const found = await drive.find(folderId, [...names, numberedPrefix(names[0])]).catch(() =>
-    new Map<string, ExistingItem>()
-  );
+  const failed = first.failed.filter(({ error }) => !isError(error, "name_taken"));
+  let found: Map<string, ExistingItem>;
+  try {
+    found = await drive.find(folderId, [...names, numberedPrefix(names[0])]);
+  } catch (error) {
+    return { done: first.done, failed: [...failed, ...taken.map((entry) => ({ entry, error }))] };
+  }
   const existing = (name: string) => found.get(normalizeName(name)) ?? { id: "", isFolder: false, version: 0 };
+  const combinable = new Set(taken.filter((entry) => canCombine(entry, existing(entry.name))));
+  const folders = [...combinable].filter(({ isFolder }) => isFolder);
   const choice = await askAboutConflicts({
     taken: new Map(names.map((name) => [name, existing(name)])),
     freeName: freeName(names[0], [names[0], ...found.keys()]),
     all: entries.length,
     button,
     choices,
+    mergesFolders: folders.length > 0,
   });
+  if (!choice || choice === "skip") return { done: first.done, failed };
+  const targets = new Map(choice === "version" ? folders.map((entry) => [entry, existing(entry.name)]) : []);
+  const merged = await mergeFolders(targets);
+  if (!merged) return { done: first.done, failed };
   const second = await runForEach(
-    choice && choice !== "skip" ? taken : [],
+    taken.filter((entry) => !targets.has(entry)),
     (entry) =>
-      choice === "version" && !entry.isFolder ? put(entry, "", existing(entry.name).version) : putNumbered(entry, put),
+      choice === "version" && combinable.has(entry)
+        ? put(entry, "", existing(entry.name).version)
+        : putNumbered(entry.name, (newName) => put(entry, newName)),
   );
-  const failed = first.failed.filter(({ error }) => !isError(error, "name_taken"));
-  return { done: [...first.done, ...second.done], failed: [...failed, ...second.failed] };
-}
-
-export async function putNumbered(entry: Entry, put: PutEntry): Promise<unknown> {
-  for (let number = 2;; number++) {
-    try {
-      return await put(entry, numberedName(entry.name, number));
-    } catch (error) {
-      if (!isError(error, "name_taken")) throw error;
-    }
-  }
+  return {
+    done: [...first.done, ...merged.done, ...second.done],
+    failed: [...failed, ...merged.failed, ...second.failed],
+  };
 }

@@ -4,7 +4,8 @@ import { plural, t } from "../../../lib/language.ts";
 import { askForFolder } from "../dialogs/folders.tsx";
 import type { Entry } from "../entries.ts";
 import { reportOutcome, runForEach } from "./bulk_operations.ts";
-import { confirmPlacing, moveTo, type PutEntry, putInFolder, putNumbered } from "./file_placement.ts";
+import { confirmPlacing, moveTo, type PutEntry, putInFolder } from "./file_placement.ts";
+import { putNumbered } from "./numbering.ts";
 
 export async function move(entries: Entry[]): Promise<void> {
   const folder = await askForFolder(
@@ -32,7 +33,7 @@ export async function copy(entries: Entry[]): Promise<void> {
       expectedVersion,
     });
   const outcome = entries.every(({ parentId }) => parentId === folder.id)
-    ? await runForEach(entries, (entry) => putNumbered(entry, put))
+    ? await runForEach(entries, (entry) => putNumbered(entry.name, (newName) => put(entry, newName)))
     : await putInFolder(entries, folder.id, put, t("Copy"), ["both", "version", "skip"]);
   await reportOutcome(
     outcome,

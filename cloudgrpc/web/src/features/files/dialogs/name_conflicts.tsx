@@ -26,6 +26,8 @@ export interface NameConflicts {
   choices?: ConflictChoice[];
   /** A hint explaining what happens to the other files if the conflicting ones are skipped. */
   skipHint?: string;
+  /** Whether saving as new versions would merge any folders. */
+  mergesFolders?: boolean;
 }
 
 /** The choice for all conflicts, plus any overrides for individual names. */
@@ -48,7 +50,17 @@ const MAX_LISTED_CONFLICTS = 200;
 const MAX_AUTHOR_WARNINGS = 3;
 
 function Names(
-  { taken, freeName, all, button, choices = ["version", "both", "skip"], skipHint = "", hasEach = false, close }:
+  {
+    taken,
+    freeName,
+    all,
+    button,
+    choices = ["version", "both", "skip"],
+    skipHint = "",
+    mergesFolders,
+    hasEach = false,
+    close,
+  }:
     & NameConflicts
     & { hasEach?: boolean; close: (choices?: ConflictChoices) => void },
 ): JSX.Element {
@@ -56,7 +68,13 @@ function Names(
   const names = [...taken.keys()];
   const existing = [...taken.values()];
   const texts: Record<ConflictChoice, [title: string, hint: string]> = {
-    version: [t("Save as new versions"), t("You'll find the previous versions under “Details and versions”.")],
+    version: [
+      t("Save as new versions"),
+      [
+        mergesFolders && t("Folders will be merged, and files with the same name will get a new version."),
+        t("You'll find the previous versions under “Details and versions”."),
+      ].filter(Boolean).join(" "),
+    ],
     both: [
       t("Keep both"),
       t(names.length > 1 ? "The new items will be numbered, like “{name}”." : "The new item will be named “{name}”.", {
@@ -117,7 +135,7 @@ function Names(
   );
 }
 
-function isByOtherUser({ madeBy }: ExistingItem): boolean {
+export function isByOtherUser({ madeBy }: ExistingItem): boolean {
   return !!madeBy && madeBy !== account.value?.email;
 }
 
