@@ -81,8 +81,23 @@ def test_needed_storage_far_over_quota_includes_excess_and_space_for_photos(data
     reject_upload(database, connect_device(database, ada), "next.jpg", 3)
     assert database.read(quota.get_shortage, ada.account_id).needed_bytes == 142
     assert new_emails(database) == [
-        ("device_refused", "73 B of 10 B used. You need 142 B more. Android couldn't save next.jpg")
+        ("device_refused", "73 B of 10 B used. You need 66 B more. Android couldn't save next.jpg")
     ]
+
+
+@pytest.mark.parametrize(
+    ("quota_bytes", "waiting_bytes", "missing_bytes", "is_deleting_enough"),
+    [(100, 10, 0, False), (100, 11, 1, True), (100, 30, 20, True), (100, 31, 21, False), (80, 0, 10, True)],
+)
+def test_shortage_is_what_does_not_fit_and_says_if_emptying_trash_is_enough(
+    database: Meta, quota_bytes: int, waiting_bytes: int, missing_bytes: int, is_deleting_enough: bool
+) -> None:
+    ada = database.enroll()
+    database.put(ada, "photos", 70)
+    database.run(changes.trash, ada, database.put(ada, "film", 20))
+    set_quota(database, quota_bytes)
+    shortage = database.read(quota.get_shortage, ada.account_id, waiting_bytes)
+    assert (shortage.missing_bytes, shortage.is_deleting_enough) == (missing_bytes, is_deleting_enough)
 
 
 def test_nearly_full_notification_is_sent_once_until_space_is_freed(database: Meta) -> None:
@@ -91,7 +106,7 @@ def test_nearly_full_notification_is_sent_once_until_space_is_freed(database: Me
     large = database.put(ada, "b", 19)
     assert new_emails(database) == []
     small = database.put(ada, "c", 1)
-    assert new_emails(database) == [("nearly_full", "90 B of 100 B used. You need 80 B more.")]
+    assert new_emails(database) == [("nearly_full", "90 B of 100 B used.")]
     database.run(changes.purge, ada, small)
     assert new_emails(database) == []
     database.put(ada, "c", 2)

@@ -126,10 +126,22 @@ class QuotaShortage:
     waiting_bytes: int = 0
     # The part of `kept_bytes` that would be freed automatically if `auto_free` were on.
     past_bytes: int = 0
+    # The part of `kept_bytes` that is trash and previous versions. The owner can delete these even when over quota.
+    deletable_bytes: int = 0
+
+    @property
+    def missing_bytes(self) -> int:
+        """The space that the stored and waiting files lack. This is the only figure to present as what a user needs."""
+        return max(0, self.kept_bytes + self.waiting_bytes - self.quota_bytes)
+
+    @property
+    def is_deleting_enough(self) -> bool:
+        """Whether emptying the trash and deleting previous versions would free up the missing space."""
+        return 0 < self.missing_bytes <= self.deletable_bytes
 
     @property
     def needed_bytes(self) -> int:
-        """The extra quota needed for all files plus future photos, or 0 if the drive isn't nearly full.
+        """The extra quota to suggest for all files plus future photos, or 0 if the drive isn't nearly full.
 
         The allowance for future photos equals the current total, capped at `PHOTO_HEADROOM_BYTES`, but is always at
         least an eighth of the total. This ensures that the drive is no longer nearly full after the purchase.

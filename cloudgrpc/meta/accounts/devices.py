@@ -260,7 +260,7 @@ def _build_drive_full_notification(
         free_up_type = kinds.DeviceUploadRejectedFreeable if device else kinds.StorageNearlyFullFreeable
         return free_up_type(past_bytes=shortage.past_bytes, **values)
     buy_more_type = kinds.DeviceUploadRejected if device else kinds.StorageNearlyFull
-    return buy_more_type(needed_bytes=shortage.needed_bytes, **values)
+    return buy_more_type(needed_bytes=shortage.missing_bytes, **values)
 
 
 def _estimate_min_size_bytes(error: errors.CloudError) -> int:

@@ -417,11 +417,18 @@ def _calculate_shortage(owner_id: str, balance: QuotaBalance, waiting_bytes: int
     excluded so that it isn't counted twice. `past_bytes` covers the trash and previous versions.
     """
     live_bytes, rejected_bytes = _read_live_and_rejected_bytes(owner_id, waiting_name) or (0, 0)
-    past_bytes = max(0, balance.used_bytes - live_bytes) if replace(balance, auto_free=True).may_auto_free else 0
+    history_bytes = max(0, balance.used_bytes - live_bytes)
+    past_bytes = history_bytes if replace(balance, auto_free=True).may_auto_free else 0
     # With the `auto_free` setting, these are deleted automatically when an upload needs the space.
     freeable_bytes = past_bytes if balance.auto_free else 0
     kept_bytes = balance.used_bytes + balance.reserved_bytes - freeable_bytes
-    return QuotaShortage(balance.quota_bytes, kept_bytes, waiting_bytes + rejected_bytes, past_bytes - freeable_bytes)
+    return QuotaShortage(
+        balance.quota_bytes,
+        kept_bytes,
+        waiting_bytes + rejected_bytes,
+        past_bytes=past_bytes - freeable_bytes,
+        deletable_bytes=history_bytes - freeable_bytes,
+    )
 
 
 def _build_quota_error(

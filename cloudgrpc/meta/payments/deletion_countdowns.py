@@ -94,7 +94,9 @@ def advance(account_id: str, kind: str, days: float, free_bytes: int) -> bool:
         pass
     elif countdown.warnings < len(WARNING_DAYS):
         due_at = current_time + WARNING_DAYS[countdown.warnings] * DAY_US
-        warning = OverQuota(bytes=excess_bytes, due_at=due_at, needed_bytes=quota.get_shortage(account_id).needed_bytes)
+        warning = OverQuota(
+            bytes=excess_bytes, due_at=due_at, needed_bytes=quota.get_shortage(account_id).missing_bytes
+        )
         notifications.add(account.email, IdleAccountClosing(due_at=due_at) if kind == IDLE else warning)
         Countdown.update(warnings=countdown.warnings + 1, stepped_at=current_time).where(is_match).execute()
     elif kind == IDLE:

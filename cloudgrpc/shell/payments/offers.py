@@ -69,12 +69,13 @@ def describe_suggestion(offer: pb.GetStorageTiersResponse, needed_bytes: int) ->
 
 
 def describe_shortfall(offer: pb.GetStorageTiersResponse) -> str:
-    return f"You need {format_size(offer.needed_bytes)} more for your files and upcoming photos."
+    need = f"You need {format_size(offer.missing_bytes)} more. " if offer.missing_bytes else ""
+    return f"{need}Adding {format_size(offer.needed_bytes)} would leave room for upcoming photos."
 
 
 def describe_purchase(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, quantity: int) -> str:
     """Describe what a purchase adds, and warn if it isn't enough. `tier` is the result of `multiply_tier`."""
-    is_short = offer.needed_bytes > max(0, tier.storage_bytes - _replaced_bytes(offer, tier))
+    is_short = offer.missing_bytes > max(0, tier.storage_bytes - _replaced_bytes(offer, tier))
     return _describe_gain(offer, tier, quantity) + (
         f" That won't be enough. {describe_shortfall(offer)}" if is_short else ""
     )

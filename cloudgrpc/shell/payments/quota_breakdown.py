@@ -97,6 +97,8 @@ def _build_advice(offer: pb.GetStorageTiersResponse) -> list[str]:
             "You can free up enough space by deleting the oldest trash items and previous versions. To do this "
             "automatically, run: storage --auto-free on"
         )
+    elif offer.is_deleting_enough:
+        notes.append("You can free up enough space by emptying the trash and deleting previous versions.")
     elif offer.needed_bytes:
         notes.append(offers.describe_shortfall(offer))
         notes += [offers.describe_suggestion(offer, offer.needed_bytes)] if offer.mode and offer.tiers else []

@@ -66,6 +66,8 @@ class PaymentService:
         response.paid_bytes = storefront.paid_bytes
         response.used_bytes = storefront.used_bytes
         response.needed_bytes = storefront.shortage.needed_bytes
+        response.missing_bytes = storefront.shortage.missing_bytes
+        response.is_deleting_enough = storefront.shortage.is_deleting_enough
         response.is_freeing_enough = storefront.shortage.is_freeing_enough
         response.sources.extend(map(views.serialize_storage_source, storefront.sources))
         if storefront.renewal:

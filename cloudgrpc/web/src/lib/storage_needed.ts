@@ -6,9 +6,15 @@ import { useLoaded } from "./loading.ts";
 
 const DEBOUNCE_MS = 300; // debounce, as queued files are rejected one at a time
 
-interface Shortage {
-  neededBytes: number;
+export interface Shortage {
+  /** What doesn't fit, with no room to spare. */
+  missingBytes: number;
+  /** Whether the drive is full or nearly full, counting the waiting files. */
+  isLow: boolean;
+  /** Whether "Free up space automatically" would be enough. */
   isFreeingEnough: boolean;
+  /** Whether emptying the trash and deleting previous versions would be enough. */
+  isDeletingEnough: boolean;
 }
 
 /**
@@ -20,7 +26,12 @@ export function useShortage(waitingBytes: number | undefined): Shortage | undefi
   const { data, reload } = useLoaded(async () => {
     if (waitingBytes === undefined) return undefined;
     const offer = await call("PaymentService/GetStorageTiers", { waitingBytes: String(Math.ceil(waitingBytes)) });
-    return { neededBytes: Number(offer.neededBytes ?? 0), isFreeingEnough: !!offer.isFreeingEnough };
+    return {
+      missingBytes: Number(offer.missingBytes ?? 0),
+      isLow: Number(offer.neededBytes ?? 0) > 0,
+      isFreeingEnough: !!offer.isFreeingEnough,
+      isDeletingEnough: !!offer.isDeletingEnough,
+    };
   });
   const inputs = [waitingBytes, storage.value?.keptBytes, storage.value?.quotaBytes].join();
   const lastInputs = useRef(inputs);
@@ -31,8 +42,4 @@ export function useShortage(waitingBytes: number | undefined): Shortage | undefi
     return () => clearTimeout(timer);
   }, [inputs]);
   return data;
-}
-
-export function useNeededBytes(waitingBytes: number | undefined): number | undefined {
-  return useShortage(waitingBytes)?.neededBytes;
 }

@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { size } from "../../lib/format.ts";
 import { plural, t } from "../../lib/language.ts";
 import { useLoaded } from "../../lib/loading.ts";
-import { useNeededBytes } from "../../lib/storage_needed.ts";
+import { useShortage } from "../../lib/storage_needed.ts";
 import { hasNoShop, isSelling, storage } from "../../lib/session.ts";
 import { Link } from "../../ui/link.tsx";
 import { MEGABYTE } from "./allowance.ts";
@@ -30,7 +30,7 @@ export function Estimate({ files, photoCount, presentCount, isSmaller }: Estimat
   const bytes = smaller ?? totalBytes(files);
   const days = dailyMegabytes ? Math.ceil(bytes / (dailyMegabytes * MEGABYTE)) : 1;
   const free = storage.value && Math.max(0, storage.value.quotaBytes - storage.value.keptBytes);
-  const neededBytes = useNeededBytes(free !== undefined && bytes > free ? bytes : undefined);
+  const { missingBytes, isDeletingEnough } = useShortage(free !== undefined && bytes > free ? bytes : undefined) ?? {};
   const amount = !isSmaller ? size(bytes) : smaller ? t("about {size}", { size: size(bytes) }) : "…";
   return (
     <div class="stack" role="status">
@@ -51,13 +51,15 @@ export function Estimate({ files, photoCount, presentCount, isSmaller }: Estimat
         <Note
           kind="warn"
           icon="warning"
-          action={isSelling.value && (
-            <Link class="button" href={`/buy?need=${Math.ceil(bytes)}`}>{t("Buy storage")}</Link>
-          )}
+          action={isDeletingEnough
+            ? <Link class="button" href="/storage">{t("Free up space")}</Link>
+            : isSelling.value && <Link class="button" href={`/buy?need=${Math.ceil(bytes)}`}>{t("Buy storage")}</Link>}
         >
           {t("There isn't enough storage for everything. You need {size} more.", {
-            size: neededBytes ? size(neededBytes) : "…",
+            size: missingBytes ? size(missingBytes) : "…",
           })}
+          {isDeletingEnough &&
+            ` ${t("You can make enough room by emptying the trash and deleting previous versions.")}`}
           {hasNoShop.value && ` ${t("The admin can give you more storage.")}`}
         </Note>
       )}

@@ -5,7 +5,7 @@ import { isOnline } from "../../lib/api.ts";
 import { duration, size } from "../../lib/format.ts";
 import { fileKind } from "../../lib/kinds.ts";
 import { plural, t } from "../../lib/language.ts";
-import { useNeededBytes } from "../../lib/storage_needed.ts";
+import { useShortage } from "../../lib/storage_needed.ts";
 import { FileName, KindIcon } from "../../ui/parts.tsx";
 import {
   changeCount,
@@ -30,11 +30,11 @@ export function BackupProgress({ tally }: { tally: Tally }): JSX.Element {
   const open = all.filter(({ state }) => state !== "done");
   const failed = open.filter(({ state }) => state === "failed");
   const sum = summarize(all);
-  const neededBytes = useNeededBytes(sum.full ? sum.fullBytes : undefined);
+  const shortage = useShortage(sum.full ? sum.fullBytes : undefined);
   const current = open.find(({ state }) => state === "running") ?? open[0];
   const isMoving = isOnline.value && (sum.active > 0 || !open.length);
   const [why, more] = open.length
-    ? headline(sum, open.find(({ state }) => state === "held"), neededBytes)
+    ? headline(sum, open.find(({ state }) => state === "held"), shortage?.missingBytes)
     : [t("Waiting for connection")];
   const perSecond = isMoving && pace.perSecond();
   const isPaused = isOnline.value && !sum.active && sum.paused > 0 && !sum.full;
@@ -70,7 +70,7 @@ export function BackupProgress({ tally }: { tally: Tally }): JSX.Element {
           </Note>
         )}
       </div>
-      <StorageOptions sum={sum} />
+      <StorageOptions sum={sum} shortage={shortage} />
       {open.length > 0 && (
         <>
           <dl>

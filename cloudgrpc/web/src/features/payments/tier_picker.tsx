@@ -40,9 +40,7 @@ export function ChooseStorageStep({ offer }: { offer: Offer }): JSX.Element {
               ? t("You'll get a gift link to send to the recipient. Your own storage won't change.")
               : room}
           </p>
-          {neededBytes > 0 && (
-            <p>{t("You need {size} more storage for your files and future photos.", { size: size(neededBytes) })}</p>
-          )}
+          <ShortageNote offer={offer} />
         </div>
         <OpenPayments offer={offer} />
         {durations.length > 1 && (
@@ -70,7 +68,7 @@ export function ChooseStorageStep({ offer }: { offer: Offer }): JSX.Element {
               />
               <b>{!choice.days && "+ "}{size(choice.storageBytes)}</b>
               <b class="num">{money(choice.priceXaf, choice.tier.currency)}</b>
-              <span class="hint">{getChoiceHint(choice, neededBytes, offer)}</span>
+              <span class="hint">{getChoiceHint(choice, offer)}</span>
             </label>
           ))}
         </fieldset>
@@ -84,13 +82,30 @@ export function ChooseStorageStep({ offer }: { offer: Offer }): JSX.Element {
   );
 }
 
+/** Say what's missing, and whether a purchase can be avoided, before suggesting an amount with room to spare. */
+function ShortageNote({ offer }: { offer: Offer }): JSX.Element | null {
+  if (!Number(offer.neededBytes ?? 0)) return null;
+  return (
+    <p>
+      {Number(offer.missingBytes ?? 0) > 0 &&
+        `${t("You need {size} more storage.", { size: size(offer.missingBytes) })} `}
+      {offer.isDeletingEnough
+        ? (
+          <Link href="/storage">
+            {t("You can make enough room by emptying the trash and deleting previous versions.")}
+          </Link>
+        )
+        : t("Adding {size} would leave room for future photos.", { size: size(offer.neededBytes) })}
+    </p>
+  );
+}
+
 /** Warn if the user's files still wouldn't fit after this purchase, such as when renewing a plan they've outgrown. */
 export function NotEnoughWarning({ choice, offer }: { choice: Choice; offer: Offer }): JSX.Element | null {
-  const neededBytes = Number(offer.neededBytes ?? 0);
-  return isEnough(choice, neededBytes, offer) ? null : (
+  const missingBytes = Number(offer.missingBytes ?? 0);
+  return isEnough(choice, missingBytes, offer) ? null : (
     <p class="note warn">
-      {t("This plan is too small.")}{" "}
-      {t("You need {size} more storage for your files and future photos.", { size: size(neededBytes) })}
+      {t("This plan is too small.")} {t("You need {size} more storage.", { size: size(missingBytes) })}
       <Link href="/buy">{t("How much more storage do you need?")}</Link>
     </p>
   );
@@ -103,7 +118,7 @@ function durationHint({ days }: Choice): string {
   return t("Valid for {time}. We'll remind you before it expires, and we'll never charge you automatically.", { time });
 }
 
-function getChoiceHint(choice: Choice, neededBytes: number, offer: Offer): string {
+function getChoiceHint(choice: Choice, offer: Offer): string {
   const { tier, quantity } = choice;
   const saved = savedPercent(choice, offer);
   return [
@@ -111,6 +126,6 @@ function getChoiceHint(choice: Choice, neededBytes: number, offer: Offer): strin
       ? t("{n} × {size} in one payment", { n: quantity, size: size(tier.storageBytes) })
       : tierDescription(tier),
     saved > 0 && t("save {n}%", { n: saved }),
-    !isEnough(choice, neededBytes, offer) && t("not enough"),
+    !isEnough(choice, Number(offer.missingBytes ?? 0), offer) && t("not enough"),
   ].filter(Boolean).join(" · ");
 }

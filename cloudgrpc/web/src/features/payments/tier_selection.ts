@@ -31,7 +31,7 @@ export function listDurations(tiers: StorageTier[]): number[] {
 /** Return the offer for a gift, which ignores the customer's own plan, storage needs and open payments. */
 export function asGiftOffer(offer: Offer): Offer {
   const tiers = offer.tiers?.map((tier) => ({ ...tier, openPaymentId: tier.openGiftPaymentId }));
-  return { ...offer, tiers, plan: undefined, sources: undefined, neededBytes: undefined };
+  return { ...offer, tiers, plan: undefined, sources: undefined, neededBytes: undefined, missingBytes: undefined };
 }
 
 export function maxQuantity(tier: StorageTier): number {

@@ -7,7 +7,7 @@ import { duration, size } from "../../lib/format.ts";
 import { fileKind } from "../../lib/kinds.ts";
 import { language, type Message, msg, plural, t, translate } from "../../lib/language.ts";
 import { useLoaded } from "../../lib/loading.ts";
-import { useNeededBytes } from "../../lib/storage_needed.ts";
+import { type Shortage, useShortage } from "../../lib/storage_needed.ts";
 import { hasNoShop, isNearlyFull, isSelling, offer, storage } from "../../lib/session.ts";
 import { Link } from "../../ui/link.tsx";
 import { FileName, Icon, IconButton, KindIcon } from "../../ui/parts.tsx";
@@ -40,13 +40,18 @@ export function Queue(): JSX.Element {
 
 function List({ uploads }: { uploads: readonly Upload[] }): JSX.Element {
   const sum = summarize(uploads);
+  const shortage = useShortage(sum.full ? sum.fullBytes : undefined);
+  const [title, text] = headline(sum, uploads.find(({ state }) => state === "held"), shortage?.missingBytes);
   const isOpen = openness.value === "auto" ? wideScreen.matches : openness.value === "yes";
   // on a phone, rendering hidden rows would take more work than the uploads themselves
   const rows = isOpen ? visibleUploads(uploads, MAX_ROWS) : [];
   return (
     <section class="queue" data-open={openness.value} aria-label={t("Uploads")}>
       <header>
-        <Headline sum={sum} held={uploads.find(({ state }) => state === "held")} />
+        <p>
+          <b>{title}</b>
+          <span>{text}</span>
+        </p>
         <BulkActions sum={sum} uploads={uploads} />
         <button
           type="button"
@@ -58,7 +63,7 @@ function List({ uploads }: { uploads: readonly Upload[] }): JSX.Element {
           <Icon name="down" />
         </button>
       </header>
-      <StorageOptions sum={sum} />
+      <StorageOptions sum={sum} shortage={shortage} />
       {sum.done < sum.all && <StitchProgressBar kept={sum.kept} sent={sum.sent} isWaiting={!sum.active} />}
       <ul tabIndex={0} aria-label={t("Uploads")}>
         {rows.map((upload) => <Row key={upload.id} upload={upload} state={upload.state} text={stateText(upload)} />)}
@@ -72,16 +77,27 @@ function List({ uploads }: { uploads: readonly Upload[] }): JSX.Element {
   );
 }
 
-/** Show how to get more storage when uploads are waiting for it. */
-export function StorageOptions({ sum }: { sum: Summary }): JSX.Element | null {
+/** Show how to make room when uploads are waiting for it. Freeing up space comes first if that would be enough. */
+export function StorageOptions(
+  { sum, shortage }: { sum: Summary; shortage: Shortage | undefined },
+): JSX.Element | null {
   if (!sum.full || sum.active) return null;
+  // Until the gateway has responded, don't urge a purchase that may be unnecessary.
+  const mustBuy = isSelling.value && !!shortage && !shortage.isDeletingEnough;
   return (
     <>
       <ReclaimableStorage key={storage.value?.usedBytes} />
       {hasNoShop.value && <p class="past small">{t("The admin can give you more storage.")}</p>}
-      {isSelling.value
-        ? <Link class="button main wide" href={`/buy?need=${sum.fullBytes}`}>{t("Buy storage")}</Link>
-        : <Link class="button main wide" href="/storage">{t("View storage usage")}</Link>}
+      {!mustBuy && (
+        <Link class="button main wide" href="/storage">
+          {shortage?.isDeletingEnough ? t("Free up space") : t("View storage usage")}
+        </Link>
+      )}
+      {isSelling.value && (
+        <Link class={mustBuy ? "button main wide" : "button wide"} href={`/buy?need=${sum.fullBytes}`}>
+          {t("Buy storage")}
+        </Link>
+      )}
     </>
   );
 }
@@ -102,17 +118,7 @@ function ReclaimableStorage(): JSX.Element | null {
   );
 }
 
-function Headline({ sum, held }: { sum: Summary; held: Upload | undefined }): JSX.Element {
-  const [title, text] = headline(sum, held, useNeededBytes(sum.full ? sum.fullBytes : undefined));
-  return (
-    <p>
-      <b>{title}</b>
-      <span>{text}</span>
-    </p>
-  );
-}
-
-export function headline(sum: Summary, held: Upload | undefined, neededBytes?: number): [title: string, text: string] {
+export function headline(sum: Summary, held: Upload | undefined, missingBytes?: number): [title: string, text: string] {
   const { all, done, failed, full, active } = sum;
   const kept = percent(sum.kept) === percent(0)
     ? ""
@@ -129,7 +135,7 @@ export function headline(sum: Summary, held: Upload | undefined, neededBytes?: n
         ),
         {
           n: full,
-          size: neededBytes ? size(neededBytes) : "…",
+          size: missingBytes ? size(missingBytes) : "…",
         },
       ),
     ];

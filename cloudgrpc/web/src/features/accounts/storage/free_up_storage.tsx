@@ -25,7 +25,7 @@ export function DeletePreviousVersions(): JSX.Element {
   );
 }
 
-async function deletePreviousVersions(): Promise<void> {
+export async function deletePreviousVersions(): Promise<void> {
   const { losses: [loss] = [] } = await call("HistoryService/PreviewDeletion", { olderVersionsOf: "" });
   if (!loss.versions) return;
   const text = `${t("Each file keeps its current content.")} ${lossText([loss])}`;

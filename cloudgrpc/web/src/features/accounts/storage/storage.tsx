@@ -108,19 +108,20 @@ function Used({ usage }: { usage: Usage }): JSX.Element | null {
 /** Show the one action that fixes a storage shortage. Emails about a full drive link here. */
 function StorageAdvice(): JSX.Element | null {
   const found = getStorageWarning();
-  const { neededBytes, isFreeingEnough } = useShortage(0) ?? {};
+  const { missingBytes, isLow, isFreeingEnough, isDeletingEnough } = useShortage(0) ?? {};
   const buy = isSelling.value ? <BuyLink of={found} class="button main" /> : null;
-  if (!found && !neededBytes) return buy && <div class="buttons">{buy}</div>;
+  if (!found && !isLow) return buy && <div class="buttons">{buy}</div>;
+  const canMakeRoom = isFreeingEnough || isDeletingEnough;
   const words = [
     found?.text,
+    missingBytes && t("You need {size} more storage.", { size: size(missingBytes) }),
     isFreeingEnough
       ? t(
         "You can make enough room by letting us permanently delete your oldest trash items and previous versions as needed.",
       )
-      : neededBytes &&
-        t("You need {size} more storage for your files and future photos.", { size: size(neededBytes) }),
-    !buy && !isFreeingEnough && neededBytes && t("Empty the trash or delete files to free up space."),
-    hasNoShop.value && !isFreeingEnough && t("The admin can give you more storage."),
+      : isDeletingEnough && t("You can make enough room by emptying the trash and deleting previous versions."),
+    !canMakeRoom && isLow && !(buy && missingBytes) && t("Empty the trash or delete files to free up space."),
+    hasNoShop.value && !canMakeRoom && t("The admin can give you more storage."),
   ];
   return (
     <>
@@ -133,9 +134,9 @@ function StorageAdvice(): JSX.Element | null {
               {t("Free up space automatically")}
             </button>
           )
-          : buy}
+          : !canMakeRoom && buy}
       </div>
-      {isFreeingEnough && isSelling.value && (
+      {canMakeRoom && isSelling.value && (
         <div class="buttons">
           <BuyLink of={found} class="button" />
         </div>
