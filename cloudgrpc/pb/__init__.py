@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 149d0981b46fc347528d3784e966c3f24531a995b222106e63a33d6911c410d7
+# sha256 of the proto: dd024ed1ece5bde6b753c42e88cbd27139f1b980e30d6cb0943ddf8c77c8b10f

@@ -5251,6 +5251,7 @@ class ListTrashRequest(_message.Message):
     PAGE_SIZE_FIELD_NUMBER: _builtins.int
     PAGE_TOKEN_FIELD_NUMBER: _builtins.int
     KEPT_ONLY_FIELD_NUMBER: _builtins.int
+    WORDS_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     page_size: _builtins.int
     """1 to 1,000; defaults to 1,000"""
@@ -5260,6 +5261,10 @@ class ListTrashRequest(_message.Message):
     count towards the quota until they're restored, and are erased early if it runs short. RestoreFile, DeleteFile
     (with permanent) and PreviewDeletion accept their IDs, and EmptyTrash erases them all.
     """
+    words: _builtins.str
+    """Search the trash, including inside the caller's deleted folders. An item matches if its former path has every word
+    and its name has at least one. Results are unordered, and a page may be empty. Can't be combined with kept_only.
+    """
     def __init__(
         self,
         *,
@@ -5267,10 +5272,11 @@ class ListTrashRequest(_message.Message):
         page_size: _builtins.int = ...,
         page_token: _builtins.str = ...,
         kept_only: _builtins.bool = ...,
+        words: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["kept_only", b"kept_only", "page_size", b"page_size", "page_token", b"page_token", "session_token", b"session_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["kept_only", b"kept_only", "page_size", b"page_size", "page_token", b"page_token", "session_token", b"session_token", "words", b"words"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -5326,6 +5332,7 @@ class TrashEntry(_message.Message):
     IS_BY_REMOVED_ACCOUNT_FIELD_NUMBER: _builtins.int
     IS_REPLACED_FIELD_NUMBER: _builtins.int
     OWNER_NAME_FIELD_NUMBER: _builtins.int
+    DELETED_WITH_ID_FIELD_NUMBER: _builtins.int
     file_id: _builtins.str
     """a file or folder ID"""
     name: _builtins.str
@@ -5355,6 +5362,8 @@ class TrashEntry(_message.Message):
     """
     owner_name: _builtins.str
     """set with owner_email"""
+    deleted_with_id: _builtins.str
+    """for a search result inside a deleted folder, that folder's ID"""
     def __init__(
         self,
         *,
@@ -5372,10 +5381,11 @@ class TrashEntry(_message.Message):
         is_by_removed_account: _builtins.bool = ...,
         is_replaced: _builtins.bool = ...,
         owner_name: _builtins.str = ...,
+        deleted_with_id: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["change_token", b"change_token", "deleted_at", b"deleted_at", "deleted_by_email", b"deleted_by_email", "deleted_by_name", b"deleted_by_name", "ends_at", b"ends_at", "file_id", b"file_id", "file_size", b"file_size", "is_by_removed_account", b"is_by_removed_account", "is_folder", b"is_folder", "is_replaced", b"is_replaced", "name", b"name", "owner_email", b"owner_email", "owner_name", b"owner_name", "path", b"path"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["change_token", b"change_token", "deleted_at", b"deleted_at", "deleted_by_email", b"deleted_by_email", "deleted_by_name", b"deleted_by_name", "deleted_with_id", b"deleted_with_id", "ends_at", b"ends_at", "file_id", b"file_id", "file_size", b"file_size", "is_by_removed_account", b"is_by_removed_account", "is_folder", b"is_folder", "is_replaced", b"is_replaced", "name", b"name", "owner_email", b"owner_email", "owner_name", b"owner_name", "path", b"path"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -5685,6 +5695,7 @@ class PreviewRewindResponse(_message.Message):
     REWIND_ID_FIELD_NUMBER: _builtins.int
     CHANGE_TOKEN_FIELD_NUMBER: _builtins.int
     RECEIVED_PATHS_FIELD_NUMBER: _builtins.int
+    LAST_REWOUND_PATH_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     folder_id: _builtins.str
     moment: _builtins.str
@@ -5696,6 +5707,8 @@ class PreviewRewindResponse(_message.Message):
     """Non-zero if this preview shows the remaining changes of an unfinished rewind."""
     change_token: _builtins.str
     """for if_match in Rewind"""
+    last_rewound_path: _builtins.str
+    """The folder that undoing the last rewind would change: "/" for all files, or "" if there's none or it's gone."""
     @_builtins.property
     def counts(self) -> _containers.ScalarMap[_builtins.str, _builtins.int]:
         """keyed by action; a folder counts as one"""
@@ -5733,10 +5746,11 @@ class PreviewRewindResponse(_message.Message):
         rewind_id: _builtins.int = ...,
         change_token: _builtins.str = ...,
         received_paths: _abc.Iterable[_builtins.str] | None = ...,
+        last_rewound_path: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["options", b"options"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["amounts", b"amounts", "change_token", b"change_token", "changes", b"changes", "counts", b"counts", "folder_id", b"folder_id", "last_rewound_at", b"last_rewound_at", "moment", b"moment", "options", b"options", "reaches_others", b"reaches_others", "received_paths", b"received_paths", "rewind_id", b"rewind_id", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["amounts", b"amounts", "change_token", b"change_token", "changes", b"changes", "counts", b"counts", "folder_id", b"folder_id", "last_rewound_at", b"last_rewound_at", "last_rewound_path", b"last_rewound_path", "moment", b"moment", "options", b"options", "reaches_others", b"reaches_others", "received_paths", b"received_paths", "rewind_id", b"rewind_id", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -10366,6 +10380,8 @@ class GetStorageTiersResponse(_message.Message):
     PLAN_FIELD_NUMBER: _builtins.int
     NEEDED_BYTES_FIELD_NUMBER: _builtins.int
     IS_FREEING_ENOUGH_FIELD_NUMBER: _builtins.int
+    MISSING_BYTES_FIELD_NUMBER: _builtins.int
+    IS_DELETING_ENOUGH_FIELD_NUMBER: _builtins.int
     PLACES_FIELD_NUMBER: _builtins.int
     HAS_CAMPAY_FIELD_NUMBER: _builtins.int
     CURRENCY_FIELD_NUMBER: _builtins.int
@@ -10387,6 +10403,10 @@ class GetStorageTiersResponse(_message.Message):
     """
     is_freeing_enough: _builtins.bool
     """turning on SetAutoFree would make a purchase unnecessary"""
+    missing_bytes: _builtins.int
+    """like needed_bytes, but only what doesn't fit, with no room for upcoming photos"""
+    is_deleting_enough: _builtins.bool
+    """emptying the trash and deleting previous versions would free up missing_bytes"""
     has_campay: _builtins.bool
     """"mtn_momo" and "orange_money" are available; with only payment numbers, the mode is "transfer" """
     currency: _builtins.str
@@ -10437,6 +10457,8 @@ class GetStorageTiersResponse(_message.Message):
         plan: Global___StoragePlan | None = ...,
         needed_bytes: _builtins.int = ...,
         is_freeing_enough: _builtins.bool = ...,
+        missing_bytes: _builtins.int = ...,
+        is_deleting_enough: _builtins.bool = ...,
         places: _abc.Iterable[Global___PaymentPlace] | None = ...,
         has_campay: _builtins.bool = ...,
         currency: _builtins.str = ...,
@@ -10449,7 +10471,7 @@ class GetStorageTiersResponse(_message.Message):
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["plan", b"plan"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["country", b"country", "currency", b"currency", "has_campay", b"has_campay", "has_no_shop", b"has_no_shop", "has_unused_vouchers", b"has_unused_vouchers", "is_freeing_enough", b"is_freeing_enough", "mode", b"mode", "mtn_prefixes", b"mtn_prefixes", "needed_bytes", b"needed_bytes", "operator_contact", b"operator_contact", "operator_name", b"operator_name", "orange_prefixes", b"orange_prefixes", "paid_bytes", b"paid_bytes", "places", b"places", "plan", b"plan", "quota_bytes", b"quota_bytes", "sources", b"sources", "success", b"success", "tiers", b"tiers", "used_bytes", b"used_bytes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["country", b"country", "currency", b"currency", "has_campay", b"has_campay", "has_no_shop", b"has_no_shop", "has_unused_vouchers", b"has_unused_vouchers", "is_deleting_enough", b"is_deleting_enough", "is_freeing_enough", b"is_freeing_enough", "missing_bytes", b"missing_bytes", "mode", b"mode", "mtn_prefixes", b"mtn_prefixes", "needed_bytes", b"needed_bytes", "operator_contact", b"operator_contact", "operator_name", b"operator_name", "orange_prefixes", b"orange_prefixes", "paid_bytes", b"paid_bytes", "places", b"places", "plan", b"plan", "quota_bytes", b"quota_bytes", "sources", b"sources", "success", b"success", "tiers", b"tiers", "used_bytes", b"used_bytes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -11,6 +11,7 @@ import pytest
 
 from cloudgrpc.core.accounts.admin_roles import AdminRole
 from cloudgrpc.core.files.name_patterns import NamePattern
+from cloudgrpc.core.files.search_words import SearchWords
 from cloudgrpc.meta.accounts import account_admin, accounts, admin_keys, closed_accounts, exports, users
 from cloudgrpc.meta.backups import restore_mode
 from cloudgrpc.meta.clock.timestamp_repair import MaxDurations, TimestampRepair
@@ -38,6 +39,7 @@ from cloudgrpc.meta.files import (
     spare_space,
     trash,
     trash_and_versions,
+    trash_search,
     tree,
     undo_log,
     versions,
@@ -308,6 +310,7 @@ def test_file_and_folder_changes_avoid_full_scans(database: Meta, statements: Sq
         partial(folder_history.list_events, bob, folder, history.MAX_EVENT_ID, 10),
         partial(changes.trash, bob, file_id),
         partial(trash.list_page, alice, None, 10),
+        partial(trash_search.search, alice, SearchWords("file", "words"), "", 10),
         partial(trash.list_page, alice, (1 << 60, "f"), 10),
         partial(trash.restore, alice, file_id, RestoreTarget(None, resolves_conflicts=True), LIMITS),
         partial(changes.trash, alice, file_id),

@@ -586,3 +586,15 @@ def test_rewind_reaches_oldest_restore_point_after_maintenance(database: Meta, a
     asyncio.run(make_rewinds(database).run_maintenance())
     rewind(database, alice, "", restore_point - age_us)
     assert read_tree(database, alice.root_id) == before
+
+
+def test_last_rewind_is_named_by_its_folder_while_that_exists(database: Meta, alice: Caller) -> None:
+    folder_id = database.mkdir(alice, "2024", database.mkdir(alice, "Work"))
+    assert database.read(rewinding.find_last_folder_path, alice) == ""
+    for rewound_id, path in (("", "/"), (folder_id, "/Work/2024")):
+        moment = database.run(now)
+        database.put(alice, "added", 1, parent_id=folder_id)
+        rewind(database, alice, rewound_id, moment)
+        assert database.read(rewinding.find_last_folder_path, alice) == path
+    database.run(changes.trash, alice, folder_id)
+    assert database.read(rewinding.find_last_folder_path, alice) == ""

@@ -46,6 +46,8 @@ class RewindPreview:
     reaches_others: bool
     change_token: str
     received_paths: list[str]
+    # See `rewinding.find_last_folder_path`.
+    last_folder_path: str
 
     @property
     def rewind_id(self) -> int:
@@ -97,7 +99,10 @@ class Rewinds:
                 shown.append(change)
         last_began_at = await self._db.read(rewinding.get_last_start_time, principal)
         received_paths = sorted({change.received_path for change in changes} - {""})[:SHOWN_CHANGES_PER_ACTION]
-        return RewindPreview(job, last_began_at, shown, counts, amounts, reaches_others, change_token, received_paths)
+        last_folder_path = await self._db.read(rewinding.find_last_folder_path, principal)
+        return RewindPreview(
+            job, last_began_at, shown, counts, amounts, reaches_others, change_token, received_paths, last_folder_path
+        )
 
     async def rewind(
         self,

@@ -13,9 +13,19 @@ from cloudgrpc.actions.large_operations import finish_deletions
 from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.core.accounts.eviction import get_kept_age_us
 from cloudgrpc.core.files import paths
+from cloudgrpc.core.files.search_words import SearchWords
 from cloudgrpc.core.paging import check_page_size
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.meta.files import kept_items, kept_overwrites, kept_restores, losses, purging, spare_space, trash
+from cloudgrpc.meta.files import (
+    kept_items,
+    kept_overwrites,
+    kept_restores,
+    losses,
+    purging,
+    spare_space,
+    trash,
+    trash_search,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -81,6 +91,18 @@ class Trash:
         )
         entries = [TrashedEntry(entry, entry.trashed_at + self._age_us) for entry in trashed_entries]
         return entries, write_token(*last) if last else ""
+
+    async def search(
+        self, principal: Principal, text: str, page_size: int, page_token: str
+    ) -> tuple[Sequence[TrashedEntry], str]:
+        """Like `list`, but for the entries that match a search, in no particular order."""
+        limit = check_page_size(page_size, MAX_PAGE_SIZE, MAX_PAGE_SIZE)
+        # The text may come from a search of files, where "*" is a wildcard.
+        words = SearchWords(text.replace("*", " "), "words")
+        (after_id,) = read_token(page_token, str) or ("",)
+        matches, last_id = await self._db.read(trash_search.search, principal, words, after_id, limit)
+        entries = [TrashedEntry(match, match.trashed_at + self._age_us) for match in matches]
+        return entries, write_token(last_id) if last_id else ""
 
     async def list_kept(
         self, principal: Principal, page_size: int, page_token: str

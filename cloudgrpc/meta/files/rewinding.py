@@ -183,6 +183,18 @@ def get_last_start_time(principal: Principal) -> int:
     return int(Rewind.select(Rewind.began_at).where(Rewind.account == principal.account_id).scalar() or 0)
 
 
+def find_last_folder_path(principal: Principal) -> str:
+    """Return the path of the folder that was rewound last, or "" if there's none or the user no longer has it."""
+    last = Rewind.get_or_none(Rewind.account == principal.account_id)
+    if last is None:
+        return ""
+    try:
+        folder = tree.resolve_folder(principal, last.folder_id)
+    except Missing:
+        return ""
+    return (folder.owner_path or "/") if folder.is_own else ""
+
+
 def get_interrupted_job(account_id: str) -> RewindJob | None:
     """Return the rewind that a drive's queued job should finish. If there isn't one, remove the job."""
     tree.lock([account_id])

@@ -87,10 +87,12 @@ class TrashRecord:
     is_by_removed_account: bool = False
     # Whether the entry contains the versions of a file that a backup key replaced. See `kept_items`.
     is_replaced: bool = False
+    # For a search result inside a deleted folder, that folder's ID.
+    deleted_with_id: str = ""
 
 
 @dataclass(frozen=True)
-class _TrashRow:
+class TrashRow:
     entry_id: str
     name: str
     kind: str
@@ -101,6 +103,7 @@ class _TrashRow:
     entry_number: int
     total_bytes: int
     account_id: str
+    parent_id: str | None
     trashed_from_id: str | None
     stamp: int
     # The ID of the member who deleted this very entry from the caller's drive, or "".
@@ -169,8 +172,6 @@ def list_page(
     folder_path: Any = Entry.trashed_path
     deleted_at: Any = Entry.trashed_at
     is_own = Entry.account == principal.account_id
-    is_own_top = is_own & Entry.trashed_at.is_null(False)
-    is_deleting_member = (Account.account_id == Entry.deleted_by) & (Account.root_id != "") & is_own_top
     sources = [is_own & deleted_at.is_null(False), shared_trash.deleted_by(principal)]
     if folder_id:
         if (top_id := tree.find_trashed_root(principal, folder_id)) is None:
@@ -182,14 +183,7 @@ def list_page(
         deleted_at = Value(Entry.get_by_id(top_id).trashed_at).cast("BIGINT")
         sources = [is_own & (Entry.parent == folder_id)]
     query = (
-        Entry.select(
-            Entry.entry_id, Entry.name, Entry.kind, folder_path.alias("folder_path"), deleted_at.alias("deleted_at")
-        )
-        .select_extend(Version.size_bytes, Version.mime_type, Entry.entry_number, Entry.total_bytes)
-        .select_extend(Entry.account, Entry.trashed_from_id, Entry.stamp, Account.email, Account.full_name)
-        .select_extend(Case(None, [(is_own_top, Entry.deleted_by)], "").alias("member_id"))
-        .join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
-        .join_from(Entry, Account, JOIN.LEFT_OUTER, on=is_deleting_member)
+        select_rows(principal, folder_path, deleted_at)
         .order_by(deleted_at.desc(), Entry.entry_id.desc())
         .limit(limit + 1)
     )
@@ -203,16 +197,40 @@ def list_page(
         # The `<=` comparison looks redundant, but the database needs it as a separate condition to use an index.
         query = query.where((deleted_at <= timestamp) & ((deleted_at < timestamp) | (Entry.entry_id < entry_id)))
     candidates = sorted(
-        (row for one in sources for row in fetch_records(_TrashRow, query.where(one))), key=_row_cursor, reverse=True
+        (row for one in sources for row in fetch_records(TrashRow, query.where(one))), key=_row_cursor, reverse=True
     )
+    records, count = build_page(principal, candidates[:limit])
+    return records, _row_cursor(candidates[count - 1]) if len(candidates) > count else None
+
+
+def select_rows(principal: Principal, folder_path: Any, deleted_at: Any) -> ModelSelect[Entry]:
+    """Select the columns of `TrashRow`. The last two arguments are the SQL expressions for those columns."""
+    is_own_top = (Entry.account == principal.account_id) & Entry.trashed_at.is_null(False)
+    is_deleting_member = (Account.account_id == Entry.deleted_by) & (Account.root_id != "") & is_own_top
+    return (
+        Entry.select(
+            Entry.entry_id, Entry.name, Entry.kind, folder_path.alias("folder_path"), deleted_at.alias("deleted_at")
+        )
+        .select_extend(Version.size_bytes, Version.mime_type, Entry.entry_number, Entry.total_bytes)
+        .select_extend(
+            Entry.account, Entry.parent, Entry.trashed_from_id, Entry.stamp, Account.email, Account.full_name
+        )
+        .select_extend(Case(None, [(is_own_top, Entry.deleted_by)], "").alias("member_id"))
+        .join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
+        .join_from(Entry, Account, JOIN.LEFT_OUTER, on=is_deleting_member)
+    )
+
+
+def build_page(principal: Principal, candidates: Sequence[TrashRow]) -> tuple[list[TrashRecord], int]:
+    """Return the records that fit in a response and that the user may see, and how many rows were used up."""
     origin = functools.cache(lambda from_id: shared_trash.find_origin(principal, from_id))
     fingerprint = change_tokens.get_fingerprint()
-    items = [_to_list_item(row, principal, origin, fingerprint) for row in candidates[:limit]]
+    items = [_to_list_item(row, principal, origin, fingerprint) for row in candidates]
     count = count_fitting(len(record.path.encode()) if record else 0 for record in items)
     listed = list(filter(None, items[:count]))
     owner_names = authors.get_names(item.owner_email for item in listed)
     named = [replace(item, owner_name=owner_names[item.owner_email]) if item.owner_email else item for item in listed]
-    return named, _row_cursor(candidates[count - 1]) if len(candidates) > count else None
+    return named, count
 
 
 def purge(principal: Principal, entry_id: str) -> None:
@@ -407,12 +425,12 @@ def purge_expired(expired: Sequence[tuple[str, str]], age_us: int) -> int:
     return deleted
 
 
-def _row_cursor(row: _TrashRow) -> tuple[int, str]:
+def _row_cursor(row: TrashRow) -> tuple[int, str]:
     return row.deleted_at, row.entry_id
 
 
 def _to_list_item(
-    row: _TrashRow, principal: Principal, get_origin: Callable[[str], TrashOrigin | None], fingerprint: str
+    row: TrashRow, principal: Principal, get_origin: Callable[[str], TrashOrigin | None], fingerprint: str
 ) -> TrashRecord | None:
     """Convert a trash row to a list item, or return None if the user can no longer restore the entry.
 

@@ -166,7 +166,7 @@ def preview_restore(
 
 def _list_gained_as_owner(principal: Principal, entry_ids: Sequence[str], since_at: int) -> list[Grant]:
     owner_id = principal.account_id
-    candidates = _list_trashed_among(entry_ids, owner_id) if entry_ids else _list_all_trashed(owner_id)
+    candidates = _find_trashed(entry_ids, owner_id) if entry_ids else _list_all_trashed(owner_id)
     trashed = [(entry_id, folder_id, at) for entry_id, folder_id, at in candidates if at >= since_at]
     entry_readers = readers.find(principal.account_id, [(entry_id,) for entry_id, _, _ in trashed], with_inside=True)
     # The latest deletion from a folder is the likeliest to be allowed back into it.
@@ -176,6 +176,20 @@ def _list_gained_as_owner(principal: Principal, entry_ids: Sequence[str], since_
     shared_paths = [path for path in paths if not shared_ids.isdisjoint(path)]
     returning = [path for path in shared_paths if trash.can_return(principal, path[-1], deleted_at[path[-1]])]
     return [*readers.find(principal.account_id, returning).grants, *entry_readers.grants, *entry_readers.inside]
+
+
+def _find_trashed(entry_ids: Sequence[str], owner_id: str) -> list[tuple[str, str, int]]:
+    """Return (ID, original folder ID, deletion time) for the entries that are in the owner's trash.
+
+    An entry inside a deleted folder has no folder to return to, but its own shares and links work again.
+    """
+    top_ids = {path[-1]: path[0] for path in _load_paths(_filter_existing(entry_ids))}
+    tops = {top[0]: top for top in _list_trashed_among(sorted(set(top_ids.values())), owner_id)}
+    return [
+        tops[top_id] if entry_id == top_id else (entry_id, "", tops[top_id][2])
+        for entry_id, top_id in top_ids.items()
+        if top_id in tops
+    ]
 
 
 def _list_gained_as_editor(

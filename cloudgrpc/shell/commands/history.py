@@ -260,6 +260,8 @@ class HistoryCommands:
         folder = None if args.undo else self._places().folder(args.path)
         timestamp = "" if args.undo else dates.start(args.to, session.now())
         preview = history.preview_rewind(session, folder, timestamp, reveal=args.reveal, trash_photos=args.trash_photos)
+        if args.undo:
+            rewinding.print_last_folder(preview)
         rewinding.rewind(session, preview, is_dry_run=args.dry_run, is_confirmed=args.yes)
 
     def _versions(self, args: argparse.Namespace) -> None:

@@ -45,6 +45,11 @@ def rewind(session: Session, preview: pb.PreviewRewindResponse, *, is_dry_run: b
             return
 
 
+def print_last_folder(preview: pb.PreviewRewindResponse) -> None:
+    if preview.last_rewound_path:
+        print(f"Last rewound folder: {render.printable(preview.last_rewound_path)}")
+
+
 def _rewind_once(session: Session, preview: pb.PreviewRewindResponse, *, is_dry_run: bool, is_confirmed: bool) -> None:
     _print_preview(preview)
 

@@ -460,3 +460,17 @@ def test_download_and_move_take_hidden_sidecar_files_along(visit, user):
     tab.page.goto(tab.page.url.split("/files")[0] + "/account")
     tab.expand("Export or close account")
     tab.sees("The download doesn't include previous versions (0) or files in the trash (2).")
+
+
+def test_trash_search_restores_file_from_deleted_folder_on_phone(visit, user):
+    folder_id = user.mkdir("Taxes")
+    user.upload("lease.txt", b"old", folder=folder_id)
+    user.delete(folder_id)
+    tab = visit(user, "/search?q=lease", "phone", "fr")
+    tab.press("Search the trash", "link")
+    tab.sees("Original location: {folder}", folder="Taxes")
+    user.upload("lease.txt", b"new")
+    tab.press("Select all", "checkbox")
+    tab.page.get_by_role("toolbar").get_by_role("button", name=tab.say("Restore")).click()
+    tab.sees("No results for “{words}”", words="lease")
+    assert sorted(user.names()) == ["lease (2).txt", "lease.txt"]

@@ -41,8 +41,13 @@ class HistoryService(NotificationRpcs):
         self._history = history
 
     async def ListTrash(self, request: pb.ListTrashRequest, caller: Caller) -> pb.ListTrashResponse:
-        list_page = self._trash.list_kept if request.kept_only else self._trash.list
-        entries, token = await list_page(caller, request.page_size, request.page_token)
+        if request.words and request.kept_only:
+            raise InvalidField(field="words", reason="can't be combined with kept_only")
+        if request.words:
+            entries, token = await self._trash.search(caller, request.words, request.page_size, request.page_token)
+        else:
+            list_page = self._trash.list_kept if request.kept_only else self._trash.list
+            entries, token = await list_page(caller, request.page_size, request.page_token)
         return pb.ListTrashResponse(
             success=True,
             entries=map(_serialize_trash_entry, entries),
@@ -85,6 +90,7 @@ class HistoryService(NotificationRpcs):
             folder_id=preview.job.folder_id,
             moment=format_rfc3339(preview.job.target_at),
             last_rewound_at=format_rfc3339(preview.last_began_at) if preview.last_began_at else "",
+            last_rewound_path=preview.last_folder_path,
             counts=preview.counts,
             changes=[
                 pb.RewindChange(
@@ -207,6 +213,7 @@ def _serialize_trash_entry(entry: TrashedEntry) -> pb.TrashEntry:
         is_by_removed_account=trashed.is_by_removed_account,
         change_token=trashed.change_token,
         is_replaced=trashed.is_replaced,
+        deleted_with_id=trashed.deleted_with_id,
     )
 
 

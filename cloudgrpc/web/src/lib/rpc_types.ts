@@ -1081,6 +1081,7 @@ export interface ListTrashRequest {
   pageSize?: number;
   pageToken?: string;
   keptOnly?: boolean;
+  words?: string;
 }
 
 export interface ListTrashResponse {
@@ -1105,6 +1106,7 @@ export interface TrashEntry {
   isByRemovedAccount?: boolean;
   isReplaced?: boolean;
   ownerName?: string;
+  deletedWithId?: string;
 }
 
 export interface RestoreFileRequest {
@@ -1192,6 +1194,7 @@ export interface PreviewRewindResponse {
   rewindId?: string;
   changeToken?: string;
   receivedPaths?: string[];
+  lastRewoundPath?: string;
 }
 
 export interface RewindChange {
@@ -1878,6 +1881,8 @@ export interface GetStorageTiersResponse {
   plan?: StoragePlan;
   neededBytes?: string;
   isFreeingEnough?: boolean;
+  missingBytes?: string;
+  isDeletingEnough?: boolean;
   places?: PaymentPlace[];
   hasCampay?: boolean;
   currency?: string;

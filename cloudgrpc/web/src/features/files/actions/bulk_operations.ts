@@ -43,11 +43,16 @@ export async function runForEach<T>(entries: T[], work: BulkTask<T>, atOnce = CO
   return outcome;
 }
 
-/** Show what succeeded and why the rest failed, then refresh the list. `undo` reverts a single entry. */
+/**
+ * Show what succeeded and why the rest failed, then refresh the list.
+ *
+ * `undo` reverts a single entry, and `describeUndo` returns the message for afterwards.
+ */
 export async function reportOutcome<T>(
   { done, failed }: BulkOutcome<T>,
   success: string,
   undo?: BulkTask<T>,
+  describeUndo = () => t("Action undone."),
 ): Promise<void> {
   const words = [
     done.length && success,
@@ -58,7 +63,7 @@ export async function reportOutcome<T>(
   if (words) {
     toast(
       words,
-      undo && done.length ? async () => reportOutcome(await runForEach(done, undo), t("Action undone.")) : undefined,
+      undo && done.length ? async () => reportOutcome(await runForEach(done, undo), describeUndo()) : undefined,
     );
   }
   refreshStorage().catch(() => {});

@@ -10,6 +10,7 @@ import { confirmExtension } from "../dialogs/extension_warning.tsx";
 import { askForName } from "../dialogs/name.tsx";
 import { drive } from "../drive.ts";
 import { type Entry, withLiveVideos } from "../entries.ts";
+import { describeRestore, isDisplaced, type RestoredItem } from "../trash/restore_result.ts";
 import { type BulkOutcome, reportOutcome, runForEach } from "./bulk_operations.ts";
 
 /** Ask for a name, then create a folder inside the current folder. */
@@ -67,9 +68,11 @@ export async function reportTrashed(outcome: BulkOutcome, note = ""): Promise<vo
   const words = done.length === 1
     ? t("“{name}” moved to trash.", { name: done[0].name })
     : t(plural("{n} item moved to trash.", "{n} items moved to trash."), { n: done.length });
-  await reportOutcome(
-    outcome,
-    `${words} ${note}`.trim(),
-    ({ id }) => call("HistoryService/RestoreFile", { fileId: id, makeRoom: true }),
-  );
+  const restored: RestoredItem[] = [];
+  const undo = async ({ id, name, parent }: Entry) => {
+    const { path = "" } = await call("HistoryService/RestoreFile", { fileId: id, makeRoom: true });
+    restored.push({ formerName: name, wasInRoot: !parent.names.length, path });
+  };
+  const describeUndo = () => restored.some(isDisplaced) ? describeRestore(restored) : t("Action undone.");
+  await reportOutcome(outcome, `${words} ${note}`.trim(), undo, describeUndo);
 }

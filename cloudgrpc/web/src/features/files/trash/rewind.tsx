@@ -12,7 +12,7 @@ import { openDialog, toast } from "../../../ui/dialogs.tsx";
 import { submitHandler, useAsyncAction } from "../../../ui/forms.ts";
 import { FieldError } from "../../../ui/parts.tsx";
 import { refresh } from "../browse/listing.ts";
-import { resultText } from "./rewind_result.ts";
+import { resultText, undoText } from "./rewind_result.ts";
 
 type Preview = Responses["HistoryService/PreviewRewind"];
 type Action = keyof typeof HEADINGS;
@@ -61,7 +61,7 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
   };
   const loaded = useLoaded(load, [isUndo, typed, reveal, trashPhotos, outdatedCount].join());
   const preview = isChosen ? loaded.data : undefined;
-  const lastRewoundAt = loaded.data?.lastRewoundAt;
+  const { lastRewoundAt, lastRewoundPath } = loaded.data ?? {};
   const hasChanges = MODIFYING_ACTIONS.some((action) => preview?.counts?.[action]);
 
   // Apply a change to the user's choices, and clear the consent checkboxes. Consent only applies to the files that were
@@ -83,7 +83,7 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
   return (
     <form class="rewind" onSubmit={submitHandler(start)}>
       <header>
-        <h2>{isUndo ? t("Undo last rewind") : title}</h2>
+        <h2>{isUndo ? undoText(lastRewoundPath) : title}</h2>
       </header>
       <div class="body">
         {!isUndo && (
@@ -150,13 +150,13 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
         {!!loaded.error && !isGatewayError(loaded.error) && (
           <button type="button" class="button" onClick={loaded.reload}>{t("Try again")}</button>
         )}
-        {lastRewoundAt && !isUndo && !work.isBusy && (
+        {lastRewoundAt && lastRewoundPath && !isUndo && !work.isBusy && (
           <button
             type="button"
             class="button"
             onClick={() => choose(() => setUndo(true))}
           >
-            {t("Undo last rewind")} ({shortDate(lastRewoundAt)})
+            {undoText(lastRewoundPath)} ({shortDate(lastRewoundAt)})
           </button>
         )}
       </div>

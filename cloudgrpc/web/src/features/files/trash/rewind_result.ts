@@ -1,4 +1,4 @@
-/** Describe the result of a rewind, including anything it left unchanged. */
+/** Describe a finished rewind: its result, including anything it left unchanged, and its undo. */
 import type { Responses } from "../../../lib/api.ts";
 import { t } from "../../../lib/language.ts";
 
@@ -14,4 +14,10 @@ export function resultText(counts: Counts, failed: number): string {
   if (kept) sentences.push(t("New photos and videos were kept."));
   if (backup) sentences.push(t("Changes made by backup apps weren't undone."));
   return sentences.join(" ");
+}
+
+/** Name what undoing the last rewind would change, which needn't be the folder that the dialog was opened for. */
+export function undoText(path: string | undefined): string {
+  if (!path) return t("Undo last rewind");
+  return path === "/" ? t("Undo last rewind of all files") : t("Undo last rewind of “{name}”", { name: path.slice(1) });
 }

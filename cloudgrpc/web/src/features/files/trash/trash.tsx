@@ -1,62 +1,30 @@
 /** The trash page, for restoring deleted files or deleting them permanently. */
 import type { JSX } from "preact";
 import { useMemo, useRef, useState } from "preact/hooks";
-import { call, type Responses } from "../../../lib/api.ts";
-import { inBatches } from "../../../lib/batches.ts";
 import { sortByName } from "../../../lib/collation.ts";
+import { withoutMarks } from "../../../lib/direction_marks.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { daysBetween, daysLeft, size } from "../../../lib/format.ts";
 import { fileKind } from "../../../lib/kinds.ts";
 import { plural, t } from "../../../lib/language.ts";
 import { useFresh } from "../../../lib/loading.ts";
-import { lossText } from "../../../lib/losses.ts";
-import { address } from "../../../lib/router.ts";
-import type { Loss } from "../../../lib/rpc_types.ts";
+import { address, navigate } from "../../../lib/router.ts";
 import { refreshStorage, serverNow, storage } from "../../../lib/session.ts";
 import { Empty, Shown } from "../../../ui/loading_states.tsx";
-import { confirmAction, toast } from "../../../ui/dialogs.tsx";
-import { useAsyncAction } from "../../../ui/forms.ts";
+import { toast } from "../../../ui/dialogs.tsx";
+import { submitHandler, useAsyncAction } from "../../../ui/forms.ts";
 import { FileName, Icon, IconButton, KindIcon } from "../../../ui/parts.tsx";
-import { reportOutcome, runForEach } from "../actions/bulk_operations.ts";
-import { confirmAccessChange } from "../audience/access_change.tsx";
-import { addToSelection, extendSelection, NO_SELECTION, toggleSelection } from "../browse/selection.ts";
+import {
+  extendSelection,
+  NO_SELECTION,
+  type Selection,
+  toggleSelection,
+  withAllSelected,
+} from "../browse/selection.ts";
 import { pictureUrl } from "../entries.ts";
-import { restoreSince } from "./restore_since.ts";
+import { CANCELLED, deletePermanently, emptyTrash, restore, restoreAll } from "./actions.ts";
+import { PAGE, readMore, readTrash, type Trash, type TrashedEntry, type TrashFilter } from "./queries.ts";
 import { showRewind } from "./rewind.tsx";
-
-type TrashedEntry = NonNullable<Responses["HistoryService/ListTrash"]["entries"]>[number];
-
-const PAGE = 200;
-const IDS_PER_PREVIEW = 1000;
-const CANCELLED = Symbol();
-
-interface Trash {
-  entries: TrashedEntry[];
-  /** What emptying the trash would destroy. */
-  loss: Loss;
-  next: string;
-  /** Whether the entries are what backup apps deleted or replaced, instead of the trash. */
-  keptOnly: boolean;
-}
-
-/** Read at least `minCount` items, so that a reload keeps what "Show more" has added. */
-async function readTrash(minCount: number, keptOnly: boolean): Promise<Trash> {
-  // Read the change token first, so that it never covers an item that's missing from the list.
-  const { losses: [loss] = [] } = await call("HistoryService/PreviewDeletion", { trash: true });
-  let trash = await loadNextPage({ entries: [], loss, next: "", keptOnly });
-  while (trash.next && trash.entries.length < minCount) trash = await loadNextPage(trash);
-  return trash;
-}
-
-async function loadNextPage(trash: Trash): Promise<Trash> {
-  const list = await call("HistoryService/ListTrash", {
-    pageSize: PAGE,
-    pageToken: trash.next,
-    keptOnly: trash.keptOnly,
-  });
-  const read = { ...trash, entries: [...trash.entries, ...list.entries ?? []], next: list.nextPageToken ?? "" };
-  return list.entries || !read.next ? read : loadNextPage(read); // a page may be empty
-}
 
 /** Users can restore what they deleted from a shared folder, but only the owner can delete it permanently. */
 function isOwn({ ownerEmail }: TrashedEntry): boolean {
@@ -64,16 +32,25 @@ function isOwn({ ownerEmail }: TrashedEntry): boolean {
 }
 
 export function TrashPage(): JSX.Element {
-  const keptOnly = address.value.query.has("kept");
-  return <TrashList key={keptOnly} keptOnly={keptOnly} />;
+  const { query } = address.value;
+  const keptOnly = query.has("kept");
+  const words = keptOnly ? "" : query.get("q")?.trim() ?? "";
+  return <TrashList key={`${keptOnly} ${words}`} keptOnly={keptOnly} words={words} />;
 }
 
-function TrashList({ keptOnly }: { keptOnly: boolean }): JSX.Element {
-  const shownCount = useRef(0);
-  const trash = useFresh(() => readTrash(shownCount.current, keptOnly), storage.value?.massDeletions.length);
+function TrashList({ keptOnly, words }: TrashFilter): JSX.Element {
+  // "Select all" reads every item, which may be far more than a phone can display.
+  const [shownCount, setShownCount] = useState(PAGE);
+  const [selection, select] = useState(NO_SELECTION);
+  // A reload must cover the selection too, or it would silently shrink to the rows that are shown.
+  const readCount = useRef(PAGE);
+  const trash = useFresh(
+    () => readTrash({ keptOnly, words }, readCount.current),
+    storage.value?.massDeletions.length,
+  );
   const work = useAsyncAction();
   const entries = trash.data?.entries ?? [];
-  shownCount.current = entries.length;
+  readCount.current = selection.picked.size && !trash.data?.next ? Infinity : shownCount;
   const change: Change = (action) =>
     work.run(async () => {
       const result = await action().catch((error) => toast(errorText(error)));
@@ -81,49 +58,45 @@ function TrashList({ keptOnly }: { keptOnly: boolean }): JSX.Element {
       await trash.reload();
       refreshStorage();
     });
-  const empty = async () => {
-    const { loss } = trash.data!;
-    const keptText = loss.keptItems && t(
-      plural(
-        "{n} item that backup apps deleted or replaced will also be permanently deleted.",
-        "{n} items that backup apps deleted or replaced will also be permanently deleted.",
-      ),
-      { n: loss.keptItems },
-    );
-    const text = [lossText([loss]), keptText].filter(Boolean).join(" ");
-    if (!await confirmAction({ title: t("Empty trash?"), text, button: t("Empty trash") })) return;
-    change(async () => {
-      const { bytes } = await call("HistoryService/EmptyTrash", { ifMatch: loss.changeToken });
-      toast(t("Freed up {size}.", { size: size(bytes) }));
-    });
-  };
-  const restoreAll = async () => {
-    // With no IDs, the preview covers the trash.
-    const ids = keptOnly ? (await readAll()).map(({ fileId = "" }) => fileId).slice(0, IDS_PER_PREVIEW) : [];
-    return await confirmAccessChange("restore", ids) ? restoreSince(undefined, "", keptOnly) : CANCELLED;
-  };
   const keptCount = trash.data?.loss.keptItems ?? 0;
-  const showMore = () => work.run(async () => trash.set(await loadNextPage(trash.data!)));
-  const readAll = async () => {
-    let read = trash.data!;
-    while (read.next) read = await loadNextPage(read);
-    trash.set(read);
-    return read.entries;
+  const readUpTo = (count: number, show: (read: Trash) => void) =>
+    work.run(() =>
+      readMore(trash.data!, count).then((read) => {
+        trash.set(read);
+        show(read);
+      }, (error) => toast(errorText(error)))
+    );
+  const showMore = () => readUpTo(shownCount + PAGE, () => setShownCount(shownCount + PAGE));
+  const pickAll = () => {
+    // Nothing is selected until every item has been read, so that no action can take just a part.
+    select({ ...NO_SELECTION });
+    if (trash.data!.next) toast(t("Loading the rest of the list to select everything…"));
+    readUpTo(Infinity, (read) => select(withAllSelected(NO_SELECTION, read.entries.map(({ fileId = "" }) => fileId))));
   };
   return (
     <>
       <div class="head">
         <h1 class="title">{keptOnly ? t("Deleted by backup apps") : t("Trash")}</h1>
-        {entries.length > 0 && (
+        {/* These buttons cover the whole trash, which search results don't show. */}
+        {entries.length > 0 && !words && (
           <div class="buttons">
-            <button type="button" class="button" onClick={() => change(restoreAll)}>{t("Restore all")}</button>
+            <button type="button" class="button" onClick={() => change(() => restoreAll(trash.data!))}>
+              {t("Restore all")}
+            </button>
             {!keptOnly && (entries.some(isOwn) || !!trash.data?.next) && (
-              <button type="button" class="button bad" onClick={empty}>{t("Empty trash")}</button>
+              <button
+                type="button"
+                class="button bad"
+                onClick={() => change(() => emptyTrash(trash.data!.loss))}
+              >
+                {t("Empty trash")}
+              </button>
             )}
           </div>
         )}
       </div>
-      {keptOnly && (
+      {!keptOnly && (words || entries.length > 0) && <SearchField words={words} />}
+      {(keptOnly || words) && (
         <p>
           <a href="/trash">{t("Back to Trash")}</a>
         </p>
@@ -159,13 +132,21 @@ function TrashList({ keptOnly }: { keptOnly: boolean }): JSX.Element {
                       t("Items you deleted from a shared folder count towards the owner's storage. Only the owner can delete them permanently.")
                     }`}
                 </p>
-                <Rows entries={entries} change={change} isWhole={!next} readAll={readAll} keptOnly={keptOnly} />
-                {next && <button type="button" class="button" onClick={showMore}>{t("Show more")}</button>}
+                <Rows trash={trash.data!} {...{ shownCount, change, selection, select, pickAll }} />
+                {(next || entries.length > shownCount) && (
+                  <button type="button" class="button" onClick={showMore}>{t("Show more")}</button>
+                )}
               </>
             )
             : (
               <Empty icon="trash">
-                <h2>{keptOnly ? t("Nothing to restore") : t("Your trash is empty")}</h2>
+                <h2>
+                  {words
+                    ? t("No results for “{words}”", { words })
+                    : keptOnly
+                    ? t("Nothing to restore")
+                    : t("Your trash is empty")}
+                </h2>
               </Empty>
             )}
       </Shown>
@@ -176,34 +157,47 @@ function TrashList({ keptOnly }: { keptOnly: boolean }): JSX.Element {
 /** Run an action, then show the remaining items, unless the action returns CANCELLED. */
 type Change = (action: () => Promise<unknown>) => void;
 
-interface RowsProps {
-  entries: TrashedEntry[];
-  change: Change;
-  isWhole: boolean;
-  keptOnly: boolean;
-  readAll: () => Promise<TrashedEntry[]>;
+function SearchField({ words }: { words: string }): JSX.Element {
+  const search = submitHandler(({ q }) => navigate(q.trim() ? `/trash?${new URLSearchParams({ q })}` : "/trash"));
+  return (
+    <form class="trash-search" onSubmit={search}>
+      <input
+        class="input"
+        type="search"
+        name="q"
+        aria-label={t("Search the trash")}
+        placeholder={t("Search the trash")}
+        defaultValue={words}
+      />
+    </form>
+  );
 }
 
-function Rows({ entries, change, isWhole, keptOnly, readAll }: RowsProps): JSX.Element {
-  const [selection, select] = useState(NO_SELECTION);
-  const shown = useMemo(() => sortByDayAndName(entries), [entries]);
+interface RowsProps {
+  trash: Trash;
+  shownCount: number;
+  change: Change;
+  selection: Selection;
+  select: (selection: Selection) => void;
+  pickAll: () => void;
+}
+
+function Rows({ trash, shownCount, change, selection, select, pickAll }: RowsProps): JSX.Element {
+  const { entries, next, filter: { keptOnly } } = trash;
+  const shown = useMemo(() => sortByDayAndName(entries.slice(0, shownCount)), [entries, shownCount]);
   const ids = shown.map(({ fileId = "" }) => fileId);
   const picked = entries.filter(({ fileId = "" }) => selection.picked.has(fileId));
+  const isAll = !next && picked.length === entries.length;
   const pick = (id: string, { shiftKey }: MouseEvent) =>
     select(shiftKey ? extendSelection(selection, ids, id) : toggleSelection(selection, id));
-  const pickAll = () =>
-    readAll().then(
-      (all) => select(addToSelection(selection, all.map(({ fileId = "" }) => fileId), true)),
-      (error) => toast(errorText(error)),
-    );
   return (
     <div class="trash">
       <div class="between">
         <label class="check">
           <input
             type="checkbox"
-            checked={isWhole && picked.length === ids.length}
-            onChange={pickAll}
+            checked={isAll}
+            onChange={() => isAll ? select(NO_SELECTION) : pickAll()}
           />
           {t("Select all")}
         </label>
@@ -270,11 +264,13 @@ interface RowProps {
 function Row({ entry, change, isPicked, pick }: RowProps): JSX.Element {
   const { fileId: id = "", name = "", isFolder = false, path = "", endsAt, fileSize, ownerEmail } = entry;
   const days = Math.min(daysLeft(endsAt, serverNow()), daysLeft(endsAt, Date.parse(entry.deletedAt ?? "")));
+  // The path starts with "/", or with "shared:OWNER/" in someone else's drive.
+  const folder = withoutMarks(path.split("/").slice(1, -1).join("/")) || t("Files");
   const kind = isFolder ? "folder" : fileKind(name);
   const [hasThumbnail, setThumbnail] = useState(!ownerEmail && ["picture", "video", "pdf"].includes(kind));
   return (
     <li>
-      <label title={path}>
+      <label>
         <input type="checkbox" aria-label={t("Select {name}", { name })} checked={isPicked} onClick={pick} />
         <span class="look">
           <KindIcon kind={kind} />
@@ -297,6 +293,7 @@ function Row({ entry, change, isPicked, pick }: RowProps): JSX.Element {
             {entry.isReplaced && ` · ${t("replaced")}`}
             {ownerEmail && ` · ${t("shared by {who}", { who: entry.ownerName || ownerEmail })}`}
           </small>
+          <small class="author">{t("Original location: {folder}", { folder })}</small>
           {entry.isByRemovedAccount && <small class="author">{t("Deleted by a removed account")}</small>}
           {entry.deletedByEmail && (
             <small class="author" title={entry.deletedByEmail}>
@@ -317,58 +314,4 @@ function Row({ entry, change, isPicked, pick }: RowProps): JSX.Element {
       )}
     </li>
   );
-}
-
-/** Restore the most recent deletion first, so that a folder is back before the files that were deleted from it. */
-async function restore(entries: TrashedEntry[]): Promise<unknown> {
-  const ids = entries.map(({ fileId = "" }) => fileId);
-  if (ids.length && !await confirmAccessChange("restore", ids)) return CANCELLED;
-  let folder = "";
-  let displaced = 0;
-  const isInRoot = (path: string) => path.lastIndexOf("/") === 0;
-  const one = async ({ fileId, path: formerPath = "" }: TrashedEntry) => {
-    const { path = "" } = await call("HistoryService/RestoreFile", { fileId, makeRoom: true, reveal: true });
-    folder = path.split("/").at(-2) || t("Files");
-    if (isInRoot(path) && !isInRoot(formerPath)) displaced++;
-  };
-  const outcome = await runForEach(entries, one, entries.some(({ isFolder }) => isFolder) ? 1 : undefined);
-  const n = outcome.done.length;
-  if (n !== 1) {
-    const elsewhere = displaced
-      ? ` ${t("Items restored with a different name or to a different folder: {n}.", { n: displaced })}`
-      : "";
-    await reportOutcome(outcome, t("Items restored: {n}.", { n }) + elsewhere);
-  } else if (displaced) {
-    await reportOutcome(
-      outcome,
-      t(
-        "Restored to “{folder}” because the original folder no longer exists or was shared after this item was deleted.",
-        { folder },
-      ),
-    );
-  } else {
-    await reportOutcome(outcome, t("Restored to “{folder}”.", { folder }));
-  }
-}
-
-async function deletePermanently(entries: TrashedEntry[]): Promise<unknown> {
-  const losses: Loss[] = [];
-  for (const fileIds of inBatches(entries.map(({ fileId = "" }) => fileId), IDS_PER_PREVIEW)) {
-    const preview = await call("HistoryService/PreviewDeletion", { fileIds });
-    losses.push(...preview.losses ?? []);
-  }
-  const currentTokens = new Set(losses.map(({ changeToken }) => changeToken));
-  if (entries.some(({ changeToken }) => !currentTokens.has(changeToken))) {
-    return toast(t("The trash has changed, so nothing was deleted. Check the updated list."));
-  }
-
-  const title = entries.length === 1
-    ? t("Permanently delete “{name}”?", { name: entries[0].name ?? "" })
-    : t(plural("Permanently delete {n} item?", "Permanently delete {n} items?"), { n: entries.length });
-  if (!await confirmAction({ title, text: lossText(losses), button: t("Delete permanently") })) return CANCELLED;
-  const outcome = await runForEach(
-    entries,
-    ({ fileId, changeToken }) => call("FileService/DeleteFile", { fileId, permanent: true, ifMatch: changeToken }),
-  );
-  await reportOutcome(outcome, t("Items permanently deleted: {n}.", { n: outcome.done.length }));
 }
