@@ -58,6 +58,20 @@ def test_share_dialog_never_says_only_you_after_failed_refresh(visit, user, tmp_
     expect(panel(tab)).to_contain_text("Anyone with the link can download")
 
 
+def test_row_that_cannot_be_shown_leaves_the_other_rows_and_the_menu(visit, user):
+    tab = visit(user, "about:blank", "phone")
+    notices = [
+        {"number": "2", "kind": "shared", "facts": "{", "createdAt": "2026-03-15T10:00:00Z"},
+        {"number": "1", "subject": "A readable one", "createdAt": "2026-03-15T09:00:00Z"},
+    ]
+    tab.context.route("**/ListNotices", lambda route: route.fulfill(json={"notices": notices}))
+    tab.page.goto("/notices")
+    tab.sees("Something went wrong.")
+    tab.sees("A readable one")
+    expect(tab.page.get_by_role("navigation").first).to_be_visible()
+    tab.faults.clear()
+
+
 def test_unexpected_error_offers_reload(visit, user):
     tab = visit(user, "about:blank", "phone")
     tab.context.route("**/ListAccessKeys", lambda route: route.fulfill(json={"keys": 1}))

@@ -7,7 +7,7 @@ import { t, translate } from "../lib/language.ts";
 import { address, navigate, pathTo } from "../lib/router.ts";
 import { account, isSelling, storage } from "../lib/session.ts";
 import { RefreshError } from "../ui/loading_states.tsx";
-import { UncaughtErrorNote } from "../ui/error_boundary.tsx";
+import { ErrorBoundary, UncaughtErrorNote } from "../ui/error_boundary.tsx";
 import { Brand } from "../ui/brand.tsx";
 import { Dialogs, Toasts } from "../ui/dialogs.tsx";
 import { submitHandler } from "../ui/forms.ts";
@@ -58,7 +58,7 @@ export function Frame({ children }: { children: ComponentChildren }): JSX.Elemen
           <Navigation />
           <main class="page" id="main" tabIndex={-1}>
             <Banners />
-            {content}
+            <ErrorBoundary resetKey={address.value.path}>{content}</ErrorBoundary>
           </main>
         </>
       )}

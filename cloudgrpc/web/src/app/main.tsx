@@ -110,7 +110,7 @@ document.addEventListener("visibilitychange", () => {
 });
 loadMessages("first").then(() =>
   render(
-    <ErrorBoundary>
+    <ErrorBoundary isWholeApp>
       <App />
     </ErrorBoundary>,
     document.body,

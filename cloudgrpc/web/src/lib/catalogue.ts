@@ -27,7 +27,8 @@ const REMEDY = /\{remedy:(\w+)\}/g;
 const COMMAND = "cloudgrpc";
 const CONDITION = /^(if$|unless$|=)/;
 const FORMATS: Record<string, (fact: never, facts: EntryFacts) => string> = {
-  list: (items: unknown[]) => formatList(items.map(String)),
+  // An object is listed by its keys, as in Python.
+  list: (items: object) => formatList(Array.isArray(items) ? items.map(String) : Object.keys(items)),
   size,
   money: (amount: number, { currency }) => money(amount, currency as string | undefined),
   totals: (totals: Record<string, number>) => Object.keys(totals).map((code) => money(totals[code], code)).join(" + "),
@@ -51,7 +52,7 @@ export function translateCoded(
   return template && renderTemplate(template, facts);
 }
 
-/** Fill a template with facts. Returns undefined if a fact is missing, as in events from older releases. */
+/** Fill a template with facts. Returns undefined if a fact is missing or invalid, so that the English is shown. */
 export function renderTemplate(template: string, facts: EntryFacts): string | undefined {
   const applies = (part: string) => findPlaceholders(part).every(([name, form]) => isConditionMet(facts[name], form));
   // A remedy without a translation stays in the text, where it counts as a missing fact.
@@ -61,11 +62,15 @@ export function renderTemplate(template: string, facts: EntryFacts): string | un
   if (!findPlaceholders(text).every(([name, form]) => name in facts || form === "unless")) return undefined;
 
   // Insert the facts last and in a single pass, so that user input is never treated as a placeholder.
-  return text.replace(PLACEHOLDER, (_, name, form = "") => {
-    if (name === COMMAND) return formatCommand(form, facts);
-    if (CONDITION.test(form)) return "";
-    return FORMATS[form]?.(facts[name] as never, facts) ?? fill(`{${name}}`, facts);
-  });
+  try {
+    return text.replace(PLACEHOLDER, (_, name, form = "") => {
+      if (name === COMMAND) return formatCommand(form, facts);
+      if (CONDITION.test(form)) return "";
+      return FORMATS[form]?.(facts[name] as never, facts) ?? fill(`{${name}}`, facts);
+    });
+  } catch {
+    return undefined;
+  }
 }
 
 /** Check whether a placeholder's condition allows its optional part to be shown. */

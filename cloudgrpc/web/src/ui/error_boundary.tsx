@@ -1,7 +1,7 @@
 /** Show a message and a way to reload after a bug, instead of a blank page or a button that does nothing. */
 import { signal } from "@preact/signals";
 import type { ComponentChildren, JSX } from "preact";
-import { useErrorBoundary } from "preact/hooks";
+import { useEffect, useErrorBoundary } from "preact/hooks";
 import { t } from "../lib/language.ts";
 
 // Other errors, such as failed and cancelled requests, are expected.
@@ -20,15 +20,23 @@ export function UncaughtErrorNote(): JSX.Element | null {
   return hasUncaughtBug.value ? <ReloadNote /> : null;
 }
 
-export function ErrorBoundary({ children }: { children: ComponentChildren }): JSX.Element {
-  const [error] = useErrorBoundary((error) => globalThis.reportError?.(error));
-  return error
+/** Leave out a row or page that can't be shown, and keep what's around it. It's retried when `resetKey` changes. */
+export function ErrorBoundary(
+  { children, isWholeApp, resetKey }: { children: ComponentChildren; isWholeApp?: boolean; resetKey?: string },
+): JSX.Element | null {
+  const [error, reset] = useErrorBoundary((error) => {
+    hasUncaughtBug.value = true;
+    globalThis.reportError?.(error);
+  });
+  useEffect(() => void (error && reset()), [resetKey]);
+  if (!error) return <>{children}</>;
+  return isWholeApp
     ? (
       <main class="single">
         <ReloadNote />
       </main>
     )
-    : <>{children}</>;
+    : null;
 }
 
 function ReloadNote(): JSX.Element {

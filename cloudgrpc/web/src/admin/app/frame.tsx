@@ -12,7 +12,7 @@ import { Icon } from "../../ui/parts.tsx";
 import { call, currentAdmin } from "../lib/api.ts";
 import { cluster, clusterError, watchCluster } from "../lib/live_updates.ts";
 import { errorText, formatTimestamp } from "../lib/texts.ts";
-import { UncaughtErrorNote } from "../../ui/error_boundary.tsx";
+import { ErrorBoundary, UncaughtErrorNote } from "../../ui/error_boundary.tsx";
 import { Section } from "../ui/parts.tsx";
 import { ActionButton } from "../ui/confirmations.tsx";
 import { roleName } from "../features/accounts/index.ts";
@@ -89,7 +89,9 @@ export function Frame(): JSX.Element {
             </p>
           </div>
         )}
-        {!cluster.value.askedAt ? <Waiting /> : id && Detail ? <Detail key={path} id={id} /> : <Page key={path} />}
+        <ErrorBoundary resetKey={path}>
+          {!cluster.value.askedAt ? <Waiting /> : id && Detail ? <Detail key={path} id={id} /> : <Page key={path} />}
+        </ErrorBoundary>
       </main>
       <Toasts />
       <Dialogs />

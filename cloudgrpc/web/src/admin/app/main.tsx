@@ -61,7 +61,7 @@ watchConnection();
 session.start();
 loadMessages("console").then(() =>
   render(
-    <ErrorBoundary>
+    <ErrorBoundary isWholeApp>
       <Console />
     </ErrorBoundary>,
     document.body,

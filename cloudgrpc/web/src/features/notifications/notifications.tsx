@@ -9,6 +9,7 @@ import type { NoticeEntry } from "../../lib/rpc_types.ts";
 import { startupData } from "../../lib/session.ts";
 import { Shown } from "../../ui/loading_states.tsx";
 import { useAsyncAction } from "../../ui/forms.ts";
+import { ErrorBoundary } from "../../ui/error_boundary.tsx";
 import { FieldError } from "../../ui/parts.tsx";
 import { announcement } from "./notification_button.tsx";
 import { fetchAcceptedShares } from "../links/later.ts";
@@ -47,7 +48,9 @@ export function NoticesPage(): JSX.Element {
                 <h2 class="group-title">{title}</h2>
                 <ul class="ruled">
                   {notices.filter((notice) => describeDay(notice) === title).map((notice) => (
-                    <NotificationRow key={notice.number} notice={notice} shares={shares} />
+                    <ErrorBoundary key={notice.number}>
+                      <NotificationRow notice={notice} shares={shares} />
+                    </ErrorBoundary>
                   ))}
                 </ul>
               </div>

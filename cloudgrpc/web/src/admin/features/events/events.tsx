@@ -9,6 +9,7 @@ import { withoutMarks } from "../../../lib/direction_marks.ts";
 import { address } from "../../../lib/router.ts";
 import type { Coded, StreamEventsRequest, SystemEvent } from "../../../lib/rpc_types.ts";
 import { Waiting } from "../../../ui/loading_states.tsx";
+import { ErrorBoundary } from "../../../ui/error_boundary.tsx";
 import { Link } from "../../../ui/link.tsx";
 import { formatTimestamp } from "../../lib/texts.ts";
 import { cluster } from "../../lib/live_updates.ts";
@@ -108,27 +109,33 @@ export function EventList({ events = [] }: { events?: SystemEvent[] }): JSX.Elem
   if (!events.length) return <EmptyMessage />;
   return (
     <dl class="pairs events">
-      {events.map(({ eventId, timestamp, eventType = "", message = "", by, userId, coded }) => {
-        const translated = coded && eventText(coded);
-        const people = [...new Set([JSON.parse(coded?.facts ?? "{}").email, formatActor(by)])];
-        return (
-          <div key={eventId}>
-            <dt title={timestamp}>{formatEventTime(timestamp)}</dt>
-            <dd title={eventType}>
-              {translated ? <span title={message}>{translated}</span> : <span lang="en">{withoutMarks(message)}</span>}
-              {people.map((who) =>
-                who && !(translated || message).includes(who) && <span key={who} class="quiet">{` · ${who}`}</span>
-              )}
-              {userId && (
-                <>
-                  {" · "}
-                  <Link href={`/admin/people/${userId}`}>{t("Account")}</Link>
-                </>
-              )}
-            </dd>
-          </div>
-        );
-      })}
+      {events.map((event) => (
+        <ErrorBoundary key={event.eventId}>
+          <EventRow {...event} />
+        </ErrorBoundary>
+      ))}
     </dl>
+  );
+}
+
+function EventRow({ timestamp, eventType = "", message = "", by, userId, coded }: SystemEvent): JSX.Element {
+  const translated = coded && eventText(coded);
+  const people = [...new Set([JSON.parse(coded?.facts ?? "{}").email, formatActor(by)])];
+  return (
+    <div>
+      <dt title={timestamp}>{formatEventTime(timestamp)}</dt>
+      <dd title={eventType}>
+        {translated ? <span title={message}>{translated}</span> : <span lang="en">{withoutMarks(message)}</span>}
+        {people.map((who) =>
+          who && !(translated || message).includes(who) && <span key={who} class="quiet">{` · ${who}`}</span>
+        )}
+        {userId && (
+          <>
+            {" · "}
+            <Link href={`/admin/people/${userId}`}>{t("Account")}</Link>
+          </>
+        )}
+      </dd>
+    </div>
   );
 }

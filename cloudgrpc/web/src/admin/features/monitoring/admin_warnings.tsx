@@ -5,6 +5,7 @@ import { deployment } from "../../../lib/commands.ts";
 import { duration } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
 import type { Concern, Concerns as Catalogue } from "../../../lib/rpc_types.ts";
+import { ErrorBoundary } from "../../../ui/error_boundary.tsx";
 import { Link } from "../../../ui/link.tsx";
 import { currentAdmin } from "../../lib/api.ts";
 import { cluster, nodes } from "../../lib/live_updates.ts";
@@ -74,10 +75,11 @@ export function Warnings(): JSX.Element {
   return (
     <ul class="items">
       {cluster.value.concerns?.map((warning) => (
-        <Warning
+        <ErrorBoundary
           key={`${warning.kind} ${warning.nodeId} ${REPEATED_KINDS.includes(warning.kind!) ? warning.title : ""}`}
-          {...warning}
-        />
+        >
+          <Warning {...warning} />
+        </ErrorBoundary>
       ))}
     </ul>
   );

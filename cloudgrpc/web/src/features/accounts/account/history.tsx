@@ -10,6 +10,7 @@ import { withoutMarks } from "../../../lib/direction_marks.ts";
 import { account } from "../../../lib/session.ts";
 import { Shown } from "../../../ui/loading_states.tsx";
 import { useAsyncAction } from "../../../ui/forms.ts";
+import { ErrorBoundary } from "../../../ui/error_boundary.tsx";
 import { FieldError } from "../../../ui/parts.tsx";
 import { deviceName } from "./devices.ts";
 
@@ -44,7 +45,15 @@ export function History(): JSX.Element {
       {({ entries = [], nextPageToken }) => (
         <>
           {entries.length
-            ? <dl class="facts history">{entries.map((entry, row) => <Row key={row} {...entry} />)}</dl>
+            ? (
+              <dl class="facts history">
+                {entries.map((entry, row) => (
+                  <ErrorBoundary key={row}>
+                    <Row {...entry} />
+                  </ErrorBoundary>
+                ))}
+              </dl>
+            )
             : <p class="hint">{t("No recent activity.")}</p>}
           {nextPageToken && (
             <div class="buttons">
