@@ -13,6 +13,9 @@ export function failureText(error: unknown): string {
     return t("The destination folder was deleted on another device.");
   }
   if (error.code === "version_moved") {
+    if (error.facts.expected === 0) {
+      return t("Another file with this name has just been added. Try again to choose what to do.");
+    }
     return t(
       "The existing file wasn't replaced because someone changed it during your upload. Try again to choose what to do.",
     );

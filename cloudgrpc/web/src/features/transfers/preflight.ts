@@ -1,4 +1,5 @@
 /** Prepare files for upload: find uploads to resume, detect name conflicts, and decide how to resolve them. */
+import { normalizeName } from "../../lib/free_names.ts";
 import { plural, t } from "../../lib/language.ts";
 import { randomId } from "../../lib/random.ts";
 import { account } from "../../lib/session.ts";
@@ -6,12 +7,15 @@ import { withLater } from "../../ui/lazy.tsx";
 import type { ConflictChoices, ExistingItem } from "../files/index.ts";
 import { findStoredSizes, flagPossibleDuplicates } from "./contents/deduplication.ts";
 import { runInWorker } from "./contents/worker_client.ts";
-import { notifyChanged } from "./list.ts";
+import { getUploads, notifyChanged } from "./list.ts";
 import { dirname, reserveName } from "./names.ts";
 import { loadRecords, saveRecords, TAB_ID, type UploadRecord } from "./resuming/saved_uploads.ts";
 import { withRetries } from "./sending/retries.ts";
 import { toRecord } from "./sending/sending.ts";
 import { type Batch, isOwnDrive, type Target, type Upload } from "./upload.ts";
+
+/** The uploads that have been given a name that was free. */
+const named = new WeakSet<Upload>();
 
 /**
  * Prepare a batch's uploads, and return the ones that shouldn't be sent.
@@ -21,6 +25,8 @@ import { type Batch, isOwnDrive, type Target, type Upload } from "./upload.ts";
  * Raises: ApiError.
  */
 export async function prepareUploads(batch: Batch, uploads: Upload[], emptyFolders: string[] = []): Promise<Upload[]> {
+  // Only these are sure to be in the server's list below.
+  const finished = new Set(getUploads().filter(({ state }) => state === "done"));
   const known = await loadBatchRecords(batch);
   const fresh = uploads.filter((upload) => !restoreUnfinished(upload, known.get(upload.fingerprint)));
   const { replaces } = batch.target;
@@ -45,7 +51,7 @@ export async function prepareUploads(batch: Batch, uploads: Upload[], emptyFolde
   const left = clashing.length && !choices ? open : await resolveConflicts(batch, clashing, taken, choices);
   const gone = new Set(left);
   const ready = uploads.filter((upload) => upload.state === "preparing" && !gone.has(upload));
-  makeNamesUnique(ready.filter(({ path }) => !taken.has(path)));
+  makeNamesUnique(ready.filter(({ path }) => !taken.has(path)), findRivals(batch, ready, finished));
   if (storedSizes) flagPossibleDuplicates(ready.filter(({ url }) => !url), storedSizes);
   await saveRecords(ready.map(toRecord));
   for (const upload of ready) if (upload.state === "preparing") upload.state = "waiting";
@@ -115,11 +121,24 @@ async function resolveConflicts(
   return clashing.filter((upload) => getChoice(upload) === "skip");
 }
 
-/** Add numbers to files that have the same name, as photos from some phones do. */
-function makeNamesUnique(uploads: Upload[]): void {
-  for (const [, alike] of groupByFolder(uploads)) {
-    const names = new Set<string>();
-    for (const upload of alike) upload.name = reserveName(upload.name, names);
+/** Return the other files that are on their way to the batch's folder, and already have their names. */
+function findRivals(batch: Batch, uploads: Upload[], finished: Set<Upload>): Upload[] {
+  const fingerprints = new Set(uploads.map(({ fingerprint }) => fingerprint));
+  return getUploads().filter((other) =>
+    named.has(other) && !finished.has(other) && other.batch !== batch &&
+    other.batch.target.folderId === batch.target.folderId && !fingerprints.has(other.fingerprint)
+  );
+}
+
+/** Add numbers to files that have the same name, as scans and photos from some phones do. */
+function makeNamesUnique(uploads: Upload[], rivals: Upload[]): void {
+  const rivalsByFolder = groupByFolder(rivals);
+  for (const [folder, alike] of groupByFolder(uploads)) {
+    const names = new Set(rivalsByFolder.get(folder)?.map(({ name }) => normalizeName(name)));
+    for (const upload of alike) {
+      upload.name = reserveName(upload.name, names);
+      named.add(upload);
+    }
   }
 }
 
