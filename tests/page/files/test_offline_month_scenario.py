@@ -49,10 +49,10 @@ class Phone:
     def expect_marked(self, *names):
         expect(self.page.locator("[data-id]:has(.mark.offline) .file")).to_have_text(list(names))
 
-    def expect_dated_copy(self, name, text):
+    def expect_dated_copy(self, name, text, label="Offline copy · "):
         self.tab.link(name).tap()
         expect(self.page.locator(".reading pre")).to_contain_text(text)
-        expect(self.page.locator("h1").get_by_text("Offline copy · ")).to_be_visible()
+        expect(self.page.locator("h1").get_by_text(label)).to_be_visible()
         self.tab.press("Back to folder", "link")
 
     def update(self):
@@ -148,7 +148,7 @@ def replace_exam_with_large_version(phone, teacher, folder):
     phone.open(phone.folder_url)
     phone.expect_marked("archive.bin", "homework.txt", "lesson.mp4")
     connection.up.hold_after(0)
-    phone.expect_dated_copy("exam.txt", "Exam on Tuesday")
+    phone.expect_dated_copy("exam.txt", "Exam on Tuesday", "Outdated offline copy · ")
     connection.up.release()
     tab.link("exam.txt").tap()
     tab.sees("Exam on Friday")

@@ -73,6 +73,26 @@ def test_firefox_visitor_can_view_photo_and_video(cluster, slow_connection, tmp_
         window.until(f"const video = document.querySelector('video'); ({PLAY})(video); return ({HAS_PLAYED})(video)")
 
 
+def test_offline_video_that_browser_cannot_play_is_kept_as_its_copy(visit, cluster, slow_connection):
+    user = new_user(cluster)
+    user.upload("IMG_2.MOV", video(is_hevc=True))
+    tab = visit(user, "/", "phone", base_url=f"http://{slow_connection.address}")
+    tab.menu("IMG_2.MOV")
+    tab.press("Available offline", "menuitemcheckbox")
+    tab.press("Download")
+
+    def is_kept():
+        tab.page.goto("/offline")
+        result = tab.page.locator(".items .mark.offline, .items [role=alert]")
+        return result.first.get_attribute("role") != "alert"
+
+    cluster.wait(is_kept, what="the video's copy")
+    slow_connection.drop()
+    tab.page.locator(".items a").tap()
+    tab.page.locator("video[src*='&offline=']").evaluate(PLAY)
+    wait_until_played(tab)
+
+
 def test_web_app_says_video_copy_is_being_prepared_then_plays_it(visit, cluster):
     user = new_user(cluster)
     user.upload("IMG_1.HEIC", heic())

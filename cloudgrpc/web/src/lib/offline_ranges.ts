@@ -22,7 +22,7 @@ export async function readOfflineContent(
   const whole = await readOffline(url);
   if (whole && !rangeHeader) return whole;
   const body = await whole?.blob();
-  const size = body?.size ?? Number(/^\/files\/.*&offline=(\d+)-/.exec(url)?.[1] ?? 0);
+  const size = body?.size ?? Number(/^\/(?:files|videos)\/.*&offline=(\d+)-/.exec(url)?.[1] ?? 0);
   if (!size) return whole && new Response(body, whole);
   const range = parseRange(rangeHeader, size);
   const [start, end] = range ?? [0, size];

@@ -68,7 +68,13 @@ export interface Entry {
   /** A Live Photo's video, in lists that show the photo and video as one item. */
   motions?: Entry[] | undefined;
   /** Only set for the copy on this device. A photo's or a PDF's copy may be just the pictures that show it. */
-  offline?: { checkedAt: number; hasOriginal: boolean; hasPages?: boolean } | undefined;
+  offline?: {
+    checkedAt: number;
+    hasOriginal: boolean;
+    hasPages?: boolean;
+    videoUrl?: string | undefined;
+    isOutdated?: boolean;
+  } | undefined;
   /** The parent folder's ID, or "" for the top-level file or folder of a share. */
   parentId: string;
   parent: Parent;

@@ -29,10 +29,15 @@ export function isSameVersion(copy: Entry, listed: Entry): boolean {
   return copy.version === listed.version && copy.size === listed.size;
 }
 
+/** Check whether the server is known to have a newer version than the copy on this device. */
+export function isCopyOutdated(id: string, listed?: Entry): boolean {
+  const copy = offlineCopies.value.files.get(id);
+  return !!copy && (!!copy.offline?.isOutdated || (!!listed && !isSameVersion(copy, listed)));
+}
+
 /** `listed` is the row that the mark is in. It may show a version that no check has found yet. */
 export function OfflineMark({ id, listed }: { id: string; listed?: Entry }): JSX.Element | null {
-  const copy = offlineCopies.value.files.get(id);
-  if (!offlineCopies.value.ids.has(id) || (copy && listed && !isSameVersion(copy, listed))) return null;
+  if (!offlineCopies.value.ids.has(id) || isCopyOutdated(id, listed)) return null;
   return (
     <span class="mark offline" role="img" aria-label={t("Available offline")} title={t("Available offline")}>
       <Icon name="on-device" class="s" />

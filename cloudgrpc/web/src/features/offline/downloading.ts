@@ -5,13 +5,14 @@ import { getUploads, isActive } from "../transfers/index.ts";
 import {
   type FilePart,
   getPartialKey,
+  hasExactSize,
   hasRoom,
-  isOriginal,
   listPieces,
   type OfflineFile,
   type Piece,
 } from "./items.ts";
 import { getOriginalPart, isFileError, isUnrenderable } from "./planning.ts";
+import { isAwaited, VideoNotReadyError } from "./videos.ts";
 
 const UPLOAD_POLL_MS = 1000;
 // Long enough for the service worker to download the web app and its readers on a 2G connection.
@@ -82,11 +83,12 @@ export async function downloadFiles(
 async function downloadFile({ entry, parts }: OfflineFile, download: Download): Promise<OfflineFile> {
   const stored: FilePart[] = [];
   for (const part of parts) {
+    if (isAwaited(part)) throw new VideoNotReadyError("not_found", "");
     try {
       stored.push(await storePart(part, download));
     } catch (error) {
-      if (!isUnrenderable(error) || isOriginal(part)) throw error;
-      const needsOriginal = !part.url.startsWith("/thumbnails/") && ![...parts, ...stored].some(isOriginal);
+      if (!isUnrenderable(error) || hasExactSize(part)) throw error;
+      const needsOriginal = !part.url.startsWith("/thumbnails/") && ![...parts, ...stored].some(hasExactSize);
       if (needsOriginal) stored.push({ ...getOriginalPart(entry), isFallback: true });
     }
   }
@@ -111,7 +113,7 @@ async function storePart(part: FilePart, download: Download): Promise<FilePart> 
     }
     throw error;
   }
-  if (isOriginal(part)) return { url: part.url, bytes: part.bytes };
+  if (hasExactSize(part)) return { url: part.url, bytes: part.bytes };
   const picture = await cache.match(getOfflineKey(part.url));
   return { url: part.url, bytes: (await picture?.arrayBuffer())?.byteLength ?? part.bytes };
 }
@@ -144,12 +146,12 @@ async function storePiece(
     const { chunks, isCut } = await readUntilCut(response);
     signal.throwIfAborted();
     const body = new Blob([received, ...chunks]);
-    if (isOriginal(part) ? body.size >= piece.bytes : !isCut) {
+    if (hasExactSize(part) ? body.size >= piece.bytes : !isCut) {
       await store(cache, piece.key, body, response.headers);
       await cache.delete(partialKey);
       return response.headers.get("ETag");
     }
-    if (isOriginal(part) && body.size > received.byteLength) await store(cache, partialKey, body, response.headers);
+    if (hasExactSize(part) && body.size > received.byteLength) await store(cache, partialKey, body, response.headers);
     else uselessCount++;
   }
   throw connectionError();

@@ -86,10 +86,19 @@ export function isOriginal({ url }: FilePart): boolean {
   return url.startsWith("/files/");
 }
 
+export function isVideoCopy({ url }: FilePart): boolean {
+  return url.startsWith("/videos/");
+}
+
+/** Check whether a part's exact size is known, so that it can be downloaded in ranges and resumed. */
+export function hasExactSize(part: FilePart): boolean {
+  return isOriginal(part) || isVideoCopy(part);
+}
+
 /** Return the cache entries that make up a part. `keys` tells whether a large one is already stored whole. */
 export function listPieces(part: FilePart, keys: Set<string>): Piece[] {
   const [key, { bytes }] = [getOfflineKey(part.url), part];
-  if (!isOriginal(part) || bytes <= RANGE_BYTES || keys.has(key)) return [{ key, bytes }];
+  if (!hasExactSize(part) || bytes <= RANGE_BYTES || keys.has(key)) return [{ key, bytes }];
   return Array.from({ length: Math.ceil(bytes / RANGE_BYTES) }, (_, index) => {
     const start = index * RANGE_BYTES;
     return { key: getRangeUrl(key, index), start, bytes: Math.min(RANGE_BYTES, bytes - start) };

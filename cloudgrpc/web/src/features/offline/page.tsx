@@ -71,6 +71,8 @@ function ItemRow({ item }: { item: OfflineItem }): JSX.Element {
     ? t("Temporarily unavailable. Your copy is still saved.")
     : copy && isComplete(item)
     ? `${size(sumBytes(listParts(copy)))} · ${shortDateTime(new Date(copy.checkedAt))}`
+    : copy?.files.some(({ checkedAt }) => checkedAt)
+    ? t("Your copy is out of date.")
     : t("Not fully downloaded");
   return (
     <li>

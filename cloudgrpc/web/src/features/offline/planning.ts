@@ -34,6 +34,7 @@ import {
   type OfflineTarget,
   type Snapshot,
 } from "./items.ts";
+import { isAwaited, planVideoCopy } from "./videos.ts";
 
 const PAGE_SIZE = 2000;
 // Rough sizes, because the server may only generate these pictures when they're requested.
@@ -117,7 +118,7 @@ function listFileEntries(lists: OfflineList[]): Entry[] {
 
 async function planFiles(entries: Entry[], known: OfflineFile[]) {
   const identify = (entry: Entry) => `${getOfflineKey(getOriginalPart(entry).url)} ${entry.kind}`;
-  const settled = known.filter((file) => !lacksPages(file));
+  const settled = known.filter((file) => !lacksPages(file) && !file.parts.some(isAwaited));
   const knownParts = new Map(settled.map(({ entry, parts }) => [identify(entry), parts]));
   const files: OfflineFile[] = [];
   for (const entry of entries) files.push({ entry, parts: knownParts.get(identify(entry)) ?? await planParts(entry) });
@@ -135,7 +136,8 @@ function lacksPages({ entry, parts }: OfflineFile): boolean {
 }
 
 async function planParts(entry: Entry): Promise<FilePart[]> {
-  const [view, original] = [chooseView(entry), getOriginalPart(entry)];
+  const view = chooseView(entry);
+  const original = view === "video" && await planVideoCopy(entry) || getOriginalPart(entry);
   const main = needsPages(entry) ? [original, ...await planPages(entry)] : [original];
   if (!entry.media?.hasPreview) return main;
   const thumbnail = { url: pictureUrl(asOffline(entry), "thumbnail"), bytes: THUMBNAIL_BYTES };

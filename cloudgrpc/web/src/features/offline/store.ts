@@ -15,6 +15,7 @@ import {
   getPartKey,
   isOriginal,
   isStored,
+  isVideoCopy,
   listFiles,
   listParts,
   type OfflineItem,
@@ -112,7 +113,14 @@ function addFiles({ files, ids }: Copies, snapshot: Snapshot, keys: Set<string>)
     if (!isStored(file, keys)) ids.delete(entry.id);
     else if (checkedAt >= (files.get(entry.id)?.offline?.checkedAt ?? 0)) {
       const hasPages = parts.some(({ url }) => url.startsWith("/pages/"));
-      const offline = { checkedAt, hasOriginal: parts.some(isOriginal), hasPages };
+      const videoUrl = parts.find(isVideoCopy)?.url;
+      const offline = {
+        checkedAt,
+        hasOriginal: parts.some(isOriginal),
+        hasPages,
+        videoUrl,
+        isOutdated: !!file.checkedAt,
+      };
       files.set(entry.id, { ...reviveEntry(entry), offline });
       ids.add(entry.id);
     }

@@ -20,6 +20,7 @@ import {
 } from "./items.ts";
 import { ItemGoneError, planItem } from "./planning.ts";
 import { changeItems, isComplete, items, loadItems, removeItem, storedKeys, updateItem } from "./store.ts";
+import { VideoNotReadyError } from "./videos.ts";
 
 interface SyncStatus {
   percent?: number;
@@ -30,6 +31,9 @@ interface SyncStatus {
 export const statuses = signal<Record<string, SyncStatus | undefined>>({});
 
 export function describeFailure(error: unknown): string {
+  if (error instanceof VideoNotReadyError) {
+    return t("We're preparing a version of a video that plays on this device. Try again in a few minutes.");
+  }
   return isDeviceFull(error) ? t("This device is full. Free up some space and try again.") : errorText(error);
 }
 

@@ -10,7 +10,7 @@ import { contentUrl, offlineCopies } from "../files/index.ts";
 import { countMissingBytes } from "./items.ts";
 import { planItem } from "./planning.ts";
 import { changeItems } from "./store.ts";
-import { retryItem, statuses, syncItem } from "./syncing.ts";
+import { describeFailure, retryItem, statuses, syncItem } from "./syncing.ts";
 
 const MB = 1 << 20;
 const TARGET = { id: "class", name: "Class", kind: "folder" } as const;
@@ -109,6 +109,34 @@ keptFolderTest("small changes arrive while a large one waits, and the folder los
   equal(listMarked(), ["class", "exam", "film", "homework"]);
 });
 
+keptFolderTest("video that the browser can't play is kept as its small copy, once that exists", async (folder) => {
+  const player = { removeAttribute() {}, load() {}, onerror() {} };
+  const createElement = () =>
+    Object.defineProperty({ ...player }, "src", {
+      set() {
+        this.onerror();
+      },
+    });
+  Object.assign(document, { createElement });
+  const copy = makeContent(3 * MB);
+  let state = "waiting";
+  folder.save("film.mov", "HEVC");
+  folder.gateway.onRoute("HEAD /videos/film", () => new Response(null, { headers: { "Content-Length": `${3 * MB}` } }));
+  folder.gateway.onRoute(
+    "GET /videos/film",
+    (request) =>
+      request.url.searchParams.has("state") ? Response.json({ state }) : folder.respond(request, copy, '"c"'),
+  );
+  await syncItem(TARGET.id);
+  equal(listMarked(), ["exam"]);
+  ok(describeFailure(statuses.value[TARGET.id]?.error).includes("preparing"));
+  state = "ready";
+  await syncItem(TARGET.id);
+  equal([listMarked(), folder.sentBytes], [["class", "exam", "film"], 3 * MB]);
+  const response = await readOfflineContent(offlineCopies.value.files.get("film")!.offline!.videoUrl!);
+  ok(await response?.text() === copy);
+});
+
 keptFolderTest("outdated copy keeps its own date and size, and has no mark", async (folder) => {
   folder.save("film.bin", makeContent(6 * MB));
   folder.save("exam.txt", "second");
@@ -120,6 +148,7 @@ keptFolderTest("outdated copy keeps its own date and size, and has no mark", asy
   await syncItem(TARGET.id).finally(() => Date.now = now);
   equal([await readCopy("exam"), listMarked()], ["second", []]);
   equal(offlineCopies.value.files.get("exam")?.offline?.checkedAt, checkedAt);
+  ok(offlineCopies.value.files.get("exam")?.offline?.isOutdated);
   equal(offlineCopies.value.lists.get("/files/Class")?.entries[0].size, "second".length);
 });
 

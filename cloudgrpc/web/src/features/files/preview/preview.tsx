@@ -35,7 +35,7 @@ import { getPrintActions, handlePrintKey } from "./printing.tsx";
 import { useSwiping } from "./swiping.ts";
 import { MotionVideo } from "./video.tsx";
 import { isEditable, isSmall } from "./views.ts";
-import { offlineCopies } from "../offline_copies.tsx";
+import { isCopyOutdated, offlineCopies } from "../offline_copies.tsx";
 import { useTransferredFile } from "../transferred_files.ts";
 
 const NEARBY_PHOTO_COUNT = 20; // number of photos to list on each side of the current photo
@@ -145,7 +145,9 @@ export function PreviewPage(): JSX.Element {
           <FileName name={entry?.name ?? t("Details")} />
           {viewed?.offline && (
             <small class="quiet small">
-              {t("Offline copy · {when}", { when: shortDateTime(new Date(viewed.offline.checkedAt)) })}
+              {t(isCopyOutdated(id, entry) ? "Outdated offline copy · {when}" : "Offline copy · {when}", {
+                when: shortDateTime(new Date(viewed.offline.checkedAt)),
+              })}
             </small>
           )}
         </h1>

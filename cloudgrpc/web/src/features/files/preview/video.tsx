@@ -19,7 +19,10 @@ interface Props {
 }
 
 export function Video({ entry, isReadable, onPlayed }: Props): JSX.Element | null {
-  const [original, copy] = [contentUrl(entry), `/videos/${entry.id}?version=${entry.version}`];
+  const [original, copy] = [
+    entry.offline?.videoUrl ?? contentUrl(entry),
+    `/videos/${entry.id}?version=${entry.version}`,
+  ];
   const [state, setState] = useState<CopyState | undefined>(entry.offline && "none");
   const [isPlayed, setPlayed] = useState(false);
   const [wantsOriginal, setWantsOriginal] = useState(false);
