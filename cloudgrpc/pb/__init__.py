@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: dd024ed1ece5bde6b753c42e88cbd27139f1b980e30d6cb0943ddf8c77c8b10f
+# sha256 of the proto: 42965f4d522cf9b1e8bacd83f39b542dd7eec24838619dd4f54e05c09e1e01a1

@@ -4804,12 +4804,22 @@ class PhotoMarks(_message.Message):
     TAKEN_AT_FIELD_NUMBER: _builtins.int
     IS_HIDDEN_FIELD_NUMBER: _builtins.int
     IS_FAVOURITE_FIELD_NUMBER: _builtins.int
+    EDIT_ID_FIELD_NUMBER: _builtins.int
+    LATITUDE_FIELD_NUMBER: _builtins.int
+    LONGITUDE_FIELD_NUMBER: _builtins.int
     file_id: _builtins.str
     taken_at: _builtins.str
     """the actual time taken (UTC), with the same priority as a sidecar file's date; "" if unknown"""
     is_hidden: _builtins.bool
     """also hides duplicates, but never a photo that the owner has unhidden"""
     is_favourite: _builtins.bool
+    edit_id: _builtins.str
+    """An edited copy that takes this photo's place. Unless the photo is already hidden, the copy inherits its star, date,
+    caption and location. It doesn't get the last two if more people can open it.
+    """
+    latitude: _builtins.float
+    """with longitude, used if the file has no location; both are 0 if unknown"""
+    longitude: _builtins.float
     def __init__(
         self,
         *,
@@ -4817,10 +4827,13 @@ class PhotoMarks(_message.Message):
         taken_at: _builtins.str = ...,
         is_hidden: _builtins.bool = ...,
         is_favourite: _builtins.bool = ...,
+        edit_id: _builtins.str = ...,
+        latitude: _builtins.float = ...,
+        longitude: _builtins.float = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_id", b"file_id", "is_favourite", b"is_favourite", "is_hidden", b"is_hidden", "taken_at", b"taken_at"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["edit_id", b"edit_id", "file_id", b"file_id", "is_favourite", b"is_favourite", "is_hidden", b"is_hidden", "latitude", b"latitude", "longitude", b"longitude", "taken_at", b"taken_at"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -4832,7 +4845,10 @@ class ImportPhotoMarksRequest(_message.Message):
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
     PHOTOS_FIELD_NUMBER: _builtins.int
+    IMPORT_FOLDER_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
+    import_folder: _builtins.str
+    """a top-level folder's name; a photo that more people can open doesn't get a location"""
     @_builtins.property
     def photos(self) -> _containers.RepeatedCompositeFieldContainer[Global___PhotoMarks]:
         """up to 100; a false value doesn't clear an existing flag"""
@@ -4842,10 +4858,11 @@ class ImportPhotoMarksRequest(_message.Message):
         *,
         session_token: _builtins.str = ...,
         photos: _abc.Iterable[Global___PhotoMarks] | None = ...,
+        import_folder: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["photos", b"photos", "session_token", b"session_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["import_folder", b"import_folder", "photos", b"photos", "session_token", b"session_token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -10,13 +10,14 @@ import pytest
 
 from cloudgrpc.actions.photos.hidden_photos import HiddenPhotos
 from cloudgrpc.core.photos import dates, takeout
+from cloudgrpc.core.photos.captions import Caption
 from cloudgrpc.core.units import parse_timestamp_us
 from cloudgrpc.errors import InvalidField, OwnerOnly
 from cloudgrpc.meta.accounts import exports
-from cloudgrpc.meta.files import changes, copying, file_search, files, trash
+from cloudgrpc.meta.files import changes, copying, favourites, file_search, files, trash
 from cloudgrpc.meta.files.copying import CopyTarget
 from cloudgrpc.meta.migrations import backfills
-from cloudgrpc.meta.photos import hidden_photos, on_this_day, photo_dates, timeline
+from cloudgrpc.meta.photos import captions, hidden_photos, locations, on_this_day, photo_dates, timeline
 from cloudgrpc.meta.photos.imported_metadata import ImportedMetadata
 from cloudgrpc.meta.photos.timeline import PhotoFilter
 from cloudgrpc.meta.sharing import sharing
@@ -139,6 +140,34 @@ def test_import_marks_existing_photos_but_keeps_owners_choices(database, alice, 
     assert (dates.format_iso(imported.media.taken_at)[:7], imported.is_favourite) == ("2019-05", True)
     exported = {row["file_id"]: row for row in database.read(exports.list_versions, alice, None, 9)[0]}
     assert (exported[chosen]["taken_at"], exported[chosen]["is_date_corrected"]) == ("1987-05-01T12:00:00", True)
+
+
+@pytest.mark.parametrize("is_edit_shared", [False, True])
+def test_edit_inherits_date_star_and_caption_once_unless_more_people_would_see_caption(database, alice, is_edit_shared):
+    folder = database.mkdir(alice, "Photos")
+    if is_edit_shared:
+        database.run(sharing.share, alice, folder, "bob@example.org", sharing.Terms("read", None))
+    original, edit = database.put(alice, "a.jpg", 1), database.put(alice, "a-edited.jpg", 2, parent_id=folder)
+    database.run(photo_dates.override_date, alice, original, IN_1987)
+    database.run(favourites.mark, alice, original, is_favourite=True)
+    database.run(captions.store, alice, {original: Caption("Wedding")}, keeps_existing=False)
+    marks = [ImportedMetadata(original, IN_2019, is_hidden=True, edit_id=edit), ImportedMetadata(edit, IN_2019)]
+    asyncio.run(HiddenPhotos(database.database).import_marks(alice, marks))
+
+    inherited = read_entry(database, alice, edit)
+    assert (inherited.media.taken_at, inherited.is_favourite) == (IN_1987, True)
+    assert database.read(captions.get_for_file, edit).text == ("" if is_edit_shared else "Wedding")
+    database.run(favourites.mark, alice, edit, is_favourite=False)
+    asyncio.run(HiddenPhotos(database.database).import_marks(alice, marks))
+    assert not read_entry(database, alice, edit).is_favourite
+
+
+def test_imported_location_survives_reading_a_file_that_has_none(database, alice):
+    photo = read_entry(database, alice, database.put(alice, "a.jpg", 1))
+    marks = [ImportedMetadata(photo.file_id, location=(4.0, 9.5))]
+    asyncio.run(HiddenPhotos(database.database).import_marks(alice, marks))
+    database.run(locations.store, photo.version_id, "")
+    assert database.read(locations.read, photo.version_id) == (True, (4.0, 9.5))
 
 
 def test_upgrade_rereads_sidecar_files(database, alice):

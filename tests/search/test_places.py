@@ -137,3 +137,33 @@ def test_location_survives_transfer_erasure_and_restore_without_the_original(mak
     assert set(cluster.rows("SELECT location FROM media")) == stored
     cluster.stop_gateway()
     assert not [path for path in cluster.folder.rglob("*") if path.is_file() and b"Janeiro" in path.read_bytes()]
+
+
+def import_marks(user, *photos):
+    request = pb.ImportPhotoMarksRequest(session_token=user.token, photos=photos, import_folder="Photos")
+    user.cluster.files.ImportPhotoMarks(request, timeout=CALL_S)
+    index_everything(user.cluster)
+
+
+def test_imported_location_is_only_used_if_file_has_none_and_no_one_else_would_see_it(searching_cluster):
+    user = new_user(searching_cluster)
+    shared = user.mkdir("Class")
+    user.share(shared, "teacher@example.org")
+    file_ids = [
+        user.upload("plain.jpg", jpeg() + b"1").file_id,
+        user.upload("located.jpg", jpeg(position=DOUALA)).file_id,
+        user.upload("shared.jpg", jpeg() + b"2", folder=shared).file_id,
+    ]
+    wait_for_previews(user.cluster)
+    index_everything(user.cluster)
+    import_marks(user, *(pb.PhotoMarks(file_id=one, latitude=RIO[0], longitude=RIO[1]) for one in file_ids))
+    assert (find(user, "Brésil"), find(user, "Douala")) == (["plain.jpg"], ["located.jpg"])
+
+
+def test_edited_photo_inherits_location_of_its_original(searching_cluster):
+    user = new_user(searching_cluster)
+    original = user.upload("a.jpg", jpeg(position=DOUALA)).file_id
+    edit = user.upload("a-edited.jpg", jpeg()).file_id
+    wait_for_previews(user.cluster)
+    import_marks(user, pb.PhotoMarks(file_id=original, edit_id=edit))
+    assert find(user, "Douala") == ["a-edited.jpg", "a.jpg"]

@@ -8,6 +8,7 @@ from cloudgrpc.actions.files.file_search import DEFAULT_PAGE_SIZE, decode_page_t
 from cloudgrpc.core.paging import check_page_size
 from cloudgrpc.errors import InvalidField
 from cloudgrpc.meta.photos import hidden_photos, imported_metadata
+from cloudgrpc.meta.search import index_rows
 
 if TYPE_CHECKING:
     from collections.abc import Sequence, Sized
@@ -44,10 +45,12 @@ class HiddenPhotos:
         page = await self._db.read(hidden_photos.list_page, principal, decode_page_token(page_token), limit)
         return page, encode_page_token(page.last)
 
-    async def import_marks(self, principal: Principal, photos: Sequence[ImportedMetadata]) -> MetadataImportResult:
+    async def import_marks(
+        self, principal: Principal, photos: Sequence[ImportedMetadata], folder_name: str = ""
+    ) -> MetadataImportResult:
         """Apply the marks in steps. A retry completes an interrupted request. Raises: OwnerOnly, InvalidField."""
         _check_count(photos, "photos")
-        missing_ids = await self._db.run(imported_metadata.apply, principal, photos)
+        missing_ids = await self._db.run(_apply_marks, principal, photos, folder_name)
         ids_to_hide = await self._db.read(imported_metadata.find_hidden, principal, photos)
         hidden_ids = []
         for start in range(0, len(ids_to_hide), MAX_ENTRIES_PER_REQUEST):
@@ -55,6 +58,13 @@ class HiddenPhotos:
                 imported_metadata.hide, principal, ids_to_hide[start : start + MAX_ENTRIES_PER_REQUEST]
             )
         return imported_metadata.MetadataImportResult(missing_ids, hidden_ids)
+
+
+def _apply_marks(principal: Principal, photos: Sequence[ImportedMetadata], folder_name: str) -> list[str]:
+    """Return the IDs of the missing files. Photos that gained a location are indexed again."""
+    missing_ids, located_ids = imported_metadata.apply(principal, photos, folder_name)
+    index_rows.mark_outdated(located_ids)
+    return missing_ids
 
 
 def _check_count(entries: Sized, field: str) -> None:

@@ -12,10 +12,17 @@ from cloudgrpc.meta.photos import captions
 from cloudgrpc.meta.sharing import readers
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Mapping, Sequence
 
     from cloudgrpc.core.photos.captions import Caption
+    from cloudgrpc.core.sharing.audience import Grant
     from cloudgrpc.meta.files.tree import Principal
+
+
+def list_folder_grants(principal: Principal, folder_name: str) -> Sequence[Grant]:
+    """Return who can open the top-level folder that an import fills."""
+    root = tree.resolve_folder(principal, "")
+    return readers.list_grants(tree.resolve_own_child(root, tree.replace_nul(folder_name)) or root)
 
 
 def store(
@@ -26,8 +33,7 @@ def store(
     Return the IDs of the files that were skipped, and of those whose caption was withheld.
     """
     tree.lock([principal.account_id])
-    root = tree.resolve_folder(principal, "")
-    expected = readers.list_grants(tree.resolve_own_child(root, tree.replace_nul(folder_name)) or root)
+    expected = list_folder_grants(principal, folder_name)
     withheld_ids = []
     for file_id in by_file_id:
         with suppress(Missing):

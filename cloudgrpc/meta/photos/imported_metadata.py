@@ -5,13 +5,15 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.core.sharing.audience import reveals_captions
 from cloudgrpc.errors import Missing
 from cloudgrpc.meta.files import change_tokens, favourites, tree
 from cloudgrpc.meta.files.contents import VersionFinder
-from cloudgrpc.meta.photos import hidden_photos, photo_dates
+from cloudgrpc.meta.photos import captions, hidden_photos, imported_captions, locations, photo_dates
+from cloudgrpc.meta.sharing import readers
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterator, Sequence
 
     from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
 
@@ -27,6 +29,9 @@ class ImportedMetadata:
     taken_at: int | None = None
     is_hidden: bool = False
     is_favourite: bool = False
+    # The edited copy that takes this photo's place.
+    edit_id: str = ""
+    location: tuple[float, float] | None = None
 
 
 @dataclass(frozen=True)
@@ -51,10 +56,15 @@ def find_hidden(principal: Principal, photos: Sequence[ImportedMetadata]) -> lis
     return sorted(hidden_ids)
 
 
-def apply(principal: Principal, photos: Sequence[ImportedMetadata]) -> list[str]:
-    """Set the dates and favourites of the person's own files. Return the IDs of missing files. Raises: OwnerOnly."""
+def apply(principal: Principal, photos: Sequence[ImportedMetadata], folder_name: str) -> tuple[list[str], list[str]]:
+    """Set the dates, favourites and locations of the person's own files, for an import that fills `folder_name`.
+
+    Return the IDs of the missing files, and of the versions that gained a location. Raises: OwnerOnly.
+    """
     tree.lock([principal.account_id])
+    expected = imported_captions.list_folder_grants(principal, folder_name)
     missing_ids = []
+    locations_by_file: list[tuple[AccessibleEntry, tuple[float, float] | None]] = []
     for photo in photos:
         file = _get_own_file(principal, photo.file_id)
         if file is None:
@@ -64,7 +74,37 @@ def apply(principal: Principal, photos: Sequence[ImportedMetadata]) -> list[str]
             favourites.mark(principal, file.entry_id, is_favourite=True)
         if photo.taken_at is not None and photo_dates.refresh_date(file.version_id or "", imported_at=photo.taken_at):
             change_tokens.touch(file.parent_id)
-    return missing_ids
+        if edit := photo.edit_id and _get_own_file(principal, photo.edit_id):
+            locations_by_file += [(edit, location) for location in _inherit(principal, file, edit)]
+        # Like a caption, a location that isn't in the file is new to those who can open it.
+        if photo.location and not reveals_captions(readers.list_grants(file), expected):
+            locations_by_file.append((file, photo.location))
+    located_ids = []
+    for file, location in locations_by_file:
+        if file.version_id and locations.add_if_missing(file.version_id, location):
+            located_ids.append(file.version_id)
+            change_tokens.touch(file.parent_id)
+    return missing_ids, located_ids
+
+
+def _inherit(
+    principal: Principal, photo: AccessibleEntry, edit: AccessibleEntry
+) -> Iterator[tuple[float, float] | None]:
+    """Give an edit the star, date and caption of each original that it's about to hide, and yield their locations.
+
+    Originals that are already hidden are skipped, so that repeating an import doesn't undo later changes to the edit.
+    """
+    original_ids = {photo.entry_id, *_find_duplicate_ids(VersionFinder(principal), photo)} - {edit.entry_id}
+    for original_id in sorted(original_ids.difference(hidden_photos.filter_marked(list(original_ids)))):
+        original = _get_own_file(principal, original_id)
+        if original is None:
+            continue
+        if favourites.filter_ids(principal, [original_id]):
+            favourites.mark(principal, edit.entry_id, is_favourite=True)
+        photo_dates.copy_if_better(original.version_id or "", edit.version_id or "")
+        if not reveals_captions(readers.list_grants(edit), readers.list_grants(original)):
+            captions.merge(principal, original_id, edit.entry_id)
+            yield locations.read(original.version_id or "")[1]
 
 
 def hide(principal: Principal, file_ids: Sequence[str]) -> list[str]:

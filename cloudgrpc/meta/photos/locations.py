@@ -46,9 +46,22 @@ def store(version_id: str, encrypted: str) -> None:
         update_row(Media.version, version_id, location=location_unless_locked(owner_id, version_id, encrypted))
 
 
+def add_if_missing(version_id: str, location: tuple[float, float] | None) -> bool:
+    """Give a photo a location from outside its file, and return whether it lacked one."""
+    row = _get_row(version_id)
+    if location is None or row is None or row[1]:
+        return False
+    store(version_id, encrypt(checksums.get_content(version_id).seal, location))
+    return True
+
+
 def location_unless_locked(owner_id: str, version_id: str, encrypted: str) -> str | None:
     """Return the value for `Media.location`. A photo in Locked Folder stays unread until it's moved out."""
-    return None if encrypted and _is_locked(owner_id, version_id) else encrypted
+    if not encrypted:
+        # An import may have added a location before the file was read.
+        _, imported = _get_row(version_id) or ("", "")
+        return imported or ""
+    return None if _is_locked(owner_id, version_id) else encrypted
 
 
 def read(version_id: str) -> tuple[bool, tuple[float, float] | None]:

@@ -19,7 +19,7 @@ from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.models import Version
 from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.search.models import GAP, PLACE, SCAN, TEXT, WORDS, SearchIndex, SearchKey, SearchRow
+from cloudgrpc.meta.search.models import GAP, NOT_READ, PLACE, SCAN, TEXT, WORDS, SearchIndex, SearchKey, SearchRow
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -131,6 +131,12 @@ def copy(source_id: str, version_id: str) -> bool:
 def copy_all(pairs: Sequence[tuple[str, str]]) -> set[str]:
     """Call `copy` with each pair of arguments, and return the versions that got rows."""
     return {version_id for source_id, version_id in pairs if copy(source_id, version_id)}
+
+
+def mark_outdated(version_ids: Sequence[str]) -> None:
+    """Have these versions read again. Until then, they're still found by what's already known."""
+    if version_ids:
+        SearchRow.update(reader_version=NOT_READ).where(SearchRow.version.in_(version_ids)).execute()
 
 
 @prepared.change

@@ -18,7 +18,7 @@ SCAN = "scan"
 # Why the file wasn't fully read. If an older reader produced its word list, the file is read again.
 GAP = "gap"
 
-# The `reader_version` of the empty row that a file has while its data is lost.
+# The `reader_version` of a file that must be read again, such as the empty row of one whose data is lost.
 NOT_READ = 0
 
 

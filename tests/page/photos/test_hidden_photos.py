@@ -124,6 +124,29 @@ def test_import_shows_edited_photo_once_and_keeps_its_original(visit, user):
     assert album.file_count == 1
 
 
+def test_interrupted_import_leaves_a_reminder_until_it_is_finished(visit, user):
+    tab = visit(user, "about:blank", "phone", "fr")
+    phone = SimulatedPhone(tab)
+    phone.write({"Takeout/2019/a.jpg": make_photo(1), "Takeout/2019/a.jpg.json": make_sidecar()})
+    phone.pick("Takeout")
+    reminder = "Your Google Photos import didn't finish. Choose the same folder to continue."
+    tab.context.route("**/ImportPhotoMarks", lambda _: None)
+    tab.page.goto("/backup/takeout")
+    tab.press("Choose Takeout folder")
+    with tab.page.expect_request("**/ImportPhotoMarks"):
+        tab.press("Import")
+    tab.page.goto("/")
+    tab.context.unroute("**/ImportPhotoMarks")
+    tab.sees(reminder)
+    tab.press("Continue", "link")
+    tab.press("Choose Takeout folder")
+    tab.press("Import")
+    tab.sees("Import another folder")
+    tab.page.goto("/")
+    tab.link("Photos").first.wait_for()
+    expect(tab.page.get_by_text(tab.say(reminder))).to_have_count(0)
+
+
 def test_nomedia_folder_and_screenshots_are_hidden_from_timeline(visit, user):
     tab = visit(user, "about:blank", "phone", "fr")
     phone = SimulatedPhone(tab)

@@ -43,14 +43,19 @@ class HiddenPhotoRpcs:
     async def ImportPhotoMarks(
         self, request: pb.ImportPhotoMarksRequest, caller: Caller
     ) -> pb.ImportPhotoMarksResponse:
-        applied = await self._hidden_photos.import_marks(caller, [_parse_marks(photo) for photo in request.photos])
+        applied = await self._hidden_photos.import_marks(
+            caller, [_parse_marks(photo) for photo in request.photos], request.import_folder
+        )
         return pb.ImportPhotoMarksResponse(success=True, skipped_ids=applied.missing_ids, hidden_ids=applied.hidden_ids)
 
 
 def _parse_marks(photo: pb.PhotoMarks) -> ImportedMetadata:
+    is_located = (photo.latitude or photo.longitude) and abs(photo.latitude) <= 90 and abs(photo.longitude) <= 180
     return ImportedMetadata(
         file_id=serializers.parse_file_id(photo.file_id),
         taken_at=parse_timestamp_us(photo.taken_at, "taken_at") if photo.taken_at else None,
         is_hidden=photo.is_hidden,
         is_favourite=photo.is_favourite,
+        edit_id=serializers.parse_file_id(photo.edit_id) if photo.edit_id else "",
+        location=(photo.latitude, photo.longitude) if is_located else None,
     )

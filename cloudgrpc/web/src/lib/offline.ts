@@ -23,6 +23,8 @@ import { deleteOfflineCopies, isOfflineUrl } from "./offline_cache.ts";
 export const STAY_SIGNED_IN = "stay-signed-in";
 /** localStorage key: the progress of an unfinished backup. */
 export const UNFINISHED_BACKUP = "unfinished-backup";
+/** localStorage key: set from the start of a Google Photos import until it finishes. */
+export const UNFINISHED_IMPORT = "unfinished-import";
 /** localStorage key: set if the browser can reopen one of the backup's folders. */
 export const BACKUP_FOLDER = "backup-folder";
 /**
@@ -233,7 +235,17 @@ export async function uninstallPage(): Promise<void> {
 }
 
 async function clearAccountData(): Promise<void> {
-  for (const key of [UNFINISHED_BACKUP, BACKUP_FOLDER, LAST_BACKUP, CODE_STEP, DOWNLOADED_VERSIONS, SCAN_FOLDER]) {
+  for (
+    const key of [
+      UNFINISHED_BACKUP,
+      UNFINISHED_IMPORT,
+      BACKUP_FOLDER,
+      LAST_BACKUP,
+      CODE_STEP,
+      DOWNLOADED_VERSIONS,
+      SCAN_FOLDER,
+    ]
+  ) {
     localStorage.removeItem(key);
   }
   await Promise.all([

@@ -983,6 +983,7 @@ export interface ListHiddenResponse {
 
 export interface ImportPhotoMarksRequest {
   photos?: PhotoMarks[];
+  importFolder?: string;
 }
 
 export interface PhotoMarks {
@@ -990,6 +991,9 @@ export interface PhotoMarks {
   takenAt?: string;
   isHidden?: boolean;
   isFavourite?: boolean;
+  editId?: string;
+  latitude?: number;
+  longitude?: number;
 }
 
 export interface ImportPhotoMarksResponse {

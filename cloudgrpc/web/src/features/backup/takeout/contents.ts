@@ -30,6 +30,9 @@ export interface PhotoMetadata {
   isFavourite: boolean;
   caption: string;
   people: string[];
+  /** Where Google shows the photo, or 0 and 0. The user may have set this in Google Photos. */
+  latitude: number;
+  longitude: number;
 }
 
 export interface Album {
@@ -67,6 +70,7 @@ interface JsonFields {
   favorited?: unknown;
   description?: unknown;
   people?: unknown;
+  geoData?: { latitude?: unknown; longitude?: unknown };
   title?: unknown;
   albumData?: { title?: unknown };
 }
@@ -151,7 +155,9 @@ function* findEdits(photos: MatchedPhoto[]): Generator<[Item, Item]> {
   }
 }
 
-function parseMetadata({ photoTakenTime, archived, favorited, description, people }: JsonFields): PhotoMetadata {
+function parseMetadata(
+  { photoTakenTime, archived, favorited, description, people, geoData }: JsonFields,
+): PhotoMetadata {
   const seconds = Number(photoTakenTime?.timestamp);
   const names: unknown[] = Array.isArray(people) ? people.map((person) => person?.name) : [];
   return {
@@ -160,6 +166,8 @@ function parseMetadata({ photoTakenTime, archived, favorited, description, peopl
     isFavourite: favorited === true,
     caption: cleanText(description),
     people: names.map(cleanText).filter(Boolean),
+    latitude: Number(geoData?.latitude) || 0,
+    longitude: Number(geoData?.longitude) || 0,
   };
 }
 

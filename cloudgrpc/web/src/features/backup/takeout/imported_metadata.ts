@@ -20,13 +20,14 @@ export async function applyMetadata(photos: Photo[], contents: Contents): Promis
     .filter(({ item, fileId }) => fileId && (facts.has(item) || locked.has(item)))
     .map(({ item, fileId }) => ({ ...facts.get(item), fileId, isLocked: locked.has(item) }));
 
-  const marks = known.map(({ fileId, takenAt, isFavourite, isArchived, isLocked }) => {
+  const marks = known.map(({ fileId, takenAt, isFavourite, isArchived, isLocked, latitude, longitude }) => {
     // Don't mark a locked photo or an edit's original as a favourite, or it would appear in the favourites list.
     const isLeftOut = isLocked || edits.has(fileId ?? "");
-    return { fileId, takenAt, isFavourite: isFavourite && !isLeftOut, isHidden: isArchived || isLeftOut };
+    const shown = isLocked ? {} : { editId: edits.get(fileId ?? ""), latitude, longitude };
+    return { fileId, takenAt, isFavourite: isFavourite && !isLeftOut, isHidden: isArchived || isLeftOut, ...shown };
   });
   for (const batch of inBatches(marks, BATCH_SIZE)) {
-    await withRetries(() => call("FileService/ImportPhotoMarks", { photos: batch }));
+    await withRetries(() => call("FileService/ImportPhotoMarks", { photos: batch, importFolder: FOLDER }));
   }
 
   const captions = known

@@ -2,12 +2,14 @@
  * Imports a Google Takeout export: uploads each photo once with its sidecar file, then applies the metadata and creates
  * the albums.
  *
- * An import doesn't save any state. Like a backup, it compares file contents with the drive, so picking the same folder
+ * An import only saves the fact that it's unfinished. Like a backup, it compares file contents with the drive, so picking the same folder
  * again resumes an interrupted import.
  */
 import { signal } from "@preact/signals";
+import { UNFINISHED_IMPORT } from "../../../lib/offline.ts";
 import { navigate } from "../../../lib/router.ts";
 import { addFilesWithRules, type Upload, type UploadItem } from "../../transfers/index.ts";
+import { forgetImport, wasImportInterrupted } from "../backup_status.tsx";
 import { createItem } from "../folder.ts";
 import { importRules } from "../rules.ts";
 import { FOLDER, toUpload } from "../active_backup.ts";
@@ -80,10 +82,13 @@ export async function includeOriginals(plan: Plan): Promise<void> {
 
 export async function startImport(plan: Plan): Promise<void> {
   currentImport.value = { step: "sending", plan, endedCount: 0 };
+  wasImportInterrupted.value = false;
+  localStorage.setItem(UNFINISHED_IMPORT, "1");
   try {
     await prepareLockedFolder(plan.photos, plan.contents);
     queueUploads(plan);
   } catch (error) {
+    wasImportInterrupted.value = true;
     currentImport.value = { step: "failed", error, retry: () => startImport(plan) };
   }
 }
@@ -159,11 +164,16 @@ async function finishImport(plan: Plan): Promise<void> {
   try {
     uncaptioned = await applyMetadata(plan.photos, plan.contents);
   } catch (error) {
+    wasImportInterrupted.value = true;
     currentImport.value = { step: "failed", error, retry: () => finishImport(plan) };
     return;
   }
   const albums = collectAlbums(plan);
   const failures = await importAlbums(albums);
+  const hasGaps = filterByState(plan.photos, "absent").some(({ fileId }) => !fileId) ||
+    failures.some(({ error }) => error);
+  if (hasGaps) wasImportInterrupted.value = true;
+  else forgetImport();
   currentImport.value = { step: "done", plan, albumCount: albums.length - failures.length, failures, uncaptioned };
 }
 
