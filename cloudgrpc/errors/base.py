@@ -108,7 +108,7 @@ class Missing(CloudError):
     status = Status.NOT_FOUND
     exit_code = Exit.NOT_FOUND
     hint = "To list your files, run: cloudgrpc shell ls"
-    customer_words = "This file or folder no longer exists."
+    customer_words = "This item no longer exists, or you don't have access. If it isn't yours, ask its owner."
     console_words = ("This file or folder no longer exists.",)
     # Optional, because most subclasses use other facts instead.
     what: str = ""

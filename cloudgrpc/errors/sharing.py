@@ -29,6 +29,14 @@ class OwnerOnly(NotAllowed):
     name: str
 
 
+class OwnerBlocked(NotAllowed):
+    code = "owner_blocked"
+    words = "You've blocked {email}, who owns this folder."
+    hint = "To join it, first run: cloudgrpc shell shared unblock EMAIL"
+    customer_words = "You've blocked {email}, who owns this folder. Unblock them if you want to join."
+    email: str
+
+
 class ShareEnded(NotAllowed):
     code = "share_ended"
     words = (

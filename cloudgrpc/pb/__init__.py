@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 42965f4d522cf9b1e8bacd83f39b542dd7eec24838619dd4f54e05c09e1e01a1
+# sha256 of the proto: 234be034fdc2482b4abe75d1b97b7283e4eafb5ef5263460acf6a965f038a364

@@ -6816,10 +6816,11 @@ class ShareWithListResponse(_message.Message):
     SHARED_WITH_FIELD_NUMBER: _builtins.int
     NOT_UNDERSTOOD_FIELD_NUMBER: _builtins.int
     NOT_MAILED_FIELD_NUMBER: _builtins.int
+    ALREADY_MEMBERS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     @_builtins.property
     def shared_with(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """excludes the caller's own email address"""
+        """excludes the caller's own email address, and `already_members`"""
 
     @_builtins.property
     def not_understood(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
@@ -6829,6 +6830,10 @@ class ShareWithListResponse(_message.Message):
     def not_mailed(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """new recipients who weren't emailed because the daily email limit was reached"""
 
+    @_builtins.property
+    def already_members(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """people who already had a share of this item; not set in a preview"""
+
     def __init__(
         self,
         *,
@@ -6836,10 +6841,11 @@ class ShareWithListResponse(_message.Message):
         shared_with: _abc.Iterable[_builtins.str] | None = ...,
         not_understood: _abc.Iterable[_builtins.str] | None = ...,
         not_mailed: _abc.Iterable[_builtins.str] | None = ...,
+        already_members: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["not_mailed", b"not_mailed", "not_understood", b"not_understood", "shared_with", b"shared_with", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["already_members", b"already_members", "not_mailed", b"not_mailed", "not_understood", b"not_understood", "shared_with", b"shared_with", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -7063,6 +7069,7 @@ class ShareEntry(_message.Message):
     SHARED_AT_FIELD_NUMBER: _builtins.int
     UNTIL_FIELD_NUMBER: _builtins.int
     IS_SUSPENDED_FIELD_NUMBER: _builtins.int
+    NAME_FIELD_NUMBER: _builtins.int
     share_token: _builtins.str
     file_id: _builtins.str
     path: _builtins.str
@@ -7075,6 +7082,8 @@ class ShareEntry(_message.Message):
     """expiry time; "" if the share never expires"""
     is_suspended: _builtins.bool
     """true if an admin suspended it after a restore; call ShareFile to resume it"""
+    name: _builtins.str
+    """the item's name, even if it's in the trash"""
     def __init__(
         self,
         *,
@@ -7087,10 +7096,11 @@ class ShareEntry(_message.Message):
         shared_at: _builtins.str = ...,
         until: _builtins.str = ...,
         is_suspended: _builtins.bool = ...,
+        name: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_id", b"file_id", "is_folder", b"is_folder", "is_suspended", b"is_suspended", "path", b"path", "permission", b"permission", "share_token", b"share_token", "shared_at", b"shared_at", "shared_with_email", b"shared_with_email", "until", b"until"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_id", b"file_id", "is_folder", b"is_folder", "is_suspended", b"is_suspended", "name", b"name", "path", b"path", "permission", b"permission", "share_token", b"share_token", "shared_at", b"shared_at", "shared_with_email", b"shared_with_email", "until", b"until"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -7656,11 +7666,14 @@ class CreateLinkRequest(_message.Message):
     OPTIONS_FIELD_NUMBER: _builtins.int
     ALBUM_ID_FIELD_NUMBER: _builtins.int
     FILE_IDS_FIELD_NUMBER: _builtins.int
+    FOR_FOLDER_ID_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     file_id: _builtins.str
     """a file or folder ID"""
     album_id: _builtins.str
     """alternative to file_id"""
+    for_folder_id: _builtins.str
+    """for a file request in a private folder: the shared folder that it collects files for"""
     @_builtins.property
     def options(self) -> Global___LinkOptions: ...
     @_builtins.property
@@ -7675,10 +7688,11 @@ class CreateLinkRequest(_message.Message):
         options: Global___LinkOptions | None = ...,
         album_id: _builtins.str = ...,
         file_ids: _abc.Iterable[_builtins.str] | None = ...,
+        for_folder_id: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["options", b"options"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["album_id", b"album_id", "file_id", b"file_id", "file_ids", b"file_ids", "options", b"options", "session_token", b"session_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["album_id", b"album_id", "file_id", b"file_id", "file_ids", b"file_ids", "for_folder_id", b"for_folder_id", "options", b"options", "session_token", b"session_token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -7757,7 +7771,7 @@ class PreviewSharingResponse(_message.Message):
     has_photos: _builtins.bool
     """true if there are photos or videos, or too many files to tell"""
     has_file_request: _builtins.bool
-    """true if one of the folders, or a folder inside it, has an upload-only link"""
+    """as in GetAudienceResponse"""
     is_shared_indirectly: _builtins.bool
     """for a single item: true if a folder or album that contains it is shared"""
     withheld_count: _builtins.int
@@ -7807,6 +7821,7 @@ class AccessGrant(_message.Message):
     UNTIL_FIELD_NUMBER: _builtins.int
     HAS_PASSWORD_FIELD_NUMBER: _builtins.int
     IS_INHERITED_FIELD_NUMBER: _builtins.int
+    IS_REPLACEABLE_FIELD_NUMBER: _builtins.int
     kind: _builtins.str
     """"owner", "member", "invited" (hasn't accepted yet), "invitation_link", "public_link" or "album_link". The preview of
     a folder transfer also has "file_request", "album" and "access_key".
@@ -7840,6 +7855,8 @@ class AccessGrant(_message.Message):
     has_password: _builtins.bool
     is_inherited: _builtins.bool
     """true for access through a parent folder"""
+    is_replaceable: _builtins.bool
+    """In `ended`: true for a member whom add_parent_members would add, or an invitation link that a new one will replace."""
     def __init__(
         self,
         *,
@@ -7858,10 +7875,11 @@ class AccessGrant(_message.Message):
         until: _builtins.str = ...,
         has_password: _builtins.bool = ...,
         is_inherited: _builtins.bool = ...,
+        is_replaceable: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["album_name", b"album_name", "can_write", b"can_write", "email", b"email", "file_id", b"file_id", "filename", b"filename", "full_name", b"full_name", "has_password", b"has_password", "is_folder", b"is_folder", "is_inherited", b"is_inherited", "kind", b"kind", "label", b"label", "link_id", b"link_id", "path", b"path", "state", b"state", "until", b"until"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["album_name", b"album_name", "can_write", b"can_write", "email", b"email", "file_id", b"file_id", "filename", b"filename", "full_name", b"full_name", "has_password", b"has_password", "is_folder", b"is_folder", "is_inherited", b"is_inherited", "is_replaceable", b"is_replaceable", "kind", b"kind", "label", b"label", "link_id", b"link_id", "path", b"path", "state", b"state", "until", b"until"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -7941,7 +7959,7 @@ class GetAudienceResponse(_message.Message):
     HAS_FILE_REQUEST_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     has_file_request: _builtins.bool
-    """true if one of the caller's folders, or a folder inside it, has an upload-only link"""
+    """True if one of the caller's folders, or a folder inside it, has an upload-only link or files sent through one."""
     @_builtins.property
     def audience(self) -> Global___Audience:
         """who can read any of the items, directly or through a folder above; lists up to 1,000 grants"""
@@ -8194,6 +8212,7 @@ class PreviewFolderTransferResponse(_message.Message):
     ENDED_FIELD_NUMBER: _builtins.int
     ENDED_COUNT_FIELD_NUMBER: _builtins.int
     CHANGE_TOKEN_FIELD_NUMBER: _builtins.int
+    REQUEST_FOLDERS_FIELD_NUMBER: _builtins.int
     FITS_FIELD_NUMBER: _builtins.int
     FREE_BYTES_FIELD_NUMBER: _builtins.int
     NEW_NAME_FIELD_NUMBER: _builtins.int
@@ -8224,6 +8243,10 @@ class PreviewFolderTransferResponse(_message.Message):
         of the owner's other folders, albums, links or keys.
         """
 
+    @_builtins.property
+    def request_folders(self) -> _containers.RepeatedCompositeFieldContainer[Global___AccessGrant]:
+        """For the owner: the private folders that have a file request for this one. Each can be offered to the same person."""
+
     def __init__(
         self,
         *,
@@ -8234,13 +8257,14 @@ class PreviewFolderTransferResponse(_message.Message):
         ended: _abc.Iterable[Global___AccessGrant] | None = ...,
         ended_count: _builtins.int = ...,
         change_token: _builtins.str = ...,
+        request_folders: _abc.Iterable[Global___AccessGrant] | None = ...,
         fits: _builtins.bool = ...,
         free_bytes: _builtins.int = ...,
         new_name: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["offer", b"offer"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["change_token", b"change_token", "ended", b"ended", "ended_count", b"ended_count", "fits", b"fits", "free_bytes", b"free_bytes", "item_count", b"item_count", "kept", b"kept", "new_name", b"new_name", "offer", b"offer", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["change_token", b"change_token", "ended", b"ended", "ended_count", b"ended_count", "fits", b"fits", "free_bytes", b"free_bytes", "item_count", b"item_count", "kept", b"kept", "new_name", b"new_name", "offer", b"offer", "request_folders", b"request_folders", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -8457,12 +8481,15 @@ class AnswerFolderOfferRequest(_message.Message):
     OFFER_ID_FIELD_NUMBER: _builtins.int
     ANSWER_FIELD_NUMBER: _builtins.int
     IF_MATCH_FIELD_NUMBER: _builtins.int
+    ADD_PARENT_MEMBERS_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     offer_id: _builtins.str
     answer: _builtins.str
     """"accept" or "decline" from the recipient; "withdraw" from the owner"""
     if_match: _builtins.str
     """for "accept": the change_token of the preview that the recipient saw"""
+    add_parent_members: _builtins.bool
+    """For "accept": share the folder with the members of its former parent folders, with their roles and expiry times."""
     def __init__(
         self,
         *,
@@ -8470,10 +8497,11 @@ class AnswerFolderOfferRequest(_message.Message):
         offer_id: _builtins.str = ...,
         answer: _builtins.str = ...,
         if_match: _builtins.str = ...,
+        add_parent_members: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["answer", b"answer", "if_match", b"if_match", "offer_id", b"offer_id", "session_token", b"session_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["add_parent_members", b"add_parent_members", "answer", b"answer", "if_match", b"if_match", "offer_id", b"offer_id", "session_token", b"session_token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -8515,6 +8543,7 @@ class ListLinksRequest(_message.Message):
     PAGE_SIZE_FIELD_NUMBER: _builtins.int
     PAGE_TOKEN_FIELD_NUMBER: _builtins.int
     ALBUM_ID_FIELD_NUMBER: _builtins.int
+    FOR_FOLDER_ID_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     file_id: _builtins.str
     """only list links to this file or folder; "" for all"""
@@ -8523,6 +8552,8 @@ class ListLinksRequest(_message.Message):
     page_token: _builtins.str
     album_id: _builtins.str
     """only list links to this album"""
+    for_folder_id: _builtins.str
+    """only list the file requests that were created for this folder"""
     def __init__(
         self,
         *,
@@ -8531,10 +8562,11 @@ class ListLinksRequest(_message.Message):
         page_size: _builtins.int = ...,
         page_token: _builtins.str = ...,
         album_id: _builtins.str = ...,
+        for_folder_id: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["album_id", b"album_id", "file_id", b"file_id", "page_size", b"page_size", "page_token", b"page_token", "session_token", b"session_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["album_id", b"album_id", "file_id", b"file_id", "for_folder_id", b"for_folder_id", "page_size", b"page_size", "page_token", b"page_token", "session_token", b"session_token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

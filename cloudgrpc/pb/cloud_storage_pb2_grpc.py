@@ -3902,8 +3902,8 @@ class SharingServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def ShareWithList(self, request, context):
-        """Share a file or folder with every email address in a pasted list. Works like ShareFile. If the request fails,
-        nothing is shared with any of them.
+        """Share a file or folder with every email address in a pasted list. Works like ShareFile, except that current
+        members keep their permission and expiry time. If the request fails, nothing is shared with any of them.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

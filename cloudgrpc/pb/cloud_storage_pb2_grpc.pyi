@@ -1328,8 +1328,8 @@ class SharingServiceStub:
     ListShares: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListSharesRequest, _cloud_storage_pb2.ListSharesResponse]
     """List what the caller has shared, and with whom."""
     ShareWithList: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ShareWithListRequest, _cloud_storage_pb2.ShareWithListResponse]
-    """Share a file or folder with every email address in a pasted list. Works like ShareFile. If the request fails,
-    nothing is shared with any of them.
+    """Share a file or folder with every email address in a pasted list. Works like ShareFile, except that current
+    members keep their permission and expiry time. If the request fails, nothing is shared with any of them.
     """
     UnshareFile: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.UnshareFileRequest, _cloud_storage_pb2.UnshareFileResponse]
     """Remove a person from an item and its contents or from everything, or leave a share that the caller received."""
@@ -1406,8 +1406,8 @@ class SharingServiceAsyncStub(SharingServiceStub):
     ListShares: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListSharesRequest, _cloud_storage_pb2.ListSharesResponse]  # type: ignore[assignment]
     """List what the caller has shared, and with whom."""
     ShareWithList: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ShareWithListRequest, _cloud_storage_pb2.ShareWithListResponse]  # type: ignore[assignment]
-    """Share a file or folder with every email address in a pasted list. Works like ShareFile. If the request fails,
-    nothing is shared with any of them.
+    """Share a file or folder with every email address in a pasted list. Works like ShareFile, except that current
+    members keep their permission and expiry time. If the request fails, nothing is shared with any of them.
     """
     UnshareFile: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.UnshareFileRequest, _cloud_storage_pb2.UnshareFileResponse]  # type: ignore[assignment]
     """Remove a person from an item and its contents or from everything, or leave a share that the caller received."""
@@ -1493,8 +1493,8 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ShareWithListRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ShareWithListResponse, _abc.Awaitable[_cloud_storage_pb2.ShareWithListResponse]]:
-        """Share a file or folder with every email address in a pasted list. Works like ShareFile. If the request fails,
-        nothing is shared with any of them.
+        """Share a file or folder with every email address in a pasted list. Works like ShareFile, except that current
+        members keep their permission and expiry time. If the request fails, nothing is shared with any of them.
         """
 
     @_abc_1.abstractmethod

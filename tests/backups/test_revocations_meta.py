@@ -153,7 +153,7 @@ def test_removed_member_stays_barred_after_restore_email_change_and_sweep(databa
     link_folder(database, alice, "Class", access="join_write")
     folder_id = database.run(invitation_links.join, bob, "digest 0").folder_id
     data = back_up(database)
-    asyncio.run(ShareManager(database.database).unshare(alice, "", folder_id, bob.email))
+    asyncio.run(ShareManager(database.database, SiteSettings()).unshare(alice, "", folder_id, bob.email))
     later = journal_records(database)
     with restored_from(data) as restored:
         restored.run(revocation_replay.replay, later)
@@ -191,7 +191,7 @@ def test_removal_from_everything_runs_in_steps_and_survives_a_restore(database, 
         database.run(sharing.share, alice, folder, bob.email, sharing.Terms("read", None))
     data = back_up(database)
     database.run(changes.purge, alice, folders[0])
-    asyncio.run(ShareManager(database.database).unshare(alice, "", "", bob.email, "everything"))
+    asyncio.run(ShareManager(database.database, SiteSettings()).unshare(alice, "", "", bob.email, "everything"))
     assert not database.rows("SELECT 1 FROM share")
     later = journal_records(database)
     with restored_from(data) as restored:

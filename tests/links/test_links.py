@@ -82,7 +82,7 @@ def in_days(days):
 def test_visitor_sees_localised_file_details_and_can_download(owner, file, browser):
     link = owner.link(file, label="for the bank", until="2099-01-17T18:00:00Z")
     page = browser.get(link.url, headers={"Accept-Language": "de, fr-CM;q=0.8, en;q=0.5"}).text
-    for text in ("a.bin", "4,9\u00a0ko", "Test Person a partagé un fichier", "17 janv. 2099, 18:00 UTC"):
+    for text in ("a.bin", "4,9\u00a0ko", "Test Person a partagé un fichier", "17 janv. 2099, 19:00 UTC+01:00"):
         assert text in page
     assert not [item for item in ("<script", "for the bank", owner.email, file) if item in page]
     assert "shared a file" in browser.get(link.url).text

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.actions.sharing.sharing import ShareManager
+from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.core.clock import ClockState
 from cloudgrpc.core.files.link_policy import LinkPolicy
 from cloudgrpc.core.webdav.locks import LockOptions
@@ -91,7 +92,7 @@ def test_lapsed_uploads_are_kept_while_clock_is_unconfirmed(database: Meta) -> N
 @pytest.mark.parametrize("action", ["leave", "block"])
 def test_recipient_ending_a_share_frees_owners_quota_and_locks_immediately(database: Meta, action: str) -> None:
     owner, guest, share_id, _ = set_up_guest(database)
-    shares = ShareManager(database.database)
+    shares = ShareManager(database.database, SiteSettings())
     if action == "leave":
         asyncio.run(shares.unshare(guest, share_id, entry_id="", email=""))
     else:

@@ -19,6 +19,7 @@ from cloudgrpc.actions.files.trash import Trash
 from cloudgrpc.actions.sharing.sharing import ShareManager
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.accounts.rate_limit import RateLimit
+from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.errors import ClockDiffers
 from cloudgrpc.meta import schema
@@ -129,7 +130,7 @@ def run_expiry(meta: Meta) -> set[str]:
     """Run every task that deletes expired data, and return the kinds of data that were found."""
     asyncio.run(Trash(meta.database, config.Drive()).delete_expired())
     asyncio.run(AccountSelfService(meta.database, config.Upkeep()).clean_up())
-    asyncio.run(ShareManager(meta.database).delete_expired())
+    asyncio.run(ShareManager(meta.database, SiteSettings()).delete_expired())
     results = {kind: meta.events(kind) for kind in ALL_EXPIRING_KINDS} | {
         "orphan": meta.run(orphans.mark_orphans_for_deletion, GRACE_US, 10),
         "stray": meta.run(orphans.find_due_strays, "pool", GRACE_US, 1, 10),

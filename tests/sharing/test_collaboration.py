@@ -266,7 +266,8 @@ def test_share_with_list_reports_recipients_who_were_not_emailed(anna, folder):
     assert (report.shared_with, report.not_understood, report.not_mailed) == (pupils[:15], ["carl@gmail"], [])
     report = anna.share_with_list(folder, ";".join(pupils), notify=True, permission="write")
     assert report.not_mailed == pupils[-2:]
-    assert {(item.shared_with_email, item.permission) for item in anna.shares()} == {(item, "write") for item in pupils}
+    assert (report.already_members, report.shared_with) == (pupils[:15], pupils[15:])
+    assert {item.shared_with_email for item in anna.shares() if item.permission == "write"} == set(pupils[15:])
     mailed = anna.cluster.rows(f"SELECT email FROM notice WHERE line = '{anna.email}: Class'")
     assert sorted(email for (email,) in mailed) == sorted(pupils[:-2])
 

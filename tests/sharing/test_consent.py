@@ -88,7 +88,7 @@ def test_blocking_removes_shares_and_hides_new_ones_even_after_email_change(
     alice, bob = change_email(database, alice, "alice2@example.org"), change_email(database, bob, "bob2@example.org")
     share_new_folder(database, alice, bob, "b")
     share_new_folder(database, bob, alice, "c")
-    assert (pending_by_name(database, bob), list_dav(database, bob), count_emails(database, "shared")) == ({}, ["c"], 2)
+    assert (pending_by_name(database, bob), list_dav(database, bob), count_emails(database, "shared")) == ({}, ["c"], 1)
     assert database.read(contacts.list_blocked, bob.email) == [blocked_email]
     database.run(sharing.respond, bob, alice.email, "unblock")
     assert pending_by_name(database, bob) == {"b": True}

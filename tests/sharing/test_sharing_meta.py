@@ -73,7 +73,7 @@ def test_share_is_listed_for_owner_and_recipient(database: Meta, alice: Caller, 
     fields = share_id, inner, "a.txt", False, 15, alice.email, terms, seen.created_at, "a.txt"
     assert seen == IncomingShare(*fields, is_waiting=True)
     assert own == OutgoingShare(
-        share_id, inner, "/letters/a.txt", False, bob.email, terms, seen.created_at, current_email=bob.email
+        share_id, inner, "a.txt", "/letters/a.txt", False, bob.email, terms, seen.created_at, current_email=bob.email
     )
     assert database.read(sharing.find_received, bob, share_id) == seen
     assert (received_shares(database, alice), owned_shares(database, bob)) == ([], [])

@@ -286,6 +286,16 @@ def test_share_with_list_shares_valid_addresses_and_fails_on_unclear_ones(
     assert sorted(item.shared_with_email for item in alice_api.shares()) == [f"{name}@example.org" for name in "abc"]
 
 
+def test_shell_names_members_left_unchanged_and_shared_items_in_trash(alice: ShellUser, alice_api: GrpcUser) -> None:
+    folder = alice_api.mkdir("class")
+    alice_api.share(folder, "a@example.org", "write")
+    output = alice.run_in_process("share", "a@example.org, b@example.org", "class")
+    assert "haven't changed: a@example.org" in output
+    assert "with a@example.org" not in output
+    alice.run_in_process("delete", "--recursive", "--yes", "class")
+    assert "class/ (in the trash)" in alice.run_in_process("shares")
+
+
 @pytest.mark.parametrize("encoding", ["utf-16", "cp1252"])
 def test_share_reads_address_list_in_excel_encodings(alice: ShellUser, alice_api: GrpcUser, encoding: str) -> None:
     alice_api.mkdir("class")

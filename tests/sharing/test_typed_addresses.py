@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.actions.sharing.sharing import ShareManager
+from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.events import folder_history
 from cloudgrpc.meta.events.models import Event
@@ -68,7 +69,7 @@ def test_unaccepted_share_is_shown_and_removed_by_typed_address(
     assert database.read(sharing.list_owned, alice, "", None, 9, moved.email)[0] == []
     plan = database.read(members.plan_removal, alice, bob.email, "")
     assert [(share.share_id, share.email) for share in plan.removed] == [(share_id, bob.email)]
-    asyncio.run(ShareManager(database.database).unshare(alice, "", folder_id, bob.email))
+    asyncio.run(ShareManager(database.database, SiteSettings()).unshare(alice, "", folder_id, bob.email))
     assert list_shown(database, alice, folder_id) == []
     assert not is_in_history(database, alice, moved.email)
 
@@ -96,7 +97,7 @@ def test_removal_by_typed_address_stops_account_from_rejoining(database: Meta, b
     office = Office(database)
     database.run(sharing.share, office.owner, office.clients, bob.email, READ)
     moved = move_away(database, bob)
-    manager = ShareManager(database.database)
+    manager = ShareManager(database.database, SiteSettings())
     asyncio.run(manager.unshare(office.owner, "", office.clients, bob.email))
     assert database.read(invitation_limits.find, [office.clients], moved.email) == "removed"
 
@@ -213,7 +214,7 @@ def test_removal_covers_shares_under_both_addresses(
     moved = move_away(database, bob)
     database.run(sharing.share, alice, folder_id, moved.email, READ)
     email = moved.email if is_typed_as_new else bob.email
-    asyncio.run(ShareManager(database.database).unshare(alice, "", folder_id, email, "inside"))
+    asyncio.run(ShareManager(database.database, SiteSettings()).unshare(alice, "", folder_id, email, "inside"))
     assert received_shares(database, moved) == []
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import secrets
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.actions.page_tokens import read_token, write_token
@@ -69,13 +70,13 @@ class PublicLinks:
         *,
         album_id: str = "",
         entry_ids: Sequence[str] = (),
+        for_folder_id: str = "",
     ) -> ListedLink:
         """Create a link to an entry, an album or several entries. Raises: LinksOff, and see `links.create`."""
         if not self.is_enabled:
             raise LinksOff
-        sealed = self._key.encrypt_token(secrets.token_bytes(TOKEN_BYTES))
         overrides = await self._parse_options(principal, options)
-        digest = hash_token(self._key.token(sealed))
+        digest, sealed = generate_token(self._key)
         return await self._db.run(
             links.create,
             principal,
@@ -84,6 +85,7 @@ class PublicLinks:
             self.policy,
             digest=digest,
             sealed_token=sealed,
+            for_folder_id=for_folder_id,
         )
 
     async def change(self, principal: Principal, link_id: str, options: Options) -> ListedLink:
@@ -108,12 +110,17 @@ class PublicLinks:
         return await self._db.run(invitation_links.join, principal, self._hash_invitation(link))
 
     async def list_own(
-        self, principal: Principal, entry_id: str, size: int, token: str, album_id: str = ""
+        self, principal: Principal, entry_id: str, size: int, token: str, album_id: str = "", *, for_folder_id: str = ""
     ) -> tuple[list[ListedLink], str]:
         """Return a page of the person's links, and the next page's token ("" after the last)."""
         limit = check_page_size(size, MAX_PAGE_SIZE, MAX_PAGE_SIZE)
         page, last = await self._db.read(
-            links.list_own, principal, entry_id, read_token(token, int, str), limit, album_id
+            partial(links.list_own, for_folder_id=for_folder_id),
+            principal,
+            entry_id,
+            read_token(token, int, str),
+            limit,
+            album_id,
         )
         return page, write_token(*last) if last else ""
 
@@ -168,6 +175,12 @@ class PublicLinks:
         if (password := overrides.pop("password", None)) is not None:
             overrides["password_hash"] = await self._passwords.hash(principal.account_id, password)
         return overrides
+
+
+def generate_token(key: LinkKey) -> tuple[str, str]:
+    """Return the digest and the encrypted form of a new link's token."""
+    sealed = key.encrypt_token(secrets.token_bytes(TOKEN_BYTES))
+    return hash_token(key.token(sealed)), sealed
 
 
 def _build_filter(user: str, link: str) -> LinkFilter:

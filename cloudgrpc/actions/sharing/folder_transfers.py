@@ -7,6 +7,7 @@ from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING
 
+from cloudgrpc.actions.links.links import generate_token
 from cloudgrpc.core.files import paths
 from cloudgrpc.errors import CloudError, FolderOfferUnknown, InvalidField
 from cloudgrpc.meta.accounts import users
@@ -19,12 +20,14 @@ from cloudgrpc.meta.sharing import (
     past_transfers,
 )
 from cloudgrpc.meta.sharing.folder_transfers import FolderTransferRun
+from cloudgrpc.meta.sharing.transferred_access import HandoverOptions
 from cloudgrpc.meta.transfers import revoked_uploads
 from cloudgrpc.system.shielding import run_shielded
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.large_operations import LargeOperations
     from cloudgrpc.actions.sharing.sharing import ShareManager
+    from cloudgrpc.core.files.link_secrets import LinkKey
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.files.tree import AccessibleEntry, DriveLimits, Principal
     from cloudgrpc.meta.sharing.dependent_folders import DependentFolderList
@@ -36,12 +39,18 @@ OFFERS_PER_RUN = 50
 
 class FolderTransfers:
     def __init__(
-        self, database: Database, limits: DriveLimits, large_operations: LargeOperations, sharing: ShareManager
+        self,
+        database: Database,
+        limits: DriveLimits,
+        large_operations: LargeOperations,
+        sharing: ShareManager,
+        link_key: LinkKey,
     ) -> None:
         self._db = database
         self._limits = limits
         self._large_operations = large_operations
         self._sharing = sharing
+        self._link_key = link_key
         self._running: set[asyncio.Task[AccessibleEntry]] = set()
         self._last_offer_id = ""
 
@@ -84,15 +93,18 @@ class FolderTransfers:
     async def find_new_entry(self, principal: Principal, folder_id: str, path: str) -> AccessibleEntry | None:
         return await self._db.read(past_transfers.find_new_entry, principal, folder_id, paths.split_path(path))
 
-    async def answer(self, principal: Principal, offer_id: str, verb: str, if_match: str) -> AccessibleEntry | None:
+    async def answer(
+        self, principal: Principal, offer_id: str, verb: str, if_match: str, *, adds_parent_members: bool = False
+    ) -> AccessibleEntry | None:
         """Accept, decline or withdraw an offer. After accepting, return the new folder.
 
         Raises: InvalidField, FolderOfferUnknown, QuotaExceeded, and see `folder_transfers.begin` and `finish`.
         """
         match verb:
             case "accept":
+                options = HandoverOptions(partial(generate_token, self._link_key), adds_parent_members)
                 # A large folder takes minutes, so the transfer continues if the client's connection drops.
-                task = asyncio.create_task(self._transfer(principal, offer_id, if_match))
+                task = asyncio.create_task(self._transfer(principal, offer_id, if_match, options))
                 self._running.add(task)
                 task.add_done_callback(self._running.discard)
                 return await run_shielded(task)
@@ -119,7 +131,9 @@ class FolderTransfers:
             task.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
 
-    async def _transfer(self, principal: Principal, offer_id: str, if_match: str) -> AccessibleEntry:
+    async def _transfer(
+        self, principal: Principal, offer_id: str, if_match: str, options: HandoverOptions
+    ) -> AccessibleEntry:
         # Wait for a turn first, so that the folder can still be edited in the meantime.
         with await self._large_operations.wait_for_turn():
             run = await self._db.run(folder_transfers.begin, principal, offer_id, if_match)
@@ -128,7 +142,7 @@ class FolderTransfers:
             try:
                 folder = await self._large_operations.copy_in_steps(
                     run.copy,
-                    partial(folder_transfers.finish, run, self._limits),
+                    partial(folder_transfers.finish, run, self._limits, options),
                     partial(folder_transfers.take_step, run),
                 )
             except BaseException:

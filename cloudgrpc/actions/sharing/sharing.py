@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import logging
 import re
-from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -13,13 +12,14 @@ from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.core import field_errors, units
 from cloudgrpc.core.accounts import otp
 from cloudgrpc.core.accounts.sign_in_links import expand_user_name, is_user_name
+from cloudgrpc.core.accounts.site import OPEN
 from cloudgrpc.core.event_kinds import PERMISSION_LABELS
 from cloudgrpc.core.paging import check_page_size
 from cloudgrpc.core.sharing import email_lists
 from cloudgrpc.core.sharing.consent import ACCEPTED, WAITING
 from cloudgrpc.core.sharing.removal import EVERYTHING
 from cloudgrpc.errors import InvalidField, ListTooLong, ShareUnknown
-from cloudgrpc.meta.accounts import users
+from cloudgrpc.meta.accounts import site, users
 from cloudgrpc.meta.links import invitation_limits
 from cloudgrpc.meta.links.invitation_limits import LimitKind
 from cloudgrpc.meta.sharing import access_reports, contacts, members, share_names, share_tombstones, sharing
@@ -29,13 +29,14 @@ from cloudgrpc.meta.transfers import revoked_uploads
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from cloudgrpc.core.accounts.site import SiteSettings
     from cloudgrpc.core.sharing.audience import ReaderCounts
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
     from cloudgrpc.meta.sharing.access_reports import AccessChange, AccessReport
     from cloudgrpc.meta.sharing.members import Member, RemovalPlan
     from cloudgrpc.meta.sharing.share_tombstones import ShareTombstone
-    from cloudgrpc.meta.sharing.sharing import Cursor, IncomingShare, OutgoingShare
+    from cloudgrpc.meta.sharing.sharing import AddedPeople, Cursor, IncomingShare, OutgoingShare
 
 log = logging.getLogger(__name__)
 
@@ -48,15 +49,6 @@ RECIPIENTS_PER_RUN = 50
 RESPONSES = ("accept", "decline", "block", "unblock")
 
 
-@dataclass(frozen=True)
-class BulkShareResult:
-    """The result of sharing with a list of addresses. Those in `unmailed` got the share but weren't emailed."""
-
-    shared: list[str]
-    unclear: list[str]
-    unmailed: list[str]
-
-
 class ShareManager:
     """Shares files and folders between users.
 
@@ -64,8 +56,9 @@ class ShareManager:
     account exists.
     """
 
-    def __init__(self, database: Database, *, takes_user_names: bool = False) -> None:
+    def __init__(self, database: Database, configured_site: SiteSettings, *, takes_user_names: bool = False) -> None:
         self._db = database
+        self._configured_site = configured_site
         self._takes_user_names = takes_user_names
         self._last_guest = ""
 
@@ -84,21 +77,34 @@ class ShareManager:
         if address == principal.email:
             raise InvalidField(field="share_with_email", reason=field_errors.OwnEmailAddress())
         terms = _parse_terms(permission, until)
-        share_id = await self._db.run(sharing.share, principal, entry_id, address, terms, notify=notify)
+        is_open = await self._is_sign_up_open()
+        share_id = await self._db.run(
+            sharing.share, principal, entry_id, address, terms, notify=notify, is_sign_up_open=is_open
+        )
         # If a share has become read-only, abort the recipient's open uploads and release their WebDAV locks.
         await self._db.run(revoked_uploads.clean_up, principal.account_id)
         return share_id
 
     async def share_with_list(
         self, principal: Principal, entry_id: str, text: str, permission: str, until: str, *, notify: bool
-    ) -> BulkShareResult:
-        """Share with every address in pasted text except the person's own. Raises: the same as `share`."""
+    ) -> tuple[AddedPeople, list[str]]:
+        """Share with every address in pasted text except the person's own. Also return the text's unclear parts.
+
+        Raises: the same as `share`.
+        """
         parsed = await self.parse_list(principal, text)
         terms = _parse_terms(permission, until)
-        unmailed = await self._db.run(sharing.share_with_all, principal, entry_id, parsed.emails, terms, notify=notify)
-        # If a share has become read-only, abort the recipient's open uploads and release their WebDAV locks.
+        is_open = await self._is_sign_up_open()
+        added = await self._db.run(
+            sharing.share_with_all, principal, entry_id, parsed.emails, terms, notify=notify, is_sign_up_open=is_open
+        )
+        # A share with an address's former holder may have ended. Abort their open uploads and release their locks.
         await self._db.run(revoked_uploads.clean_up, principal.account_id)
-        return BulkShareResult(parsed.emails, parsed.unclear, unmailed)
+        return added, parsed.unclear
+
+    async def _is_sign_up_open(self) -> bool:
+        settings = await self._db.read(site.get_current, self._configured_site)
+        return settings.join == OPEN
 
     async def parse_list(self, principal: Principal, text: str) -> email_lists.EmailList:
         """Return the addresses in pasted text, except the person's own. Raises: InvalidField."""

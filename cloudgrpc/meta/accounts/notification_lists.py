@@ -14,7 +14,7 @@ from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.payments.models import Countdown
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Collection, Sequence
 
     from peewee import Expression, ModelSelect
 
@@ -85,6 +85,14 @@ def _combine_with_unread(account_id: str, notice: notifications.Notification) ->
             # The user may have read it in the meantime.
             return bool(update.where(_has_number(account_id, [row.number]), ~ListedNotice.is_read).execute())
     return False
+
+
+def remove_matching(email: str, is_match: Callable[[notifications.Notification], bool], kinds: Collection[str]) -> None:
+    """Remove the matching notifications of these kinds from the list of the account with this email address."""
+    if account := find_recipient(email):
+        listed = [row for row in list_all(account.account_id) if row.kind in kinds]
+        numbers = [row.number for row in listed if is_match(notifications.from_stored(row.kind, row.facts))]
+        ListedNotice.delete().where(_has_number(account.account_id, numbers)).execute()
 
 
 def add_for_all(accounts: Any, notice: notifications.Notification) -> None:

@@ -33,7 +33,7 @@ from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.payments.models import Countdown
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Collection, Sequence
     from datetime import tzinfo
 
     from cloudgrpc.core.accounts.email_priority import EmailBudget
@@ -47,6 +47,8 @@ MAX_PRIORITISED_PER_DAY = 5
 
 # Emails are sent in rank order. Within a rank, announcements to all customers go last.
 _PRIORITY = Notice.rank * 2 + Case(None, [(Notice.kind.in_(notifications.ANNOUNCEMENT_CODES), 1)], 0)
+
+_FROM_OWNER = (notifications.ShareReceived, notifications.SharingStoppedNotification, notifications.FolderOfferReceived)
 
 
 @dataclass(frozen=True)
@@ -96,6 +98,21 @@ def add(email: str, notice: notifications.Notification, priority: EmailPriority 
     notice_id = new_id()
     prepared.insert_row(Notice, notice_id=notice_id, email=email, **_build_content(notice, priority))
     _add_job(notice_id, now())
+
+
+def withdraw_from_sender(email: str, sender_emails: Collection[str]) -> None:
+    """Delete the queued emails and listed notifications that someone's shares and offers caused for a recipient."""
+
+    def is_from_sender(notice: notifications.Notification) -> bool:
+        return isinstance(notice, _FROM_OWNER) and notice.owner in sender_emails
+
+    kinds = [notice_type.code for notice_type in _FROM_OWNER]
+    queued = Notice.select().where(Notice.email == email, Notice.kind.in_(kinds))
+    # `take_next` removes their jobs.
+    for row in list(queued):
+        if is_from_sender(notifications.from_stored(row.kind, row.facts, row.line)):
+            _delete([row.notice_id])
+    notification_lists.remove_matching(email, is_from_sender, kinds)
 
 
 def announce(

@@ -207,7 +207,7 @@ class Version(Table):
     is_extra = BooleanField(default=False)
 
     class Meta:
-        # The migration also adds a partial index on videos by size.
+        # The migration also adds partial indexes on videos by size, and on the versions from visitors.
         indexes = ((("entry", "number"), True), (("owner_id", "size_bytes", "modified_ns"), False))
 
 

@@ -22,9 +22,10 @@ from cloudgrpc.meta.links.models import Link
 from cloudgrpc.meta.sharing.models import Share
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
     from cloudgrpc.meta.backups.journal import Row
+    from cloudgrpc.meta.files.tree import AccessibleEntry
 
 
 class LimitKind(StrEnum):
@@ -62,6 +63,19 @@ def find(path_ids: Sequence[str], email: str) -> LimitKind | None:
         return LimitKind.REMOVED
     _, kind = max(_list_limits(path_ids, _find_account_id(email), email), default=(0, LimitKind.LIFTED))
     return None if kind == LimitKind.LIFTED else LimitKind(kind)
+
+
+def follow_transfer(original: AccessibleEntry, new_owner_id: str, copy_ids: Mapping[str, str]) -> None:
+    """Give a transferred folder the limits that covered its original. `copy_ids` maps each folder to its copy."""
+    new_ids = dict.fromkeys(original.path_ids, copy_ids[original.entry_id]) | dict(copy_ids)
+    for batch in tree.split_batches(list(new_ids)):
+        for limit in list(InvitationLimit.select().where(InvitationLimit.folder_id.in_(batch)).dicts()):
+            revocations.store(InvitationLimit, **{**limit, "folder_id": new_ids[limit["folder_id"]]})
+    # Maintenance hasn't replaced these with limits yet.
+    expired = Share.select(Share.entry, Share.email).where(Share.account == original.owner_id, Share.until_at <= now())
+    for folder_id, email in rows(expired):
+        if folder_id in new_ids:
+            add(new_owner_id, [new_ids[folder_id]], email, LimitKind.REMOVED)
 
 
 def replay(limit: Row) -> None:

@@ -6,8 +6,8 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.files.link_policy import INVITATION_PERMISSIONS
-from cloudgrpc.core.sharing.consent import ACCEPTED
-from cloudgrpc.errors import LinkEnded, Missing, RemovedFromFolder
+from cloudgrpc.core.sharing.consent import ACCEPTED, BLOCKED
+from cloudgrpc.errors import LinkEnded, Missing, OwnerBlocked, RemovedFromFolder
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.links import invitation_limits, takedowns
@@ -41,7 +41,10 @@ class _Owner:
 
 
 def find(principal: Principal, digest: str) -> FolderInvitation:
-    """Return the invitation for a link token's digest. Raises: LinkEnded, ContentTakenDown, RemovedFromFolder."""
+    """Return the invitation for a link token's digest.
+
+    Raises: LinkEnded, ContentTakenDown, RemovedFromFolder, OwnerBlocked.
+    """
     invitation = _build_invitation(principal, _get_active_link(digest))
     is_new = (
         invitation.owner_email != principal.email
@@ -88,7 +91,12 @@ def _get_active_link(digest: str) -> Link:
 
 
 def _build_invitation(principal: Principal, link: Link) -> FolderInvitation:
-    """Decide what a link offers this person, without undoing a choice of the owner's. Raises: RemovedFromFolder."""
+    """Decide what a link offers this person, without undoing a choice of theirs or the owner's.
+
+    Raises: RemovedFromFolder, OwnerBlocked.
+    """
+    if contacts.get_consent(principal.email, link.account.email) == BLOCKED:
+        raise OwnerBlocked(email=contacts.map_blocked(principal.email)[link.account.email])
     try:
         current = tree.resolve_entry(principal, link.entry_id).permission
     except Missing:

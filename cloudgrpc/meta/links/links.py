@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import asdict, dataclass, fields
+from dataclasses import asdict, dataclass, fields, replace
 from typing import TYPE_CHECKING, Any, Unpack
 
 from peewee import JOIN, ColumnBase, Expression, ModelSelect
@@ -98,6 +98,7 @@ def create(
     *,
     digest: str,
     sealed_token: str,
+    for_folder_id: str = "",
 ) -> ListedLink:
     """Create a link to an entry, an album or several entries (which get their own unlisted album).
 
@@ -119,6 +120,10 @@ def create(
     defaults = policy.defaults(now())
     options = apply_overrides(defaults, overrides, is_new=True)
     _check_terms(defaults, options, policy, is_folder=entry.is_folder and not album_id, is_album=bool(album_id))
+    if for_folder_id:
+        tree.resolve_folder(principal, for_folder_id).check_own()
+        if options.access != "drop" or album_id:
+            raise InvalidField(field="for_folder_id", reason="is only for a folder's file request")
     limit = quota.get_item_limit(principal.account_id, item_limits.LINKS)
     if Link.select().where(Link.account == principal.account_id).count() >= limit:
         raise TooManyLinks(most=limit)
@@ -131,6 +136,7 @@ def create(
         sealed_token=sealed_token,
         key_id=tree.get_key_id(principal),
         created_at=now(),
+        for_folder_id=for_folder_id,
         **asdict(options),
     )
     if link.account.are_links_suspended:
@@ -142,6 +148,20 @@ def create(
     if options.may_read and not options.max_downloads and entry.version_id and not album_id:
         video_copies.request(entry.version_id, video_copies.LINKED)
     return _record_event(kinds.LinkCreated, principal, link.link_id)
+
+
+def create_replacement(ended: Link, owner: Principal, entry_id: str, *, digest: str, sealed_token: str) -> None:
+    """Give a folder's new owner a link with an ended one's terms, but not its URL or its private label."""
+    link = Link.create(
+        link_id=new_id(),
+        entry=entry_id,
+        account=owner.account_id,
+        digest=digest,
+        sealed_token=sealed_token,
+        created_at=now(),
+        **asdict(replace(get_terms(ended), label="")),
+    )
+    _record_event(kinds.LinkCreated, owner, link.link_id)
 
 
 def change(principal: Principal, link_id: str, overrides: TermOverrides, policy: LinkPolicy) -> ListedLink:
@@ -239,11 +259,18 @@ def disable_matching(link_filter: LinkFilter, operator: str, peer: PeerInfo) -> 
 
 
 def list_own(
-    principal: Principal, entry_id: str, after: Cursor | None, limit: int, album_id: str = ""
+    principal: Principal,
+    entry_id: str,
+    after: Cursor | None,
+    limit: int,
+    album_id: str = "",
+    *,
+    for_folder_id: str = "",
 ) -> tuple[list[ListedLink], Cursor | None]:
     """Return a page of the person's links, newest first, and the cursor for the next page (or None).
 
-    `entry_id` or `album_id` limits the result to links to that entry or album. Raises: Missing, OwnerOnly.
+    `entry_id` or `album_id` limits the result to links to that entry or album, and `for_folder_id` to the file
+    requests that were made for that folder. Raises: Missing, OwnerOnly.
     """
     condition = Link.account == principal.account_id
     if entry_id:
@@ -252,6 +279,8 @@ def list_own(
         condition &= (Link.entry == entry_id) & Link.album.is_null()
     if album_id:
         condition &= Link.album == albums.get_owned(principal, album_id).album_id
+    if for_folder_id:
+        condition &= (Link.for_folder_id == for_folder_id) & (Link.access == "drop")
     return _list_page(condition, after, limit)
 
 

@@ -104,6 +104,8 @@ class Link(Table):
     is_taken_down = BooleanField(default=False)
     # When the link last started showing its entry again after being expired or upload-only. See `files.audiences`.
     reopened_at = BigIntegerField(default=0)
+    # For a file request in a private folder: the shared folder that it collects files for, which may no longer exist.
+    for_folder_id = TextField(default="")
 
     class Meta:
         indexes = ((("account", "created_at", "link_id"), False), (("created_at", "link_id"), False))

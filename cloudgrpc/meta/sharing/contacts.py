@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.sharing.consent import ACCEPTED, BLOCKED, WAITING
 from cloudgrpc.meta import prepared
+from cloudgrpc.meta.accounts import notifications
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.sharing import share_tombstones, typed_addresses
@@ -59,6 +60,8 @@ def set_consent(email: str, owner_email: str, answer: str, *, typed_email: str |
     if answer != WAITING:
         contact = Contact.insert(email=email, other_email=owner_email, consent=answer, typed_email=typed_email)
         contact.on_conflict_ignore().execute()
+    if answer == BLOCKED:
+        notifications.withdraw_from_sender(email, {owner_email, typed_email or owner_email})
 
     not_accepted = shares_from(email, owner_email) & (Share.consent != ACCEPTED)
     # Accepted shares reach the recipient's sync apps, so each one needs a tombstone when it ends.

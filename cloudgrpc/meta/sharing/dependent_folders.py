@@ -4,18 +4,22 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import dataclass, replace
-from typing import Literal, get_args
+from typing import TYPE_CHECKING, Literal, get_args
 
 from peewee import JOIN, ModelSelect
 
 from cloudgrpc.core.sharing.consent import BLOCKED
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now, rows
+from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.links.models import Album, Link
-from cloudgrpc.meta.sharing import folder_offers, past_transfers
+from cloudgrpc.meta.sharing import folder_offers, past_transfers, typed_addresses
 from cloudgrpc.meta.sharing.models import Share, is_unexpired
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
 
 MAX_LISTED = 200
 MAX_EDITORS = 50
@@ -111,6 +115,7 @@ def list_for(owner_id: str, *, is_for_admin: bool = False) -> DependentFolderLis
                     offered_to_email="",
                 )
             )
+    candidates += [folder for folder in _list_request_folders(owner_id, editors) if folder.folder_id not in sizes]
     candidates.sort(key=lambda folder: (-folder.member_count, folder.path))
     folders = [
         replace(folder, offered_to_email=_find_recipient(folder.folder_id)) for folder in candidates[:MAX_LISTED]
@@ -119,6 +124,33 @@ def list_for(owner_id: str, *, is_for_admin: bool = False) -> DependentFolderLis
     items = _list_items(owner_id, root_id, set(sizes), offerable_ids) + _list_albums(owner_id)
     items.sort(key=lambda item: (get_args(ItemKind).index(item.kind), item.path))
     return DependentFolderList(folders, len(candidates), items[:MAX_LISTED], len(items))
+
+
+def _list_request_folders(owner_id: str, editors: Mapping[str, set[str]]) -> list[DependentFolder]:
+    """Return the private folders that can be offered to whoever runs the folder that their file request is for."""
+    owner = Account.get_by_id(owner_id)
+    query = _select_links(owner_id).select(Link.entry, Entry.total_bytes, Link.for_folder_id).join(Entry)
+    folders = {}
+    ancestry = Ancestry()
+    for folder_id, size_bytes, for_folder_id in rows(query.where(Link.access == "drop", Link.for_folder_id != "")):
+        path_ids = [entry_id for entry_id, _ in tree.get_path_entries(for_folder_id)]
+        emails = {email for entry_id in path_ids for email in editors.get(entry_id, ())}
+        has_taken_over = Account.root_id.in_(path_ids[:1]) & (Account.account_id != owner_id)
+        if new_owner := Account.get_or_none(has_taken_over, _IS_ACCOUNT_OPEN):
+            emails = {typed_addresses.hide_if_blocked(new_owner.email, owner.email)} - {""}
+        ancestry.load([folder_id])
+        names = ancestry.get_relative_names(folder_id, owner.root_id)
+        if emails and names:
+            folders[folder_id] = DependentFolder(
+                folder_id=folder_id,
+                path="/" + "/".join(names),
+                size_bytes=size_bytes,
+                member_count=0,
+                editor_emails=sorted(emails)[:MAX_EDITORS],
+                viewer_emails=[],
+                offered_to_email="",
+            )
+    return list(folders.values())
 
 
 def _list_items(owner_id: str, root_id: str, shared_ids: set[str], offerable_ids: set[str]) -> list[DependentItem]:

@@ -1,6 +1,8 @@
 """Keep the offers to transfer a folder's ownership to one of its editors. `folder_transfers` carries them out.
 
-An admin can also offer it to a viewer, because a disabled owner can't make anyone an editor first.
+An admin can also offer it to a viewer, because a disabled owner can't make anyone an editor first. A private folder
+whose file request was made for another folder can be offered to that folder's editors, who can't open it until they
+accept.
 
 Someone can stop being an editor in many ways, so an offer is checked against the current state whenever it's read. One
 that fails the check has lapsed. Its row is deleted by maintenance, or before its recipient is given a new share, so
@@ -23,10 +25,11 @@ from cloudgrpc.meta.accounts import notifications
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.backups import revocations
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.db import now
+from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import actors, audiences, tree
 from cloudgrpc.meta.files.models import Entry
+from cloudgrpc.meta.links.models import Link
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.sharing.models import FolderOffer, Share
 
@@ -219,7 +222,15 @@ def _can_take_over(account: Account, folder: AccessibleEntry, *, is_by_admin: bo
     if account.closes_at is not None or account.disabled_at is not None:
         return False
     permissions = _select_permissions(account.email, now(), folder.path_ids)
-    return bool(permissions) if is_by_admin else "write" in permissions
+    if "write" in permissions or (permissions and is_by_admin):
+        return True
+    requests = Link.select(Link.for_folder_id).where(Link.entry == folder.entry_id, Link.for_folder_id != "")
+    return any(_can_edit(account, for_folder_id) for (for_folder_id,) in rows(requests.where(Link.access == "drop")))
+
+
+def _can_edit(account: Account, folder_id: str) -> bool:
+    path_ids = [entry_id for entry_id, _ in tree.get_path_entries(folder_id)]
+    return account.root_id in path_ids or "write" in _select_permissions(account.email, now(), path_ids)
 
 
 def _is_over(offer: FolderOffer) -> bool:

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
@@ -12,7 +13,7 @@ from cloudgrpc.core.sharing.audience import PEOPLE, GrantKind
 from cloudgrpc.errors import TooManyGrantsToTransfer
 from cloudgrpc.meta.accounts.models import AccessKey
 from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.files import audiences, change_tokens
+from cloudgrpc.meta.files import audiences, change_tokens, tree
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.links.links import get_terms
@@ -48,6 +49,8 @@ class FolderTransferPlan:
     blocked_shares: list[Share] = field(default_factory=list)
     # The former owner knows these URLs, so they could use them to return after being removed.
     invitation_links: list[Link] = field(default_factory=list)
+    # Those of them that still work. The new owner gets a link with a new URL for each.
+    replaced_links: list[Link] = field(default_factory=list)
     # The owner's access keys that are restricted to the folder or to one inside it.
     access_keys: list[AccessKey] = field(default_factory=list)
 
@@ -55,6 +58,10 @@ class FolderTransferPlan:
     # links, and the albums themselves.
     left_grants: list[Grant] = field(default_factory=list)
     left_albums: list[Album] = field(default_factory=list)
+    # The best share of each person who only has access through a folder above. The recipient may choose to copy these.
+    parent_shares: list[Share] = field(default_factory=list)
+    # The file requests that were made for the folder or one inside it, but are elsewhere so that they stay private.
+    outside_requests: list[Link] = field(default_factory=list)
     # The folder, and those inside it, that directly contain a member of one of the owner's albums or selections.
     album_parent_ids: list[str] = field(default_factory=list)
 
@@ -67,7 +74,7 @@ class FolderTransferPlan:
         # The owner must not learn from the token whom the recipient has blocked.
         shares = sorted(
             (share.share_id, share.email, share.permission, share.until_at or 0, bool(share.is_suspended))
-            for share in [*self.kept_shares, *self.blocked_shares]
+            for share in [*self.kept_shares, *self.blocked_shares, *self.parent_shares]
         )
         links = [
             (link.link_id, get_terms(link), bool(link.is_suspended), bool(link.is_taken_down))
@@ -82,6 +89,11 @@ class FolderTransferPlan:
             [album.album_id for album in self.left_albums],
             [key.key_id for key in self.access_keys],
         )
+
+    def list_addable_shares(self) -> list[Share]:
+        """Return the `parent_shares` of the people whom the recipient hasn't blocked."""
+        blocked_emails = contacts.map_blocked(self.proposal.recipient.email)
+        return [share for share in self.parent_shares if share.email not in blocked_emails]
 
 
 def make_plan(proposal: ProposedTransfer) -> FolderTransferPlan:
@@ -115,6 +127,9 @@ def make_plan(proposal: ProposedTransfer) -> FolderTransferPlan:
             plan.kept_shares.append(share)
     for link in links:
         (plan.invitation_links if get_terms(link).is_invitation else plan.kept_links).append(link)
+    plan.replaced_links = [link for link in plan.invitation_links if _can_replace(link, proposal)]
+    plan.parent_shares = _find_parent_shares(proposal, all_shares)
+    plan.outside_requests = _find_outside_requests(proposal, all_links, contents)
 
     key_query = AccessKey.select().join(Entry, on=(Entry.entry_id == AccessKey.folder_id))
     keys = list(key_query.where(AccessKey.account == owner_id).order_by(AccessKey.key_id))
@@ -143,6 +158,29 @@ class _FolderContents:
         return {
             entry_id: "/".join([self._folder.name, *below]) for entry_id, below in names.items() if below is not None
         }
+
+
+def _can_replace(link: Link, proposal: ProposedTransfer) -> bool:
+    """Return whether an invitation link works, or would if its owner's account weren't closed or disabled."""
+    is_stopped = link.is_suspended or link.is_taken_down or proposal.owner.are_links_suspended
+    return not is_stopped and (link.until_at is None or link.until_at > now())
+
+
+def _find_parent_shares(proposal: ProposedTransfer, all_shares: list[Share]) -> list[Share]:
+    folder = proposal.folder
+    direct_emails = {share.email for share in all_shares if share.entry_id == folder.entry_id}
+    direct_emails.add(proposal.recipient.email)
+    above = [share for share in all_shares if share.entry_id in folder.path_ids and not share.is_suspended]
+    above.sort(key=lambda share: (share.permission == "write", share.until_at or math.inf))
+    return list({share.email: share for share in above if share.email not in direct_emails}.values())
+
+
+def _find_outside_requests(proposal: ProposedTransfer, all_links: list[Link], contents: _FolderContents) -> list[Link]:
+    requests = [link for link in all_links if link.for_folder_id and link.access == "drop"]
+    inside = contents.find_paths(entry_id for link in requests for entry_id in (link.for_folder_id, link.entry_id))
+    outside = [link for link in requests if link.for_folder_id in inside and link.entry_id not in inside]
+    by_folder = {link.entry_id: link for link in outside if link.entry_id not in proposal.folder.path_ids}
+    return [link for link in by_folder.values() if tree.is_ancestor_or_self(proposal.owner.root_id, link.entry_id)]
 
 
 def _find_left_grants(proposal: ProposedTransfer, shares: list[Share]) -> list[Grant]:

@@ -45,6 +45,7 @@ class PreviewedGrant:
     until_at: int | None = None
     has_password: bool = False
     is_inherited: bool = False
+    is_replaceable: bool = False
 
 
 @dataclass(frozen=True)
@@ -67,6 +68,8 @@ class FolderTransferPreview:
     change_token: str
     # None in the owner's preview.
     destination: FolderDestination | None
+    # Empty in the recipient's preview.
+    outside_requests: list[PreviewedGrant]
 
 
 def preview(principal: Principal, folder_id: str, recipient_email: str) -> FolderTransferPreview:
@@ -86,8 +89,9 @@ def preview(principal: Principal, folder_id: str, recipient_email: str) -> Folde
     ended = _list_ended(plan, is_recipient=is_recipient)
     members = [item.grant.reader for item in [*kept, *ended] if item.grant.kind is GrantKind.MEMBER]
     destination = _find_destination(proposal) if is_recipient else None
+    requests = [] if is_recipient else [_describe_request(link) for link in plan.outside_requests]
     return FolderTransferPreview(
-        proposal, item_count, kept, ended, authors.get_names(members), plan.change_token, destination
+        proposal, item_count, kept, ended, authors.get_names(members), plan.change_token, destination, requests
     )
 
 
@@ -127,11 +131,23 @@ def _list_ended(plan: FolderTransferPlan, *, is_recipient: bool) -> list[Preview
     folder = plan.proposal.folder
     owner_id = folder.owner_id
     folders_above = dict(folder.path_entries[:-1])
+    addable = plan.list_addable_shares() if is_recipient else plan.parent_shares
+    addable_until = {(share.entry_id, share.email): share.until_at for share in addable}
     ended = [
-        PreviewedGrant(grant, folders_above.get(grant.entry_id, ""), is_inherited=grant.entry_id in folders_above)
+        PreviewedGrant(
+            grant,
+            folders_above.get(grant.entry_id, ""),
+            until_at=addable_until.get((grant.entry_id, grant.reader)),
+            is_inherited=grant.entry_id in folders_above,
+            is_replaceable=(grant.entry_id, grant.reader) in addable_until,
+        )
         for grant in plan.left_grants
     ]
-    ended += [_describe_link(plan, link) for link in plan.invitation_links]
+    # Someone with several shares above is listed once, so that they don't appear both to lose access and to keep it.
+    addable_emails = {share.email for share in addable}
+    ended = [item for item in ended if item.is_replaceable or item.grant.reader not in addable_emails]
+    for link in plan.invitation_links:
+        ended.append(replace(_describe_link(plan, link), is_replaceable=link in plan.replaced_links))
     for album in plan.left_albums:
         ended.append(PreviewedGrant(Grant(GrantKind.ALBUM, owner_id, "", reader="", album_name=album.name)))
     for key in plan.access_keys:
@@ -167,6 +183,10 @@ def _describe_share(plan: FolderTransferPlan, share: Share) -> PreviewedGrant:
         shown_email=typed_addresses.get_share_address(share),
     )
     return PreviewedGrant(grant, share.entry.name, plan.paths[share.entry_id], share.until_at)
+
+
+def _describe_request(link: Link) -> PreviewedGrant:
+    return PreviewedGrant(Grant(GrantKind.FILE_REQUEST, link.account_id, link.entry_id, link.link_id), link.entry.name)
 
 
 def _describe_link(plan: FolderTransferPlan, link: Link, *, are_links_suspended: bool = False) -> PreviewedGrant:

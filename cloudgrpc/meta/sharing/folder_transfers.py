@@ -20,7 +20,13 @@ from cloudgrpc.core.accounts.notifications import OwnFolderTransferred
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files.folder_history import FolderHistoryChange
 from cloudgrpc.core.files.paths import find_free_name, name_key
-from cloudgrpc.errors import CopyInterrupted, FolderTransferRunning, TooManyLinks, TooManyShares
+from cloudgrpc.errors import (
+    CopyInterrupted,
+    FolderTransferRunning,
+    TooManyGrantsToTransfer,
+    TooManyLinks,
+    TooManyShares,
+)
 from cloudgrpc.meta.accounts import notifications, quota
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
@@ -52,6 +58,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import AccessibleEntry, DriveLimits, Principal
     from cloudgrpc.meta.sharing.folder_offers import ProposedTransfer
     from cloudgrpc.meta.sharing.folder_transfer_plans import FolderTransferPlan
+    from cloudgrpc.meta.sharing.transferred_access import HandoverOptions
 
 # How long an accepted offer is kept, for a client that didn't get the response.
 ACCEPTED_RETENTION_US = DAY_US
@@ -121,14 +128,14 @@ def take_step(run: FolderTransferRun, draft: Draft, originals: Sequence[Original
     return result
 
 
-def finish(run: FolderTransferRun, limits: DriveLimits, draft: Draft) -> AccessibleEntry:
+def finish(run: FolderTransferRun, limits: DriveLimits, options: HandoverOptions, draft: Draft) -> AccessibleEntry:
     """Make the copy the real folder, and return it. Raises: the same errors as `begin`, and CopyInterrupted."""
     proposal = _check_running(run)
     original = proposal.folder
     recipient = run.copy.principal
     folder_copies.check_source_unchanged(draft)
     plan = folder_transfer_plans.make_plan(proposal)
-    _check_grant_limits(plan)
+    _check_grant_limits(plan, len(options.list_added_shares(plan)))
     FolderOffer.update(
         new_entry_id=draft.top_id, run_id="", running_until_at=0, until_at=now() + ACCEPTED_RETENTION_US
     ).where(FolderOffer.offer_id == run.offer_id).execute()
@@ -141,7 +148,7 @@ def finish(run: FolderTransferRun, limits: DriveLimits, draft: Draft) -> Accessi
     transferred_access.retire_shares(plan, folder)
     # The actor has no device, so this never counts towards a mass change.
     entry_updates.apply([TrashEntry(actors.from_account(proposal.owner), original)])
-    transferred_access.hand_over(plan, folder, {original.entry_id: folder.entry_id, **draft.folder_ids})
+    transferred_access.hand_over(plan, options, folder, {original.entry_id: folder.entry_id, **draft.folder_ids})
     undo_log.mark_as_transfer(original.entry_id)
     undo_log.mark_as_transfer(folder.entry_id)
 
@@ -194,15 +201,19 @@ def _check_no_transfer_inside(folder: AccessibleEntry) -> None:
         raise FolderTransferRunning(seconds=tree.TRANSFER_RETRY_S)
 
 
-def _check_grant_limits(plan: FolderTransferPlan) -> None:
+def _check_grant_limits(plan: FolderTransferPlan, added_share_count: int = 0) -> None:
     """Check that the recipient can have the shares and links, and one more share for the former owner."""
     recipient_id = plan.proposal.recipient.account_id
+    share_count = len(plan.kept_shares) + added_share_count
+    new_link_count = len(plan.kept_links) + len(plan.replaced_links)
+    if share_count + new_link_count > folder_transfer_plans.MAX_GRANTS:
+        raise TooManyGrantsToTransfer(name=plan.proposal.folder.name, most=folder_transfer_plans.MAX_GRANTS)
     share_limit = quota.get_item_limit(recipient_id, item_limits.SHARES)
-    if Share.select().where(Share.account == recipient_id).count() + len(plan.kept_shares) + 1 > share_limit:
+    if Share.select().where(Share.account == recipient_id).count() + share_count + 1 > share_limit:
         raise TooManyShares(most=share_limit)
     link_limit = quota.get_item_limit(recipient_id, item_limits.LINKS)
     link_count = Link.select().where(Link.account == recipient_id).count()
-    if plan.kept_links and link_count + len(plan.kept_links) > link_limit:
+    if new_link_count and link_count + new_link_count > link_limit:
         raise TooManyLinks(most=link_limit)
 
 

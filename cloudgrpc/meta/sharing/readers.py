@@ -19,7 +19,7 @@ from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import audiences
 from cloudgrpc.meta.files.ancestry import Ancestry
-from cloudgrpc.meta.files.models import Entry
+from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.links.links import get_state
 from cloudgrpc.meta.links.models import Album, AlbumMember, Link
 from cloudgrpc.meta.sharing import typed_addresses
@@ -39,7 +39,7 @@ class Readers:
     grants: list[Grant]
     # The grants further down. An album that has several entries in one folder is listed once, with that folder.
     inside: list[Grant] = field(default_factory=list)
-    # Whether one of the entries or a folder inside them has a file request, even an expired one.
+    # Whether one of the entries or a folder inside them has a file request, even an expired one, or files from one.
     has_file_request: bool = False
 
 
@@ -80,7 +80,8 @@ def find(owner_id: str, paths: Sequence[Sequence[str]], *, with_inside: bool = F
     """Return who can read some entries in one drive. The caller must have checked access.
 
     Each path has the IDs of an entry's ancestors, followed by its own. Without `with_inside`, this takes three indexed
-    queries. With it, the time grows with the drive's shares and links, but not with its files.
+    queries. With it, the time grows with the drive's shares, links and received files, but not with its
+    other files.
     """
     moment = now()
     path_ids = sorted({entry_id for path in paths for entry_id in path})
@@ -95,10 +96,11 @@ def find(owner_id: str, paths: Sequence[Sequence[str]], *, with_inside: bool = F
         [_to_grant(row, owner_id, moment) for row in _find_inside(owner_id, top_ids, moment)] if with_inside else []
     )
     requested = [*(grant for grant in grants if grant.entry_id in top_ids), *inside]
+    has_request = any(grant.kind is GrantKind.FILE_REQUEST for grant in requested)
     return Readers(
         _without_requests(grants),
         _without_requests(inside),
-        has_file_request=any(grant.kind is GrantKind.FILE_REQUEST for grant in requested),
+        has_file_request=has_request or (with_inside and _has_received_files(owner_id, top_ids, [*grants, *inside])),
     )
 
 
@@ -113,10 +115,10 @@ def list_album_grants(owner_id: str, album_id: str) -> list[Grant]:
     return [_to_grant(row, owner_id, moment) for row in _list_links_to_album(album_id, moment)]
 
 
-@prepared.exists
-def has_album_request(album_id: str) -> ModelSelect[Link]:
-    """Return whether an album has an upload-only link, even an expired one."""
-    return Link.select(Link.link_id).where(Link.album == album_id, Link.access == "drop")
+def has_album_request(album_id: str) -> bool:
+    """Return whether an album has an upload-only link, even an expired one, or files from one."""
+    accesses = _list_album_link_accesses(album_id)
+    return "drop" in accesses or ("upload" not in accesses and _has_received_members(album_id))
 
 
 def is_in_album(owner_id: str, paths: Sequence[Sequence[str]]) -> bool:
@@ -134,6 +136,13 @@ def _find_inside(owner_id: str, top_ids: set[str], moment: int) -> list[_ShareRo
     ]
     folder_ids = _filter_within({row.parent_id for row in rows if row.parent_id}, top_ids)
     return [row for row in rows if row.parent_id in folder_ids]
+
+
+def _has_received_files(owner_id: str, top_ids: set[str], grants: list[Grant]) -> bool:
+    """Return whether these folders contain visitors' uploads, other than where visitors see each other's anyway."""
+    folder_ids = _filter_within(_list_received_folders(owner_id), top_ids)
+    open_ids = {grant.entry_id for grant in grants if grant.kind is GrantKind.PUBLIC_LINK and grant.can_write}
+    return bool(folder_ids - _filter_within(folder_ids, open_ids))
 
 
 def _filter_within(folder_ids: Iterable[str], top_ids: set[str]) -> set[str]:
@@ -240,6 +249,23 @@ def _list_album_links_in_drive(owner_id: str, moment: int) -> ModelSelect[Link]:
 @prepared.rows(_LinkRow)
 def _list_links_to_album(album_id: str, moment: int) -> ModelSelect[Link]:
     return _select_links(Link.entry, Link.entry).where(Link.album == album_id, audiences.link_has_audience(moment))
+
+
+@prepared.rows(str)
+def _list_received_folders(owner_id: str) -> ModelSelect[Version]:
+    query = Version.select(Entry.parent).join(Entry, on=(Entry.entry_id == Version.entry)).distinct()
+    return query.where(Version.owner_id == owner_id, Version.is_from_visitor, Entry.parent.is_null(False))
+
+
+@prepared.rows(str)
+def _list_album_link_accesses(album_id: str) -> ModelSelect[Link]:
+    return Link.select(Link.access).where(Link.album == album_id)
+
+
+@prepared.exists
+def _has_received_members(album_id: str) -> ModelSelect[AlbumMember]:
+    query = AlbumMember.select(AlbumMember.entry).join(Version, on=(Version.entry == AlbumMember.entry))
+    return query.where(AlbumMember.album == album_id, Version.is_from_visitor)
 
 
 @prepared.rows(str)

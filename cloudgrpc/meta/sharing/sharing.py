@@ -88,6 +88,7 @@ class OutgoingShare:
 
     share_id: str
     entry_id: str
+    name: str
     # "" while the entry is in the trash.
     path: str
     is_folder: bool
@@ -98,6 +99,16 @@ class OutgoingShare:
     is_suspended: bool = False
     # The recipient's current address, which the owner may not be allowed to see.
     current_email: str = ""
+
+
+@dataclass(frozen=True)
+class AddedPeople:
+    """The result of sharing with a list of addresses."""
+
+    shared: list[str]
+    already_members: list[str]
+    # Those in `shared` who weren't emailed, because the sender reached their daily limit.
+    unmailed: list[str]
 
 
 @dataclass(frozen=True)
@@ -123,7 +134,9 @@ class _ShareRow:
     disabled_at: int | None
 
 
-def share(principal: Principal, entry_id: str, email: str, terms: Terms, *, notify: bool = False) -> str:
+def share(
+    principal: Principal, entry_id: str, email: str, terms: Terms, *, notify: bool = False, is_sign_up_open: bool = True
+) -> str:
     """Share an entry and everything in it, or update and resume an existing share. Return the share ID.
 
     With `notify`, email the recipient if the share is new.
@@ -133,21 +146,34 @@ def share(principal: Principal, entry_id: str, email: str, terms: Terms, *, noti
     entry = _get_shareable_entry(principal, entry_id, terms)
     share_id, is_new = create_or_update(principal, entry, email, terms)
     if notify and is_new:
-        _notify(principal, entry, email)
+        _notify(principal, entry, email, is_sign_up_open=is_sign_up_open)
     return share_id
 
 
 def share_with_all(
-    principal: Principal, entry_id: str, emails: Sequence[str], terms: Terms, *, notify: bool
-) -> list[str]:
+    principal: Principal,
+    entry_id: str,
+    emails: Sequence[str],
+    terms: Terms,
+    *,
+    notify: bool,
+    is_sign_up_open: bool = True,
+) -> AddedPeople:
     """Share an entry with every address, or with none of them if any fails.
 
-    With `notify`, email each new recipient. Return the recipients who weren't emailed because the sender reached their
-    daily limit.
+    Current members keep their own terms. With `notify`, email each new recipient.
     """
     entry = _get_shareable_entry(principal, entry_id, terms)
-    new_emails = [email for email in emails if create_or_update(principal, entry, email, terms)[1]]
-    return [email for email in new_emails if notify and not _notify(principal, entry, email)]
+    current = Share.select().where(Share.entry == entry.entry_id, Share.email.in_(emails), _is_active())
+    current_terms = {member.email: Terms(member.permission, member.until_at) for member in current}
+    # Members aren't skipped, because being added by address lifts the restrictions of joining through a link.
+    for email in emails:
+        create_or_update(principal, entry, email, current_terms.get(email, terms))
+    shared = [email for email in emails if email not in current_terms]
+    unmailed = [
+        email for email in shared if notify and not _notify(principal, entry, email, is_sign_up_open=is_sign_up_open)
+    ]
+    return AddedPeople(shared, [email for email in emails if email in current_terms], unmailed)
 
 
 def create_or_update(
@@ -430,26 +456,32 @@ def _only_restricts(share: Share, terms: Terms) -> bool:
     return stricter == terms and not share.is_suspended
 
 
-def _notify(principal: Principal, entry: AccessibleEntry, email: str) -> bool:
+def _notify(principal: Principal, entry: AccessibleEntry, email: str, *, is_sign_up_open: bool) -> bool:
     """Queue an email about a new share. Return False if the sender has reached their daily limit.
 
     The limit depends on the sender's seniority: whether the account has storage, how old it is and whether it has paid.
+    It's there to stop spam, so it doesn't apply between people whom the admin has let in.
     A recipient who has blocked the sender isn't emailed, and the return value doesn't reveal this.
     """
     seniority = email_budget.get_seniority(principal.email) or WITHOUT_STORAGE
-    if not seniority.share_mails or rate_limits.take(
-        [per_day(f"share mails of {principal.account_id}", seniority.share_mails)]
-    ):
+    is_colleague = not is_sign_up_open and email_budget.get_seniority(email) is not None
+    if not is_colleague and not _take_share_email(principal, seniority.share_mails):
         return False
+    is_trusted = is_colleague or seniority.is_established
     if (consent := contacts.get_consent(email, principal.email)) != BLOCKED:
         # Omit the entry's name for unknown senders, who could use it to send a message of their own.
-        name = entry.name if seniority.is_established or consent == ACCEPTED else ""
+        name = entry.name if is_trusted or consent == ACCEPTED else ""
         notifications.add(
             email,
             ShareReceived(owner=principal.email, name=name),
-            None if seniority.is_established else EmailPriority.STRANGER,
+            None if is_trusted else EmailPriority.STRANGER,
         )
     return True
+
+
+def _take_share_email(principal: Principal, daily_limit: int) -> bool:
+    """Count an email against the sender's daily limit, and return whether it fits."""
+    return daily_limit > 0 and not rate_limits.take([per_day(f"share mails of {principal.account_id}", daily_limit)])
 
 
 def _is_active() -> Expression:
@@ -523,6 +555,7 @@ def _to_outgoing_share(row: _ShareRow, ancestry: Ancestry) -> OutgoingShare:
     return OutgoingShare(
         share_id=row.share_id,
         entry_id=row.entry_id,
+        name=row.name,
         path="" if names is None else f"/{'/'.join(names)}",
         is_folder=row.kind == "folder",
         email=row.shown_email,

@@ -7,6 +7,7 @@ the links.
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.accounts.notifications import FolderLeftShare, SharedFolderTransferred
@@ -19,16 +20,17 @@ from cloudgrpc.meta.accounts import access_keys, notifications, synced_computers
 from cloudgrpc.meta.backups import revocations
 from cloudgrpc.meta.backups.models import RetiredShare
 from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.files import actors, tree
 from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.links import links, reports, takedowns, withdrawals
+from cloudgrpc.meta.links import invitation_limits, links, reports, takedowns, withdrawals
+from cloudgrpc.meta.links.invitation_limits import LimitKind
 from cloudgrpc.meta.links.models import AlbumMember, Link
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.sharing import contacts, share_names, share_tombstones, typed_addresses
 from cloudgrpc.meta.sharing.models import Share
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Callable, Mapping
 
     from cloudgrpc.meta.files.tree import AccessibleEntry
     from cloudgrpc.meta.sharing.folder_transfer_plans import FolderTransferPlan
@@ -37,7 +39,19 @@ if TYPE_CHECKING:
 MAX_NOTIFIED_ABOVE = 500
 
 
-def hand_over(plan: FolderTransferPlan, folder: AccessibleEntry, folder_ids: Mapping[str, str]) -> None:
+@dataclass(frozen=True)
+class HandoverOptions:
+    # Returns the digest and the encrypted form of a new link's token.
+    generate_token: Callable[[], tuple[str, str]]
+    adds_parent_members: bool = False
+
+    def list_added_shares(self, plan: FolderTransferPlan) -> list[Share]:
+        return plan.list_addable_shares() if self.adds_parent_members else []
+
+
+def hand_over(
+    plan: FolderTransferPlan, options: HandoverOptions, folder: AccessibleEntry, folder_ids: Mapping[str, str]
+) -> None:
     """Apply a plan. Both drives must be locked.
 
     `folder` is the new folder, and `folder_ids` maps the ID of each original folder to the ID of its copy.
@@ -51,13 +65,19 @@ def hand_over(plan: FolderTransferPlan, folder: AccessibleEntry, folder_ids: Map
     for share in plan.kept_shares:
         _move_share(share, folder, _find_copy_id(share.entry, folder_ids))
     former_owner_share_id = _add_former_owner(owner.email, folder)
-    for share_ids in tree.split_batches([former_owner_share_id, *(share.share_id for share in plan.kept_shares)]):
+    added_shares = options.list_added_shares(plan)
+    added_ids = [_add_parent_member(share, folder) for share in added_shares]
+    for share_ids in tree.split_batches(
+        [former_owner_share_id, *added_ids, *(share.share_id for share in plan.kept_shares)]
+    ):
         share_tombstones.watch(Share.share_id.in_(share_ids) & (Share.consent == ACCEPTED))
 
     for link in plan.kept_links:
         entry_id = _find_copy_id(link.entry, folder_ids)
         prepared.update_row(Link.link_id, link.link_id, account=folder.owner_id, entry=entry_id, key_id="")
         withdrawals.record_transfer(link.link_id)
+    _replace_invitations(plan, options, folder_ids)
+    _repoint_requests(plan, folder_ids)
 
     # A member who joined through an invitation link depends on that link's report, even after the link has ended.
     moderated = {share.link_id: share.entry_id for share in plan.kept_shares if share.link_id}
@@ -65,7 +85,7 @@ def hand_over(plan: FolderTransferPlan, folder: AccessibleEntry, folder_ids: Map
     new_paths = {link_id: _get_new_path(plan, folder, entry_id) for link_id, entry_id in moderated.items()}
     reports.follow_transfer(owner, folder.owner_id, new_paths)
     takedowns.follow_transfer(owner.account_id, folder, list(moderated))
-    _notify_members_above(plan)
+    _notify_members_above(plan, {share.email for share in added_shares})
 
 
 def retire_shares(plan: FolderTransferPlan, folder: AccessibleEntry) -> None:
@@ -125,6 +145,49 @@ def _move_share(share: Share, folder: AccessibleEntry, entry_id: str) -> None:
         )
 
 
+def _add_parent_member(share: Share, folder: AccessibleEntry) -> str:
+    """Give someone the folder on the terms of their share of a folder that was above it. Return the new share's ID."""
+    share_id = new_id()
+    consent = decide_consent_after_transfer(share.consent, contacts.get_consent(share.email, folder.owner_email))
+    Share.create(
+        share_id=share_id,
+        entry=folder.entry_id,
+        account=folder.owner_id,
+        email=share.email,
+        typed_email=share.typed_email,
+        permission=share.permission,
+        until_at=share.until_at,
+        link_id=share.link_id,
+        created_at=now(),
+        consent=consent,
+        name=share_names.reserve(share.email, folder.owner_email, folder.entry_id, folder.name),
+    )
+    if consent == ACCEPTED:
+        notifications.add(share.email, SharedFolderTransferred(name=folder.name, owner=folder.owner_email, until_at=0))
+    return share_id
+
+
+def _replace_invitations(plan: FolderTransferPlan, options: HandoverOptions, folder_ids: Mapping[str, str]) -> None:
+    """Give the new owner their own invitation links, which reject everyone that the old ones did."""
+    recipient = actors.from_account(plan.proposal.recipient)
+    for link in plan.replaced_links:
+        digest, sealed_token = options.generate_token()
+        links.create_replacement(link, recipient, folder_ids[link.entry_id], digest=digest, sealed_token=sealed_token)
+    invitation_limits.follow_transfer(plan.proposal.folder, recipient.account_id, folder_ids)
+    for share in plan.blocked_shares:
+        if share.entry_id in folder_ids:
+            invitation_limits.add(recipient.account_id, [folder_ids[share.entry_id]], share.email, LimitKind.REMOVED)
+
+
+def _repoint_requests(plan: FolderTransferPlan, folder_ids: Mapping[str, str]) -> None:
+    """Keep file requests tied to the folders that they were made for, even requests that were transferred first."""
+    account_ids = [plan.proposal.owner.account_id, plan.proposal.recipient.account_id]
+    query = Link.select(Link.link_id, Link.for_folder_id).where(Link.account.in_(account_ids), Link.for_folder_id != "")
+    for link_id, for_folder_id in rows(query):
+        if for_folder_id in folder_ids:
+            prepared.update_row(Link.link_id, link_id, for_folder_id=folder_ids[for_folder_id])
+
+
 def _add_former_owner(email: str, folder: AccessibleEntry) -> str:
     """Make the former owner an editor, and return the share's ID."""
     share_id = new_id()
@@ -141,12 +204,12 @@ def _add_former_owner(email: str, folder: AccessibleEntry) -> str:
     return share_id
 
 
-def _notify_members_above(plan: FolderTransferPlan) -> None:
+def _notify_members_above(plan: FolderTransferPlan, added_emails: set[str]) -> None:
     """Tell the members of the folders above that the folder has left them."""
     proposal = plan.proposal
     kept_emails = {share.email for share in plan.kept_shares if share.entry_id == proposal.folder.entry_id}
     members = {grant.reader for grant in plan.left_grants if grant.kind is GrantKind.MEMBER and grant.state == "active"}
-    for email in sorted(members - kept_emails)[:MAX_NOTIFIED_ABOVE]:
+    for email in sorted(members - kept_emails - added_emails)[:MAX_NOTIFIED_ABOVE]:
         new_owner = typed_addresses.hide_if_blocked(proposal.recipient.email, email)
         notifications.add(email, FolderLeftShare(name=proposal.folder.name, owner=new_owner))
 

@@ -226,6 +226,7 @@ def _build_web_listener(
             contents,
             abuse_email,
             components.public_links.links.page,
+            default_zone=config.web.zone,
         ),
         receiver=VisitorUploadReceiver(components.public_links.visits, config.data_folder, config.drive.silence_s),
         tus_receiver=VisitorTusReceiver(components.public_links.visits, components.transfers.ordered_uploads),

@@ -26,7 +26,8 @@ def _build_share_parser() -> CommandParser:
         """
         Share a file or an entire folder with someone so they can view or edit it. If they
         don't have an account yet, they'll see it as soon as they sign up. To change the
-        permission or expiry date, share it again.
+        permission or expiry date, share it again with that one person. A list of people only
+        adds those who aren't members yet.
         """,
         """
         share bob@example.org /photos/2026

@@ -82,6 +82,9 @@ class ShellShares:
                 f"Shared {format_path(place)} with {render.printable(email)} "
                 f"({PERMISSIONS[permission]}){_format_expiry_suffix(until)}"
             )
+        if report.already_members:
+            members = render.printable(", ".join(report.already_members))
+            print(f"Already shared with these people, whose roles and expiry dates haven't changed: {members}")
         if report.not_mailed:
             print(
                 "Today's email limit has been reached, so you'll need to tell these people yourself: "
@@ -353,7 +356,7 @@ def _incoming_to_json(path: str, entry: pb.SharedFileEntry) -> dict[str, object]
 
 
 def _format_outgoing_row(share: pb.ShareEntry) -> tuple[str, str, str, str]:
-    path = render.path_words(share.path, share.is_folder) if share.path else "(in the trash)"
+    path = render.path_words(share.path or share.name, share.is_folder) + ("" if share.path else " (in the trash)")
     if share.is_suspended:
         path += " (suspended after a restore; share it again to resume)"
     return render.printable(share.shared_with_email), share.permission, _format_expiry_cell(share.until), path

@@ -318,6 +318,12 @@ def _record_transfer(history: ModelHistory, offer: ModelOffer, answer: Any) -> E
             lambda url=grant.invitation_url: history.invariants.prober.join(url), *routes.REJECTION_CODES
         )
         require(joined is None, 2, f"the link of {grant} still lets people join")
+    # The model doesn't follow links that no one has joined through, so the new owner disables their replacements.
+    new_owner = history.users[folder.owner]
+    for link in new_owner.links():
+        if link.access.startswith("join_") and link.file_id in new_ids.values():
+            require(link.url not in {grant.invitation_url for grant in invitations}, 2, "an invitation kept its URL")
+            new_owner.end_link(link.link_id)
     return folder
 
 

@@ -38,6 +38,22 @@ def share_entry(history: ModelHistory, entry: Entry, member: str, permission: st
     _require_readable(history, entry, member)
 
 
+@step(0.5)
+def add_member_again(history: ModelHistory) -> None:
+    """Paste a current member's address into Add people, which must leave their role and end date alone."""
+    model = history.model
+    shares = [grant for grant in history.grants(GrantKind.SHARE) if model.is_open(grant) and not grant.is_lost]
+    grant = history.pick([grant for grant in shares if grant.reader in model.accounts and not grant.may_be_suspended])
+    history.skip_unless(model.is_live(model.entries[grant.entry_id]))
+    history.say(f"{grant.owner} adds the member of {grant} again")
+    owner = history.users[grant.owner]
+    before = owner.shares()
+    permission = "read" if grant.may_write else "write"
+    owner.share_with_list(grant.entry_id, model.accounts[grant.reader].email, permission=permission)
+    require(owner.shares() == before, 4, f"{grant} has changed")
+    history.check(is_giving=False)
+
+
 @step(1)
 def invite(history: ModelHistory) -> None:
     entry, member = _pick_unshared(history)

@@ -119,7 +119,7 @@ def test_everyday_deletions_keep_cached_pictures(phone, user, owner, folder):
     phone.page.goto("/files/Mine")
     phone.lists("b.jpg")
     user.delete(own)
-    phone.sees("This file or folder no longer exists.")
+    phone.sees("This item no longer exists, or you don't have access. If it isn't yours, ask its owner.")
     assert all(phone.page.evaluate(IS_CACHED, url) for url in phone.cached_urls)
 
 

@@ -63,7 +63,7 @@ def test_file_list_follows_changes_from_another_device(visit, user):
     expect(tab.page).to_have_url("/files/Kribi")
     tab.lists("a")
     user.delete(folder)
-    tab.sees("This file or folder no longer exists.")
+    tab.sees("This item no longer exists, or you don't have access. If it isn't yours, ask its owner.")
 
 
 def test_idle_page_polls_once_a_minute_and_activity_triggers_poll(visit, user):

@@ -30,7 +30,7 @@ from cloudgrpc.meta.transfers import revoked_uploads
 from cloudgrpc.meta.webdav import properties
 from photos.test_received_photos_meta import list_searchable, receive
 from support.metadata.meta_database import HOUR, LIMITS, put_file, session, visitor
-from support.metadata.office import LINK_POLICY
+from support.metadata.office import HANDOVER, LINK_POLICY
 
 pytestmark = pytest.mark.quick
 
@@ -231,7 +231,7 @@ def test_auto_free_deletes_nothing_for_transfer_that_fails(office, database):
     run, draft = office.copy_without_finishing(offer_id)
     database.sql(f"UPDATE account SET quota_bytes = 99 WHERE account_id = '{editor.account_id}'")
     with pytest.raises(QuotaExceeded):
-        database.run(folder_transfers.finish, run, LIMITS, draft)
+        database.run(folder_transfers.finish, run, LIMITS, HANDOVER, draft)
     database.run(folder_copies.discard, draft.top_id)
     database.sweep()
     assert database.used(editor.account_id) == (50, 0)
@@ -403,7 +403,7 @@ def test_transfer_stops_if_offer_ends_while_it_runs(office, database, cause):
     else:
         database.run(changes.trash, office.owner, office.parent)
     with pytest.raises(FolderOfferUnknown):
-        database.run(folder_transfers.finish, run, LIMITS, draft)
+        database.run(folder_transfers.finish, run, LIMITS, HANDOVER, draft)
 
 
 def test_crash_between_steps_leaves_old_state_and_offer_can_be_accepted_again(office, database):
@@ -417,7 +417,7 @@ def test_crash_between_steps_leaves_old_state_and_offer_can_be_accepted_again(of
     stranger = office.add_member(office.clients)
     # A gateway that was only stalled must not hand over a share that the recipient never saw.
     with pytest.raises(CopyInterrupted):
-        database.run(folder_transfers.finish, run, LIMITS, draft)
+        database.run(folder_transfers.finish, run, LIMITS, HANDOVER, draft)
 
     database.age("job", "due_at", folder_copies.ABANDONED_US)
     asyncio.run(office.actions._large_operations.round())
@@ -452,7 +452,8 @@ def test_transfer_revokes_every_key_and_invitation_at_or_below_the_folder(office
     office.transfer()
 
     assert database.rows("SELECT name FROM access_key") == []
-    assert office.link_states(office.owner) == office.link_states(office.editor) == {}
+    assert office.link_states(office.owner) == {}
+    assert database.rows("SELECT 1 FROM link WHERE digest = link_id") == [], "no old URL may work"
 
 
 def test_photo_from_file_request_stays_searchable_after_transfer(office, database):

@@ -8,14 +8,18 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.actions.jobs import Jobs
 from cloudgrpc.actions.large_operations import LargeOperations
+from cloudgrpc.actions.links.links import generate_token
 from cloudgrpc.actions.sharing.folder_transfers import FolderTransfers
 from cloudgrpc.actions.sharing.sharing import ShareManager
+from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.core.files.link_policy import LinkPolicy
+from cloudgrpc.core.files.link_secrets import LinkKey
 from cloudgrpc.core.sharing.consent import ACCEPTED
 from cloudgrpc.meta.files import copying, files, folder_copies
 from cloudgrpc.meta.links import links, reports
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.sharing import contacts, folder_offers, folder_transfer_previews, folder_transfers, sharing
+from cloudgrpc.meta.sharing.transferred_access import HandoverOptions
 from support.metadata.meta_database import LIMITS
 
 if TYPE_CHECKING:
@@ -29,6 +33,8 @@ if TYPE_CHECKING:
     from support.metadata.meta_database import Meta
 
 LINK_POLICY = LinkPolicy(default_days=0, max_days=0, upload_bytes=1000)
+LINK_KEY = LinkKey("digest key")
+HANDOVER = HandoverOptions(lambda: generate_token(LINK_KEY))
 
 
 class Office:
@@ -55,10 +61,19 @@ class Office:
         self.share(entry_id, member, permission)
         return member
 
-    def link(self, entry_id: str = "", album_id: str = "", **terms: Any) -> str:
+    def link(self, entry_id: str = "", album_id: str = "", for_folder_id: str = "", **terms: Any) -> str:
         """Create a link whose digest is its ID, and return that."""
         target = links.LinkTarget(entry_id, album_id)
-        created = self.db.run(links.create, self.owner, target, terms, LINK_POLICY, digest=new_id(), sealed_token="")
+        created = self.db.run(
+            links.create,
+            self.owner,
+            target,
+            terms,
+            LINK_POLICY,
+            digest=new_id(),
+            sealed_token="",
+            for_folder_id=for_folder_id,
+        )
         self.db.sql(f"UPDATE link SET digest = link_id WHERE link_id = '{created.link_id}'")
         return created.link_id
 
@@ -86,7 +101,7 @@ class Office:
     def actions(self) -> FolderTransfers:
         database = self.db.database
         large_operations = LargeOperations(database, LIMITS, Jobs(database))
-        return FolderTransfers(database, LIMITS, large_operations, ShareManager(database))
+        return FolderTransfers(database, LIMITS, large_operations, ShareManager(database, SiteSettings()), LINK_KEY)
 
     def accept(self, offer_id: str, if_match: str = "", person: Caller | None = None) -> AccessibleEntry:
         folder = asyncio.run(self.actions.answer(person or self.editor, offer_id, "accept", if_match))
@@ -112,7 +127,7 @@ class Office:
         offer_id = self.offer()
         run, draft = self.copy_without_finishing(offer_id)
         yield offer_id
-        self.db.run(folder_transfers.finish, run, LIMITS, draft)
+        self.db.run(folder_transfers.finish, run, LIMITS, HANDOVER, draft)
 
     def find(self, person: Caller, path: str, folder_id: str = "") -> AccessibleEntry:
         return self.db.read(files.resolve, person, folder_id, path.strip("/").split("/")).reached

@@ -37,6 +37,7 @@ class FolderTransferRpcs:
             ended=[_serialize_previewed_grant(item, preview.full_names) for item in preview.ended[:MAX_LISTED]],
             ended_count=len(preview.ended),
             change_token=preview.change_token,
+            request_folders=[_serialize_previewed_grant(item, {}) for item in preview.outside_requests],
         )
         if destination := preview.destination:
             reply.fits = destination.fits
@@ -74,7 +75,9 @@ class FolderTransferRpcs:
     async def AnswerFolderOffer(
         self, request: pb.AnswerFolderOfferRequest, caller: Caller
     ) -> pb.AnswerFolderOfferResponse:
-        folder = await self._folder_transfers.answer(caller, request.offer_id, request.answer, request.if_match)
+        folder = await self._folder_transfers.answer(
+            caller, request.offer_id, request.answer, request.if_match, adds_parent_members=request.add_parent_members
+        )
         if folder is None:
             return pb.AnswerFolderOfferResponse(success=True)
         return pb.AnswerFolderOfferResponse(success=True, folder_id=folder.entry_id, path=folder.path)
@@ -126,4 +129,5 @@ def _serialize_previewed_grant(item: PreviewedGrant, full_names: Mapping[str, st
     message.until = format_rfc3339(item.until_at)
     message.has_password = item.has_password
     message.is_inherited = item.is_inherited
+    message.is_replaceable = item.is_replaceable
     return message

@@ -28,7 +28,10 @@ class LinkRpcs:
             raise InvalidField(field="file_id", reason="specify only one of file_id, file_ids or album_id")
         entry_id = "" if album_id or entry_ids else serializers.parse_file_id(request.file_id)
         options = _parse_options(request.options)
-        link = await self._links.create(caller, entry_id, options, album_id=album_id, entry_ids=entry_ids)
+        for_folder_id = request.for_folder_id and serializers.parse_folder_id(request.for_folder_id)
+        link = await self._links.create(
+            caller, entry_id, options, album_id=album_id, entry_ids=entry_ids, for_folder_id=for_folder_id
+        )
         return pb.CreateLinkResponse(success=True, link=serialize_link_info(link, self._links.address(link)))
 
     async def ChangeLink(self, request: pb.ChangeLinkRequest, caller: Caller) -> pb.ChangeLinkResponse:
@@ -54,8 +57,9 @@ class LinkRpcs:
 
     async def ListLinks(self, request: pb.ListLinksRequest, caller: Caller) -> pb.ListLinksResponse:
         entry_id = serializers.parse_file_id(request.file_id) if request.file_id else ""
+        for_folder_id = request.for_folder_id and serializers.parse_folder_id(request.for_folder_id)
         links, token = await self._links.list_own(
-            caller, entry_id, request.page_size, request.page_token, request.album_id
+            caller, entry_id, request.page_size, request.page_token, request.album_id, for_folder_id=for_folder_id
         )
         return pb.ListLinksResponse(
             success=True,

@@ -64,11 +64,15 @@ class SharingService(LinkRpcs, AlbumRpcs, AudienceRpcs, FolderTransferRpcs):
             parsed = await self._sharing.parse_list(caller, request.addresses)
             return pb.ShareWithListResponse(success=True, shared_with=parsed.emails, not_understood=parsed.unclear)
         entry_id = serializers.parse_file_id(request.file_id)
-        report = await self._sharing.share_with_list(
+        added, unclear = await self._sharing.share_with_list(
             caller, entry_id, request.addresses, request.permission, request.until, notify=request.notify
         )
         return pb.ShareWithListResponse(
-            success=True, shared_with=report.shared, not_understood=report.unclear, not_mailed=report.unmailed
+            success=True,
+            shared_with=added.shared,
+            not_understood=unclear,
+            not_mailed=added.unmailed,
+            already_members=added.already_members,
         )
 
     async def UnshareFile(self, request: pb.UnshareFileRequest, caller: Caller) -> pb.UnshareFileResponse:
@@ -124,6 +128,7 @@ def _serialize_share_entry(share: OutgoingShare) -> pb.ShareEntry:
     return pb.ShareEntry(
         share_token=share.share_id,
         file_id=share.entry_id,
+        name=share.name,
         path=share.path,
         is_folder=share.is_folder,
         shared_with_email=share.email,

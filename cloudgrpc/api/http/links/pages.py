@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import codecs
 import functools
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
@@ -22,12 +23,14 @@ from cloudgrpc.core.files.clutter import is_clutter
 from cloudgrpc.core.files.link_urls import PATH
 from cloudgrpc.core.files.mime_types import normalize_type
 from cloudgrpc.errors import ContentTakenDown, LinkEnded, LinkLocked, LinkPasswordWrong, LinkUsedUp, TooManyTries
+from cloudgrpc.meta.accounts.locales import get_zone
 from cloudgrpc.meta.files.descriptions import Folder
 from cloudgrpc.meta.links.contents import LinkItem
 from cloudgrpc.text.invisible_characters import normalise_invisible
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+    from datetime import tzinfo
 
     from jinja2 import Environment
     from starlette.requests import Request
@@ -59,14 +62,25 @@ class LinkPages:
     """Renders a link's pages.
 
     `abuse_email` is the email address shown on the report form, or "" for none. `origin` is the URL of the web app.
+    `default_zone` is the time zone to use if the site settings have none.
     """
 
-    def __init__(self, files: Files, visits: LinkVisits, contents: LinkContents, abuse_email: str, origin: str) -> None:
+    def __init__(
+        self,
+        files: Files,
+        visits: LinkVisits,
+        contents: LinkContents,
+        abuse_email: str,
+        origin: str,
+        *,
+        default_zone: tzinfo,
+    ) -> None:
         self._files = files
         self._visits = visits
         self._contents = contents
         self._abuse_email = abuse_email
         self._origin = origin
+        self._default_zone = default_zone
         self._static = StaticFiles()
 
     async def show(self, request: Request, visit: LinkVisit, sent: int) -> Response:
@@ -183,8 +197,11 @@ class LinkPages:
 
     def _render(self, request: Request, template: str, **facts: Any) -> Response:
         locale = get_locale(request)
+        # A request doesn't say where its visitor is, and these pages work without scripts.
+        site_locale = replace(locale, zone=get_zone(request.state.site.time_zone, self._default_zone))
         text = self._templates.get_template(f"{template}.html").render(
             locale=locale,
+            format_time=site_locale.minute,
             tr=locale.tr,
             trn=locale.trn,
             languages=languages,

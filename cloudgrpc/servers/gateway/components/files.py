@@ -19,6 +19,8 @@ from cloudgrpc.actions.sharing.folder_transfers import FolderTransfers
 from cloudgrpc.actions.sharing.sharing import ShareManager
 from cloudgrpc.actions.webdav.resources import DavResources
 from cloudgrpc.core import jobs
+from cloudgrpc.core.accounts.site import from_config
+from cloudgrpc.core.files.link_secrets import LinkKey
 
 if TYPE_CHECKING:
     from cloudgrpc.servers.gateway.components.shared import GatewayDependencies, SharedComponents
@@ -55,10 +57,14 @@ class FileComponents:
         self.history = AccountHistory(database)
         # Sharing by username reveals whether an account exists, so only allow it if the server can't email sign-in
         # codes. Outsiders then can't get an account and use it to guess children's usernames.
-        self.sharing = ShareManager(database, takes_user_names=not config.mail.can_send_codes)
+        self.sharing = ShareManager(database, from_config(config), takes_user_names=not config.mail.can_send_codes)
         registry.add({"expired shares": MaintenanceTask(self.sharing.delete_expired)})
         self.folder_transfers = FolderTransfers(
-            database, limits_from_settings(config.drive), self.large_operations, self.sharing
+            database,
+            limits_from_settings(config.drive),
+            self.large_operations,
+            self.sharing,
+            LinkKey(shared.digest_key),
         )
         end_old_offers = MaintenanceTask(self.folder_transfers.end_old_offers)
         registry.add({"folder offers": end_old_offers}, close=self.folder_transfers.close)

@@ -619,6 +619,7 @@ export interface AccessGrant {
   until?: string;
   hasPassword?: boolean;
   isInherited?: boolean;
+  isReplaceable?: boolean;
 }
 
 export interface SidecarFile {
@@ -1352,6 +1353,7 @@ export interface ShareEntry {
   sharedAt?: string;
   until?: string;
   isSuspended?: boolean;
+  name?: string;
 }
 
 export interface ShareRecipient {
@@ -1374,6 +1376,7 @@ export interface ShareWithListResponse {
   sharedWith?: string[];
   notUnderstood?: string[];
   notMailed?: string[];
+  alreadyMembers?: string[];
 }
 
 export interface UnshareFileRequest {
@@ -1479,6 +1482,7 @@ export interface PreviewFolderTransferResponse {
   ended?: AccessGrant[];
   endedCount?: number;
   changeToken?: string;
+  requestFolders?: AccessGrant[];
   fits?: boolean;
   freeBytes?: string;
   newName?: string;
@@ -1555,6 +1559,7 @@ export interface AnswerFolderOfferRequest {
   offerId?: string;
   answer?: string;
   ifMatch?: string;
+  addParentMembers?: boolean;
 }
 
 export interface AnswerFolderOfferResponse {
@@ -1568,6 +1573,7 @@ export interface CreateLinkRequest {
   options?: LinkOptions;
   albumId?: string;
   fileIds?: string[];
+  forFolderId?: string;
 }
 
 export interface LinkOptions {
@@ -1618,6 +1624,7 @@ export interface ListLinksRequest {
   pageSize?: number;
   pageToken?: string;
   albumId?: string;
+  forFolderId?: string;
 }
 
 export interface ListLinksResponse {

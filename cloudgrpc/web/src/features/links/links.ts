@@ -1,5 +1,5 @@
 /** Fetch, classify and copy public links. */
-import { call, paginate, type Responses } from "../../lib/api.ts";
+import { call, paginate, type Requests, type Responses } from "../../lib/api.ts";
 import { copyText } from "../../lib/clipboard.ts";
 import { errorText } from "../../lib/errors.ts";
 import { plural, t } from "../../lib/language.ts";
@@ -29,10 +29,14 @@ export interface Links {
   maxDays: number;
 }
 
-/** Return the links to a file or album (or all links if neither is given), and the server's link settings. */
-export async function fetchLinks({ fileId, albumId }: Partial<Shareable>): Promise<Links> {
+/** Return the links that match a filter (or all links if it's empty), and the server's link settings. */
+export async function fetchLinks(
+  { fileId, albumId, forFolderId }: Requests["SharingService/ListLinks"],
+): Promise<Links> {
   let found: Links = { links: [], enabled: false, maxDays: 0 };
-  for await (const page of paginate((pageToken) => call("SharingService/ListLinks", { fileId, albumId, pageToken }))) {
+  for await (
+    const page of paginate((pageToken) => call("SharingService/ListLinks", { fileId, albumId, forFolderId, pageToken }))
+  ) {
     found = { ...found, ...page, links: found.links.concat(page.links ?? []) };
   }
   return found;

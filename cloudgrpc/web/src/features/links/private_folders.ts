@@ -1,8 +1,9 @@
 /** Find or create a top-level folder that only the user can read. A root folder can't be shared, so a new one is private. */
 import { call, isError } from "../../lib/api.ts";
+import type { LinkInfo } from "../../lib/rpc_types.ts";
 import { drive } from "../files/index.ts";
 import { hasReaders } from "../files/later.ts";
-import type { Shareable } from "./links.ts";
+import { fetchLinks, type Shareable } from "./links.ts";
 
 /**
  * Return the first private folder with one of these names. If there's none, return the first name, numbered if it's in
@@ -28,6 +29,14 @@ export async function createPrivateFolder(wantedName: string): Promise<Shareable
       if (!isError(error, "name_taken")) throw error;
     }
   }
+}
+
+/** Give a new private folder a file request for a shared one. A retry after a lost response returns the same link. */
+export async function createPrivateRequest({ fileId }: Shareable, forFolderId?: string): Promise<LinkInfo> {
+  const { links: [existing] } = await fetchLinks({ fileId, forFolderId });
+  if (existing) return existing;
+  const { link = {} } = await call("SharingService/CreateLink", { fileId, forFolderId, options: { access: "drop" } });
+  return link;
 }
 
 export async function lookUp(folderId: string, name: string) {

@@ -72,7 +72,7 @@ function Question({ action, change, hasPhotos, close }: QuestionProps): JSX.Elem
   // The server doesn't reveal whether someone is also a member of a folder in another drive.
   const mayKeepAccess = changesOwner && !!gained?.people && !!lost?.people;
   const notes = [
-    hasReaders(gained) && hasFileRequest && t("This includes the files that people sent to your file request."),
+    hasReaders(gained) && hasFileRequest && t("This includes files that people sent you through a link."),
     hasPhotos && gained?.people && t("Members can also see photo captions and the names in them."),
     mayKeepAccess && t("Anyone who can open the new folder will keep their access."),
     leavesAlbums && t("Albums don't follow a move to someone else's drive, so these items will leave your albums."),

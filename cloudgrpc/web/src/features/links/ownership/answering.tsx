@@ -14,7 +14,14 @@ import { Link } from "../../../ui/link.tsx";
 import { Shown } from "../../../ui/loading_states.tsx";
 import { Icon } from "../../../ui/parts.tsx";
 import { splitPath } from "../../files/index.ts";
-import { sendWithPreview, TransferEffects, TransferError, type TransferPreview } from "./effects.tsx";
+import {
+  EndedAccess,
+  KeptAccess,
+  listParentMembers,
+  sendWithPreview,
+  TransferError,
+  type TransferPreview,
+} from "./effects.tsx";
 import { showView, View } from "../panel/navigation.tsx";
 import { Button, Effect, FileTile, getAddress, getName, Initials, Row } from "../panel/rows.tsx";
 import { joinDetails } from "../views/summary.ts";
@@ -44,12 +51,13 @@ function AnswerForm({ offer, close }: { offer: FolderOffer; close: () => void })
   const preview = useLoaded(() => call("SharingService/PreviewFolderTransfer", { folderId }));
   const work = useAsyncAction();
   const [isAccepting, setAccepting] = useState(false);
+  const [addsMembers, setAddsMembers] = useState(true);
   const isWaiting = isAccepting && work.isBusy;
   // A transfer that has started may already be using the storage that it needs.
   const canAccept = !!(preview.data?.fits || preview.data?.offer?.isRunning);
   const accept = async () => {
     setAccepting(true);
-    const request = { offerId, answer: "accept", ifMatch: preview.data?.changeToken };
+    const request = { offerId, answer: "accept", ifMatch: preview.data?.changeToken, addParentMembers: addsMembers };
     const { path } = await sendWithPreview(preview, call("SharingService/AnswerFolderOffer", request));
     close();
     toast(t("You now own “{name}”.", { name }));
@@ -61,7 +69,7 @@ function AnswerForm({ offer, close }: { offer: FolderOffer; close: () => void })
     setAccepting(false);
     await call("SharingService/AnswerFolderOffer", { offerId, answer: "decline" });
     close();
-    toast(t("You declined the offer. You can still edit “{name}”.", { name }));
+    toast(t("You declined the offer."));
   };
   const footer = (
     <>
@@ -74,7 +82,11 @@ function AnswerForm({ offer, close }: { offer: FolderOffer; close: () => void })
   );
   return (
     <View title={t("Become the owner of “{name}”?", { name })} footer={footer}>
-      <Shown of={preview}>{(found) => <AnswerSummary preview={found} fits={canAccept} />}</Shown>
+      <Shown of={preview}>
+        {(found) => (
+          <AnswerSummary preview={found} fits={canAccept} addsMembers={addsMembers} setAddsMembers={setAddsMembers} />
+        )}
+      </Shown>
       {!!work.error && <TransferError error={work.error} />}
       {isAccepting && isError(work.error, "gateway_unreachable") && (
         <p class="small">{t("The transfer may still be running. It's safe to accept again.")}</p>
@@ -86,7 +98,16 @@ function AnswerForm({ offer, close }: { offer: FolderOffer; close: () => void })
   );
 }
 
-function AnswerSummary({ preview, fits }: { preview: TransferPreview; fits: boolean }): JSX.Element {
+interface SummaryProps {
+  preview: TransferPreview;
+  fits: boolean;
+  addsMembers: boolean;
+  setAddsMembers: (adds: boolean) => void;
+}
+
+function AnswerSummary({ preview, fits, addsMembers, setAddsMembers }: SummaryProps): JSX.Element {
+  const parentMembers = listParentMembers(preview);
+  const added = addsMembers ? parentMembers : [];
   const { offer = {}, freeBytes = 0, newName: name = "", kept = [] } = preview;
   const owner = { email: offer.ownerEmail, fullName: offer.ownerName };
   const n = kept.filter(({ kind }) => kind === "public_link").length;
@@ -122,6 +143,23 @@ function AnswerSummary({ preview, fits }: { preview: TransferPreview; fits: bool
           </Effect>
         )}
       </ul>
+      {parentMembers.length > 0 && (
+        <label class="check">
+          <input
+            type="checkbox"
+            checked={addsMembers}
+            onChange={({ currentTarget }) => setAddsMembers(currentTarget.checked)}
+          />
+          {t(
+            plural(
+              "Add {n} member of the parent folder, with the same role and end date",
+              "Add {n} members of the parent folder, with the same roles and end dates",
+            ),
+            { n: parentMembers.length },
+          )}
+        </label>
+      )}
+      <EndedAccess preview={preview} added={added} />
       <details>
         <summary>{t("Details")}</summary>
         <div class="stack near">
@@ -130,7 +168,7 @@ function AnswerSummary({ preview, fits }: { preview: TransferPreview; fits: bool
               name,
             })}
           </p>
-          <TransferEffects preview={preview} />
+          <KeptAccess grants={[...kept, ...added]} />
         </div>
       </details>
     </>

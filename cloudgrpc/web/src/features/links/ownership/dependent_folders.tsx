@@ -48,7 +48,12 @@ function DependentFolders({ first, close }: { first: Dependencies; close: (isSur
                 <b>
                   <bdi>{formatPath({ path })}</bdi>
                 </b>
-                <small>{joinDetails(size(sizeBytes), t(plural("with {n} person", "with {n} people"), { n }))}</small>
+                <small>
+                  {joinDetails(
+                    size(sizeBytes),
+                    n ? t(plural("with {n} person", "with {n} people"), { n }) : t("File request"),
+                  )}
+                </small>
               </div>
               {editorEmails.length
                 ? (

@@ -51,15 +51,28 @@ export function TransferError({ error }: { error: unknown }): JSX.Element {
   );
 }
 
-export function TransferEffects({ preview }: { preview: TransferPreview }): JSX.Element {
-  const { kept = [], ended = [], endedCount = 0 } = preview;
+/** The members of the folders above, whom the new owner can add while accepting. */
+export function listParentMembers({ ended = [] }: TransferPreview): AccessGrant[] {
+  return ended.filter(({ email, isReplaceable }) => email && isReplaceable);
+}
+
+/** `added` are the people in the preview's list who will keep their access after all. */
+export function EndedAccess({ preview, added = [] }: { preview: TransferPreview; added?: AccessGrant[] }): JSX.Element {
+  const { ended = [], endedCount = 0 } = preview;
   const unlisted = endedCount - ended.length;
   return (
     <>
-      {storage.value?.hasSyncedComputer && <p class="hint">{t("Synced devices will download the folder again.")}</p>}
-      <Grants title={t("Access that will end")} grants={ended} />
+      <Grants title={t("Access that will end")} grants={ended.filter((grant) => !added.includes(grant))} />
       {unlisted > 0 && <p class="hint">{t(plural("{n} more item", "{n} more items"), { n: unlisted })}</p>}
-      <Grants title={t("Access that will carry over")} grants={kept} />
+    </>
+  );
+}
+
+export function KeptAccess({ grants }: { grants: AccessGrant[] }): JSX.Element {
+  return (
+    <>
+      {storage.value?.hasSyncedComputer && <p class="hint">{t("Synced devices will download the folder again.")}</p>}
+      <Grants title={t("Access that will carry over")} grants={grants} />
     </>
   );
 }
@@ -82,6 +95,7 @@ function GrantRow({ grant }: { grant: AccessGrant }): JSX.Element {
     email && t(canWrite ? "can edit" : "can view"),
     kind === "invited" && t("hasn't accepted yet"),
     kind === "public_link" && canWrite && t("download and upload"),
+    kind === "invitation_link" && grant.isReplaceable && t("the new owner will get a new link to send"),
     label,
     hasPassword && t("password-protected"),
     until && t("until {day}", { day: shortDate(until) }),

@@ -14,7 +14,15 @@ import { FieldError, Icon } from "../../../ui/parts.tsx";
 import { formatPerson } from "../../files/later.ts";
 import { showView, View } from "../panel/navigation.tsx";
 import { Button, Effect, getAddress, getName, Initials, Row } from "../panel/rows.tsx";
-import { formatRecipient, sendWithPreview, TransferEffects, TransferError, type TransferPreview } from "./effects.tsx";
+import {
+  EndedAccess,
+  formatRecipient,
+  KeptAccess,
+  listParentMembers,
+  sendWithPreview,
+  TransferError,
+  type TransferPreview,
+} from "./effects.tsx";
 
 export interface TransferableFolder {
   folderId: string;
@@ -30,6 +38,18 @@ export function listEditors(grants: AccessGrant[] = []): AccessGrant[] {
 
 export function useOffers(key: unknown = ""): Loaded<FolderOffer[]> {
   return useFresh(async () => (await call("SharingService/ListFolderOffers", {})).offers ?? [], key);
+}
+
+/** Offer a previewed folder, and separately the folders of its file requests, except for `keptIds`. Safe to repeat. */
+export async function sendOffers(
+  { offer = {}, changeToken, requestFolders = [] }: TransferPreview,
+  keptIds: string[],
+): Promise<void> {
+  const { folderId, recipientEmail } = offer;
+  await call("SharingService/OfferFolder", { folderId, recipientEmail, ifMatch: changeToken });
+  for (const { fileId = "" } of requestFolders) {
+    if (!keptIds.includes(fileId)) await call("SharingService/OfferFolder", { folderId: fileId, recipientEmail });
+  }
 }
 
 export function offerFolder(folder: TransferableFolder): Promise<void> {
@@ -87,13 +107,17 @@ function OfferForm({ folder, close }: { folder: TransferableFolder; close: () =>
     async () => recipientEmail ? await call("SharingService/PreviewFolderTransfer", { folderId, recipientEmail }) : {},
     recipientEmail,
   );
-  const ifMatch = preview.data?.changeToken;
+  // Never send the preview of the person who was selected before.
+  const isPreviewed = !!recipientEmail && preview.data?.offer?.recipientEmail === recipientEmail;
+  const [keptIds, setKeptIds] = useState<string[]>([]);
+  const toggle = (id: string) =>
+    setKeptIds(keptIds.includes(id) ? keptIds.filter((other) => other !== id) : [...keptIds, id]);
   const send = async () => {
-    await sendWithPreview(preview, call("SharingService/OfferFolder", { folderId, recipientEmail, ifMatch }));
+    await sendWithPreview(preview, sendOffers(preview.data!, keptIds));
     close();
   };
   const footer = (
-    <Button look="main" isDisabled={work.isBusy || !ifMatch} run={() => work.run(send)}>{t("Send offer")}</Button>
+    <Button look="main" isDisabled={work.isBusy || !isPreviewed} run={() => work.run(send)}>{t("Send offer")}</Button>
   );
   return (
     <View title={t("Transfer “{name}”?", { name })} footer={footer}>
@@ -114,13 +138,17 @@ function OfferForm({ folder, close }: { folder: TransferableFolder; close: () =>
           </select>
         </div>
       )}
-      {recipientEmail && <Shown of={preview}>{(found) => <OfferSummary preview={found} />}</Shown>}
+      {recipientEmail && (
+        <Shown of={preview}>{(found) => <OfferSummary preview={found} keptIds={keptIds} toggle={toggle} />}</Shown>
+      )}
       {!!work.error && <TransferError error={work.error} />}
     </View>
   );
 }
 
-function OfferSummary({ preview }: { preview: TransferPreview }): JSX.Element {
+function OfferSummary(
+  { preview, keptIds, toggle }: { preview: TransferPreview; keptIds: string[]; toggle: (id: string) => void },
+): JSX.Element {
   const recipient = { email: preview.offer?.recipientEmail, fullName: preview.offer?.recipientName };
   return (
     <>
@@ -138,6 +166,16 @@ function OfferSummary({ preview }: { preview: TransferPreview }): JSX.Element {
           <Effect icon="laptop">{t("Let your computer finish syncing first.")}</Effect>
         )}
       </ul>
+      {preview.requestFolders?.map(({ fileId = "", filename: name = "" }) => (
+        <label key={fileId} class="check">
+          <input type="checkbox" checked={!keptIds.includes(fileId)} onChange={() => toggle(fileId)} />
+          {t("Also offer “{name}” and its file request. Other members won't see it.", { name })}
+        </label>
+      ))}
+      <EndedAccess preview={preview} />
+      {listParentMembers(preview).length > 0 && (
+        <p class="hint">{t("When they accept, they can add the parent folder's members.")}</p>
+      )}
       <details>
         <summary>{t("Details")}</summary>
         <ul class="plain-list">
@@ -148,7 +186,7 @@ function OfferSummary({ preview }: { preview: TransferPreview }): JSX.Element {
           <li>{t("The original will use your storage until you empty the trash.")}</li>
           <li>{t("The folder will leave your albums and start a new history. A rewind won't undo the transfer.")}</li>
         </ul>
-        <TransferEffects preview={preview} />
+        <KeptAccess grants={preview.kept ?? []} />
       </details>
     </>
   );

@@ -50,7 +50,6 @@ function AddPeople({ item, close }: { item: SharedItem; close: () => void }): JS
   const [permission, setPermission] = useState("read");
   const [until, setUntil] = useState("");
 
-  // Don't suggest a member, because sharing again would overwrite their share's settings.
   const shares = item.access.data?.shares;
   const taken = new Set([...emails.value, ...shares?.map(({ sharedWithEmail }) => sharedWithEmail) ?? []]);
   const typed = text.value.trim();
@@ -81,17 +80,9 @@ function AddPeople({ item, close }: { item: SharedItem; close: () => void }): JS
     if (!await parseText() || !emails.value.length || !await confirmRevealingUploads(item, "invitation", showLink)) {
       return;
     }
-    const addresses = emails.value.map((email) => `<${email}>`).join("\n");
-    const report = await call("SharingService/ShareWithList", {
-      fileId: item.file.fileId,
-      addresses,
-      permission,
-      until,
-      notify: true,
-    });
-    item.notMailed.value = union(item.notMailed.value, report.notMailed);
+    const notUnderstood = await item.invite(emails.value, permission, until);
     emails.value = [];
-    unclear.value = union(unclear.value, report.notUnderstood);
+    unclear.value = union(unclear.value, notUnderstood);
     if (!unclear.value.length) close();
   };
   const onInput = ({ currentTarget: { value }, inputType }: TargetedInputEvent<HTMLTextAreaElement>) => {

@@ -23,6 +23,8 @@ export type ItemAccess = Responses["SharingService/GetAudience"] & Links & {
   /** The item's own shares, as opposed to those of the folders above it. */
   shares: ShareEntry[];
   offer?: FolderOffer;
+  /** The file requests that were made for this folder, each in a private folder. */
+  privateRequests: LinkInfo[];
 };
 
 const ACCESS_CHANGES: Change[] = [
@@ -41,8 +43,8 @@ export class SharedItem {
   /** The people who were removed while the panel was open. They keep their rows. */
   readonly removed = signal<{ share: ShareEntry; fullName?: string; canUndo: boolean }[]>([]);
   readonly notMailed = signal<string[]>([]);
-  /** The private folder that was created from this panel to hold a file request. */
-  readonly requestFolder = signal<SharedItem | undefined>(undefined);
+  /** The people in the last invitation who were members already. */
+  readonly alreadyMembers = signal<string[]>([]);
   readonly photos = new Loader(() => previewSharing(this.file));
   readonly withheld = new Loader(() => previewSharing(this.file, { withWithheld: true }));
   private pendingSaves: Promise<unknown> = Promise.resolve();
@@ -82,6 +84,19 @@ export class SharedItem {
   listInherited(): AccessGrant[] {
     const { grants = [] } = this.access.data?.audience ?? {};
     return grants.filter(({ linkId, fileId }) => linkId ? !this.findLink(linkId) : fileId !== this.file.fileId);
+  }
+
+  /** Share with the people who aren't members yet, and return the addresses that weren't understood. */
+  async invite(emails: string[], permission: string, until: string): Promise<string[]> {
+    const addresses = emails.map((email) => `<${email}>`).join("\n");
+    const request = { fileId: this.file.fileId, addresses, permission, until, notify: true };
+    const { notMailed = [], alreadyMembers = [], notUnderstood = [] } = await call(
+      "SharingService/ShareWithList",
+      request,
+    );
+    this.notMailed.value = [...new Set([...this.notMailed.value, ...notMailed])];
+    this.alreadyMembers.value = alreadyMembers;
+    return notUnderstood;
   }
 
   async createLink(options: LinkOptions): Promise<LinkInfo> {
@@ -131,13 +146,16 @@ export class SharedItem {
 
   private async fetchAccess(): Promise<ItemAccess> {
     const { fileId, isFolder } = this.file;
-    const [report, links, shares, offered] = await Promise.all([
+    const [report, links, shares, offered, requests] = await Promise.all([
       fetchAudience(this.file),
       this.fetchOwnLinks(),
       fileId ? fetchShares(fileId) : [],
       fileId && isFolder ? call("SharingService/ListFolderOffers", {}) : undefined,
+      fileId && isFolder ? fetchLinks({ forFolderId: fileId }) : undefined,
     ]);
-    return { ...report, ...links, shares, offer: offered?.offers?.find(({ folderId }) => folderId === fileId) };
+    const offer = offered?.offers?.find(({ folderId }) => folderId === fileId);
+    const privateRequests = requests?.links.filter(({ state }) => state !== "trashed") ?? [];
+    return { ...report, ...links, shares, offer, privateRequests };
   }
 
   /** A selection only has the links created here, but ListLinks also returns the server's link settings. */

@@ -18,6 +18,7 @@ import { addLink, createReadLink, showLink } from "./link_view.tsx";
 import { HideLocation, WithheldFiles } from "./locations.tsx";
 import { closePanel, showView, View } from "./navigation.tsx";
 import { InheritedLinkRow } from "./other_access.tsx";
+import { showPrivateRequest } from "./received_files.tsx";
 import { Button, CurrentAccess, Row } from "./rows.tsx";
 
 interface Props {
@@ -27,7 +28,7 @@ interface Props {
 
 export function LinkSection({ item, work }: Props): JSX.Element {
   const { file } = item;
-  const { enabled, audience = {} } = item.access.data!;
+  const { enabled, audience = {}, privateRequests } = item.access.data!;
   const [hidePosition, setHidePosition] = useState(true);
   const [first, ...others] = item.listLinks("public");
   // The next link is for someone else, so it hides locations again.
@@ -79,6 +80,7 @@ export function LinkSection({ item, work }: Props): JSX.Element {
           <>
             <KindRow item={item} work={work} kind="invitation" />
             <KindRow item={item} work={work} kind="request" />
+            {privateRequests.map((link) => <PrivateRequestRow key={link.linkId} link={link} />)}
           </>
         )}
       </ul>
@@ -105,23 +107,11 @@ function KindRow(
       />
     );
   }
-  const { enabled, audience = {} } = item.access.data!;
-  if (!enabled) return null;
-  const requestFolder = kind === "request" ? item.requestFolder.value : undefined;
-  const [request] = requestFolder?.listLinks("request") ?? [];
-  if (requestFolder && request) {
-    return (
-      <Row
-        picture={<LinkTile kind={kind} isOn={isWorking(request)} />}
-        title={translate(name)}
-        status={t("Files go to “{name}”", { name: requestFolder.file.name })}
-        open={() => requestFolder.watch(() => showLink(requestFolder, request))}
-      />
-    );
-  }
+  const { enabled, audience = {}, privateRequests } = item.access.data!;
+  if (!enabled || (kind === "request" && privateRequests.length)) return null;
   // "Off" would be untrue while a link to a parent folder or an album reaches the item.
   const isInherited = kind === "public" ? audience.publicLinks : kind === "invitation" && audience.invitationLinks;
-  // A shared folder's file requests are usually in private folders, which this panel can't see.
+  // A shared folder's file requests go in private folders.
   const unused = kind === "request" && hasReaders(audience) ? t("For receiving files privately") : translate(off);
   return (
     <Row picture={picture} title={translate(name)} status={isInherited ? t("For this item only") : unused}>
@@ -134,6 +124,18 @@ function KindRow(
         <span class="sr">{` ${translate(name)}`}</span>
       </Button>
     </Row>
+  );
+}
+
+function PrivateRequestRow({ link }: { link: LinkInfo }): JSX.Element {
+  const isOn = isWorking(link);
+  return (
+    <Row
+      picture={<LinkTile kind="request" isOn={isOn} />}
+      title={translate(LINK_KINDS.request.name)}
+      status={isOn ? t("Files go to “{name}”", { name: link.name ?? "" }) : <LinkProblem link={link} />}
+      open={() => showPrivateRequest(link, showLink)}
+    />
   );
 }
 

@@ -1,7 +1,6 @@
 /** Keep the files sent to a file request private, unless their owner chooses otherwise. */
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
-import { call } from "../../../lib/api.ts";
 import { formatList } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
 import type { Audience, LinkInfo, LinkOptions } from "../../../lib/rpc_types.ts";
@@ -9,7 +8,7 @@ import { serverNow } from "../../../lib/session.ts";
 import { useAsyncAction } from "../../../ui/forms.ts";
 import { hasReaders, listReaders } from "../../files/later.ts";
 import { fetchAudience, isWorking, type Shareable } from "../links.ts";
-import { createPrivateFolder } from "../private_folders.ts";
+import { createPrivateFolder, createPrivateRequest } from "../private_folders.ts";
 import { getLinkKind, type LinkKind, SharedItem } from "./item.ts";
 import { showView, View } from "./navigation.tsx";
 import { Button } from "./rows.tsx";
@@ -79,6 +78,11 @@ export async function addRequest(item: SharedItem, showLink: ShowLink): Promise<
   }
 }
 
+export function showPrivateRequest(link: LinkInfo, showLink: ShowLink): void {
+  const folder = new SharedItem({ name: link.name ?? "", fileId: link.fileId, isFolder: true });
+  folder.watch(() => showLink(folder, link));
+}
+
 export function describeUploadReaders(audience?: Audience): string {
   if (!hasReaders(audience)) return t("Only you will see the files");
   return t("Shared with {who}", { who: formatList(listReaders({ ...audience, grants: [] })) });
@@ -94,11 +98,8 @@ function FolderQuestion(
   const createPrivately = async () => {
     const name = t("{folder} - received files", { folder: [...item.file.name].slice(0, MAX_NAME_CHARS).join("") });
     folder.current ??= await createPrivateFolder(name);
-    const request = { fileId: folder.current.fileId, options: { access: "drop" } };
-    const { link = {} } = await call("SharingService/CreateLink", request);
-    const privateItem = new SharedItem(folder.current);
-    item.requestFolder.value = privateItem;
-    if (item.isOpen) privateItem.watch(() => showLink(privateItem, link));
+    const link = await createPrivateRequest(folder.current, item.file.fileId);
+    if (item.isOpen) showPrivateRequest(link, showLink);
   };
   const create = async () => {
     if (isPrivate) await createPrivately();

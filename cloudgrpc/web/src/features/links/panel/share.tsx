@@ -1,6 +1,6 @@
 /** The Share panel's first view: add people, members, then links. */
 import type { JSX } from "preact";
-import { t } from "../../../lib/language.ts";
+import { plural, t } from "../../../lib/language.ts";
 import { useAsyncAction } from "../../../ui/forms.ts";
 import { PERSON_ADD } from "../../../ui/later_icons.ts";
 import { Icon } from "../../../ui/parts.tsx";
@@ -41,6 +41,7 @@ function OwnerPanel({ item }: { item: SharedItem }): JSX.Element {
   // Wait for the checkbox about photo locations, or it would move the buttons under the user's finger.
   const ready = photos.data || photos.error ? access : { ...access, data: undefined };
   const notMailed = item.notMailed.value;
+  const alreadyMembers = item.alreadyMembers.value;
   return (
     <View title={<ShareTitle file={file} />} subtitle={isPublic && <PublicMark />} error={work.error}>
       <CurrentAccess of={ready}>
@@ -51,6 +52,17 @@ function OwnerPanel({ item }: { item: SharedItem }): JSX.Element {
                 <Icon name={PERSON_ADD} />
                 {t("Add people")}
               </button>
+            )}
+            {alreadyMembers.length > 0 && (
+              <p class="hint" role="status">
+                {t(
+                  plural(
+                    "{n} person was already a member. Their role and end date haven't changed.",
+                    "{n} people were already members. Their roles and end dates haven't changed.",
+                  ),
+                  { n: alreadyMembers.length },
+                )}
+              </p>
             )}
             {notMailed.length > 0 && (
               <p class="hint" role="status">

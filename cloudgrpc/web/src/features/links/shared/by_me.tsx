@@ -19,7 +19,7 @@ import { CurrentAccess, getName } from "../panel/rows.tsx";
 import { share } from "../panel/share.tsx";
 import { fetchShares } from "../views/access.ts";
 import { LongList } from "../views/long_list.tsx";
-import { describeKind, getSharedName, joinDetails } from "../views/summary.ts";
+import { describeKind, joinDetails } from "../views/summary.ts";
 import { fetchPeople } from "./by_person.tsx";
 import { ItemRow, toastFailure } from "./item_row.tsx";
 import { useSharing } from "./loading.ts";
@@ -51,7 +51,7 @@ async function fetchOutgoing(): Promise<OutgoingItem[]> {
   };
   for (const link of links) getOrAdd(link, link.name).links.push(link);
   for (const given of shares) {
-    const item = getOrAdd(given, getSharedName(given));
+    const item = getOrAdd(given, given.name);
     item.shares.push(given);
     item.memberNames.push(getName({ email: given.sharedWithEmail, fullName: names.get(given.sharedWithEmail) }));
   }
@@ -97,14 +97,14 @@ function isPublic(link: LinkInfo): boolean {
   return isWorking(link) && getLinkKind(link) === "public";
 }
 
-function Status({ item: { links, shares, memberNames, offer } }: { item: OutgoingItem }): JSX.Element {
+function Status({ item: { path, links, shares, memberNames, offer } }: { item: OutgoingItem }): JSX.Element {
   const publicLinks = links.filter(isPublic);
   const otherKinds = new Set(
     links.filter((link) => isWorking(link) && !isPublic(link)).map((link) => describeKind(link)),
   );
-  const broken = shares.some(({ isSuspended }) => isSuspended)
-    ? { state: "suspended" }
-    : links.find((link) => !isWorking(link));
+  const isSuspended = shares.some((given) => given.isSuspended);
+  const shareState = isSuspended ? "suspended" : shares.length && !path ? "trashed" : "";
+  const broken = shareState ? { state: shareState } : links.find((link) => !isWorking(link));
   const n = publicLinks.reduce((sum, { visits = 0 }) => sum + Number(visits), 0);
   return (
     <>

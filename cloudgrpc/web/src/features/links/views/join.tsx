@@ -1,7 +1,8 @@
 /** The invitation link page. It asks for confirmation, because joining reveals the user's email address to others. */
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
-import { call, isError } from "../../../lib/api.ts";
+import { ApiError, call, isError } from "../../../lib/api.ts";
+import { errorText } from "../../../lib/errors.ts";
 import { useFragment } from "../../../lib/fragment.ts";
 import { t } from "../../../lib/language.ts";
 import { useLoaded } from "../../../lib/loading.ts";
@@ -29,6 +30,24 @@ export function JoinPage(): JSX.Element {
         <h1>{t(isRemoved ? "You can't join with this link" : "This invitation is no longer valid")}</h1>
         <p>{t(isRemoved ? "Ask the folder's owner to invite you again." : "Ask the sender for a new one.")}</p>
         <Link class="button main" href="/">{t("Open my files")}</Link>
+      </Empty>
+    );
+  }
+  if (invitation.error instanceof ApiError && hasFailedWith("owner_blocked")) {
+    const ownerEmail = String(invitation.error.facts.email);
+    const unblock = () =>
+      call("SharingService/AnswerShares", { ownerEmail, answer: "unblock" }).then(invitation.reload);
+    return (
+      <Empty icon={LOCK}>
+        <h1>{t("You can't join with this link")}</h1>
+        <p>{errorText(invitation.error)}</p>
+        <FieldError id="join-error" error={work.error} />
+        <div class="buttons">
+          <Link class="button main" href="/">{t("Open my files")}</Link>
+          <button type="button" class="button" aria-disabled={work.isBusy} onClick={() => work.run(unblock)}>
+            {t("Unblock")}
+          </button>
+        </div>
       </Empty>
     );
   }

@@ -102,7 +102,7 @@ function RemovalQuestion({ who, request, close }: Props): JSX.Element {
 }
 
 function ShareRow({ entry }: { entry: ShareEntry }): JSX.Element {
-  const name = entry.path ? entry.path.slice(1) : t("an item in the trash");
+  const name = entry.path ? entry.path.slice(1) : getSharedName(entry);
   const status = entry.isFolder && t("And everything in it");
   return <Row picture={<FileTile name={name} isFolder={entry.isFolder} />} title={name} status={status} />;
 }

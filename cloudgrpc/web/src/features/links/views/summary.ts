@@ -53,8 +53,8 @@ export function summariseLink(link: LinkInfo): string {
 }
 
 /** The path is empty while the item is in the trash. */
-export function getSharedName({ path }: ShareEntry): string {
-  return path?.split("/").pop() || t("in the trash");
+export function getSharedName({ name = "", path }: ShareEntry): string {
+  return path ? name : t("{name} (in the trash)", { name });
 }
 
 export function formatPermission({ permission }: { permission?: string }): string {
