@@ -51,6 +51,7 @@ class PaymentFilter:
     reference: str = ""
     # Whether `since` and `until` apply to the date paid instead of the date started.
     by_date_paid: bool = False
+    only_owed: bool = False
 
 
 @dataclass(frozen=True)
@@ -385,6 +386,7 @@ class AdminClient:
             only_attention=payment_filter.only_attention,
             payment_id=payment_filter.id_begins,
             reference=payment_filter.reference,
+            only_owed=payment_filter.only_owed,
             by_date_paid=payment_filter.by_date_paid,
             page_size=page_size,
         )
@@ -421,6 +423,10 @@ class AdminClient:
     def close_payment(self, payment_id: str, reason: str) -> pb.ClosePaymentResponse:
         request = pb.ClosePaymentRequest(admin_key=self._key, payment_id=payment_id, reason=reason)
         return self._gateway.call(self._admin.ClosePayment, request)
+
+    def mark_money_returned(self, payment_id: str) -> None:
+        request = pb.MarkMoneyReturnedRequest(admin_key=self._key, payment_id=payment_id)
+        self._gateway.call(self._admin.MarkMoneyReturned, request)
 
     def preview_refund(self, payment_id: str) -> pb.RefundPreview:
         """Return what a refund would leave. The preview is empty if it wouldn't change any account."""
@@ -583,14 +589,15 @@ class AdminClient:
         )
         return self._gateway.call(self._admin.CreateVouchers, request, COUNT_TIMEOUT_S)
 
-    def vouchers(self) -> Iterator[pb.VoucherInfo]:
-        request = pb.ListVouchersRequest(admin_key=self._key)
+    def vouchers(self, search: str = "") -> Iterator[pb.VoucherInfo]:
+        request = pb.ListVouchersRequest(admin_key=self._key, search=search)
         for page in paging.iter_pages(self._gateway, self._admin.ListVouchers, request, VIEW_TIMEOUT_S):
             yield from page.vouchers
 
-    def revoke_voucher(self, voucher_id: str) -> None:
-        request = pb.RevokeVoucherRequest(admin_key=self._key, voucher_id=voucher_id)
-        self._gateway.call(self._admin.RevokeVoucher, request, VIEW_TIMEOUT_S)
+    def revoke_voucher(self, voucher_id: str, *, whole_batch: bool = False) -> int:
+        """Revoke a voucher, or the unused ones in its batch, and return how many."""
+        request = pb.RevokeVoucherRequest(admin_key=self._key, voucher_id=voucher_id, whole_batch=whole_batch)
+        return self._gateway.call(self._admin.RevokeVoucher, request, VIEW_TIMEOUT_S).count
 
     def get_shop_report(self) -> pb.ShopReportResponse:
         return self._gateway.call(self._admin.GetShopReport, pb.ShopReportRequest(admin_key=self._key), COUNT_TIMEOUT_S)

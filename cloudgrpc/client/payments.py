@@ -92,6 +92,13 @@ class PaymentClient:
         )
         return self._session.call(self._service.ClaimPayment, request).payment
 
+    def forecast(self, tier_id: str, quantity: int) -> pb.OrderForecast:
+        """Return what an order for time-limited storage would provide. Raises: TierUnknown, NotSelling."""
+        request = pb.GetStorageTiersRequest(
+            session_token=self._session.token, forecast_tier_id=tier_id, forecast_quantity=quantity, shows_currency=True
+        )
+        return self._session.call(self._service.GetStorageTiers, request).forecast
+
     def issue_gift_voucher(self, payment_id: str) -> pb.IssueGiftVoucherResponse:
         """Return the code and the link of a paid gift. Raises: PaymentUnknown, NoGiftToSend, VoucherUsed."""
         request = pb.IssueGiftVoucherRequest(session_token=self._session.token, payment_id=payment_id)

@@ -438,6 +438,9 @@ class PaymentClosed(PaymentEvent):
 class PaymentRefunded(PaymentEvent):
     code = "payment.refunded"
     words = "{tier_name} ({bytes:size}): the payment was refunded ({reason})"
+class PaymentMoneyReturned(PaymentEvent):
+    code = "payment.money_returned"
+    words = "{tier_name} ({bytes:size}): the money owed to the customer was marked as returned"
 class PaymentReconciled(PaymentEvent):
     code = "payment.reconciled"
     words = "{tier_name} ({bytes:size}): an admin checked the payment with Campay"
@@ -539,6 +542,11 @@ class AnnouncementSent(ClusterEvent):
 class VouchersCreated(ClusterEvent):
     code = "voucher.made"
     words = "vouchers were created for {tier_name} ({count} in total)"
+    tier_name: str
+    count: int
+class VoucherBatchRevoked(ClusterEvent):
+    code = "voucher.batch_revoked"
+    words = "a batch of vouchers for {tier_name} was revoked (unused vouchers: {count})"
     tier_name: str
     count: int
 class VoucherRevoked(ClusterEvent):

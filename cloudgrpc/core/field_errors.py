@@ -187,11 +187,15 @@ class ConfirmationMismatch(FieldError):
     words = "must match the account's email address"
 
 
-class OtherQuantityOpen(FieldError):
+class OtherOrderOpen(FieldError):
     code = "other_quantity_open"
-    words = "a payment for this plan (quantity: {quantity}) is still pending; confirm or cancel it first"
+    words = (
+        "a payment for this plan (quantity: {quantity}) is still pending, with a different size, duration or price; "
+        "finish or cancel it first"
+    )
     customer_words = (
-        "You already have a pending payment for this plan (quantity: {quantity}). Confirm or cancel it first."
+        "You already have a pending payment for this plan (quantity: {quantity}), with a different size, duration or "
+        "price. Finish or cancel it first."
     )
     quantity: int
 

@@ -374,6 +374,9 @@ def test_payments_can_be_closed_refunded_and_exported(shop, console):
     tab.answer("Close payment", {"Reason (shown to the user)": "paid back"})
     tab.press("Details")
     tab.press("Record refund")
+    tab.answer("Cancel", {"Reason (shown to the user)": "a slip"})
+    assert customer.quota() > before
+    tab.press("Record refund")
     tab.answer("Record refund", {"Reason (shown to the user)": "=1+1"})
     assert customer.quota() == before
     tab.press("Close")
@@ -418,6 +421,15 @@ def test_seller_dialogs_read_local_prices_show_errors_and_question_short_numbers
     tab.field("Name").last.fill("Élève 10")
     tab.answer("Save")
     assert {tier["tier_id"]: tier["price"] for tier in admin_json(shop, "price")} == before | {"eleve-10": 2000}
+
+    # An open dialog must not undo a price that was saved elsewhere, and Cancel saves nothing.
+    tab.sees("Élève 10 · 1 GB · forever · 2,000 XAF")
+    tab.change("Prices")
+    admin(shop, "price", "set", "basic", "--price", 777, "--yes")
+    tab.press("Save")
+    expect(tab.page.locator("dialog .error")).to_contain_text("Something has changed")
+    tab.answer("Cancel")
+    assert 777 in [tier["price"] for tier in admin_json(shop, "price")]
 
     tab = console(shop, "/claims", "phone", "fr")
     tab.press("Add number")
@@ -489,8 +501,11 @@ def test_voucher_is_sold_redeemed_once_and_appears_in_sales(make_cluster, consol
     tab.press("Close")
     tab.answer("Hide codes")
     assert not tab.page.evaluate(ASKS_BEFORE_LEAVING)
-    tab.page.get_by_role("row").filter(has_text=lost["voucher_id"]).get_by_role("button").click()
+    tab.page.get_by_role("row").filter(has_text=lost["voucher_id"]).get_by_role("button").first.click()
     tab.answer("Revoke")
+    tab.page.get_by_role("button", name="Revoke batch").first.click()
+    tab.sees("Revoke {n} unused vouchers?", n=39)
+    tab.answer("Cancel")
 
     customer = shop.enroll("cash@example.org")
     customer_tab = visit(customer, "/storage", "phone", "fr")
@@ -508,7 +523,16 @@ def test_voucher_is_sold_redeemed_once_and_appears_in_sales(make_cluster, consol
     for fact in ("Numéro de reçu1", "2 Go pendant 7 jours", "2 500 FCFA", "Ndi & <Fils>Rue Joss, Douala", "M0123"):
         expect(customer_tab.page.locator(".receipt")).to_contain_text(fact)
 
+    customer_tab.page.goto("/storage")
+    customer_tab.page.get_by_text(customer_tab.say("I have a voucher")).tap()
+    customer_tab.field("Voucher code").fill(sold["code"])
+    customer_tab.press("Check voucher")
+    customer_tab.sees("You've already redeemed this voucher, so no more storage was added.")
+
     tab.sees("redeemed")
+    tab.page.get_by_role("button", name="Revoke batch").first.click()
+    tab.answer("Revoke batch")
+    assert [voucher["voucher_id"] for voucher in admin_json(shop, "voucher")] == [sold["voucher_id"]]
     tab.press("Sales", "link")
     expect(tab.page.get_by_role("row").filter(has_text=customer.email)).to_contain_text("2 GB")
     expect(tab.page.get_by_role("row").nth(1)).to_contain_text("2,500 XAF")

@@ -21,10 +21,20 @@ from cloudgrpc.core.accounts.site import (
     check_text,
     detect_logo_type,
     from_config,
+    make_change_tokens,
     normalize_phone_numbers,
 )
-from cloudgrpc.errors import CloudError, CurrencyChanged, InvalidField, Limit, Missing, QuotasShared, TermsChanged
-from cloudgrpc.meta.accounts import invitations, locales, notifications, site, site_time_zone
+from cloudgrpc.errors import (
+    CloudError,
+    CurrencyChanged,
+    InvalidField,
+    Limit,
+    Missing,
+    PreconditionFailed,
+    QuotasShared,
+    TermsChanged,
+)
+from cloudgrpc.meta.accounts import invitations, locales, notifications, overcommit, site, site_time_zone
 from cloudgrpc.meta.accounts.terms import accept, is_accepted
 
 if TYPE_CHECKING:
@@ -127,13 +137,19 @@ class SiteAdmin:
         return picture
 
     async def change(
-        self, settings: Mapping[str, Any], change: Sequence[str], reset: Sequence[str], admin: AdminIdentity
+        self,
+        settings: Mapping[str, Any],
+        change: Sequence[str],
+        reset: Sequence[str],
+        admin: AdminIdentity,
+        if_match: Mapping[str, str] | None = None,
     ) -> None:
         """Store the `settings` named in `change`, and remove the overrides named in `reset`.
 
-        If `settings` includes a currency, new tiers are only stored if the site still uses that currency.
+        If `settings` includes a currency, new tiers are only stored if the site still uses that currency. `if_match`
+        has the change tokens of the settings that the admin saw.
 
-        Raises: InvalidField, CurrencyChanged, QuotasShared.
+        Raises: InvalidField, PreconditionFailed, CurrencyChanged, QuotasShared.
         """
         for field, names in (("change", change), ("reset", reset)):
             if not set(names) <= set(FIELDS):
@@ -155,7 +171,7 @@ class SiteAdmin:
                 field="time_zone", reason=field_errors.BadSetting(setting="time_zone", rule=SITE_RULES["time_zone"])
             )
         seen_currency = settings.get("currency", "")
-        await self._db.run(self._store, values, reset, admin.name, seen_currency)
+        await self._db.run(self._store, values, reset, admin.name, seen_currency, if_match or {})
 
     async def invite(self, emails: Sequence[str], admin: AdminIdentity, *, notify: bool) -> tuple[list[str], list[str]]:
         """Invite people. Return the addresses that were invited, and those that already have an account.
@@ -186,9 +202,19 @@ class SiteAdmin:
     async def close(self) -> None:
         await self._shared_read.close()
 
-    def _store(self, values: Mapping[str, Any], reset: Sequence[str], operator: str, seen_currency: str) -> None:
+    def _store(
+        self,
+        values: Mapping[str, Any],
+        reset: Sequence[str],
+        operator: str,
+        seen_currency: str,
+        if_match: Mapping[str, str],
+    ) -> None:
         """Change the settings in one transaction. `seen_currency`, if set, is the currency of the entered prices."""
+        overcommit.lock_quotas()
         before = site.get_current(self._configured)
+        if not if_match.items() <= make_change_tokens(before).items():
+            raise PreconditionFailed(name="")
         site.change(self._configured, values, reset, operator)
         after = site.get_current(self._configured)
         if "tiers" in values and seen_currency not in {"", after.currency}:

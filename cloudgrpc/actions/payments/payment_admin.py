@@ -115,6 +115,10 @@ class PaymentAdmin:
             payment_admin.close, payment_id, _clean_reason(reason), CURRENT_PEER.get(), admin.name
         )
 
+    async def mark_money_returned(self, admin: AdminIdentity, payment_id: str) -> Payment:
+        """Record that the money owed on a payment has been sent back. Raises: PaymentUnknown."""
+        return await self._db.run(payment_admin.mark_money_returned, payment_id, CURRENT_PEER.get(), admin.name)
+
     async def _check_not_transfer(self, payment_id: str) -> None:
         """Check that the payment exists and isn't a transfer. Raises: PaymentUnknown, PaymentIsTransfer."""
         if (await self._db.read(payments.get_payment, payment_id)).mode == TRANSFER:
@@ -130,6 +134,8 @@ def parse_filter(
     only_attention: bool = False,
     id_begins: str = "",
     by_date_paid: bool = False,
+    search: str = "",
+    only_owed: bool = False,
 ) -> PaymentListFilter:
     """Validate a request's fields and return them as a filter. Raises: InvalidField."""
     if len(user) > MAX_USER_LENGTH or not user.isprintable():
@@ -146,6 +152,8 @@ def parse_filter(
         only_attention=only_attention,
         id_begins=id_begins,
         by_date_paid=by_date_paid,
+        search=clean_search(search),
+        only_owed=only_owed,
     )
 
 
@@ -155,6 +163,14 @@ def with_reference(payment_filter: PaymentListFilter, text: str) -> PaymentListF
     if text and not REFERENCE_PATTERN.fullmatch(reference):
         raise InvalidField(field="reference", reason=field_errors.BadCampayReference())
     return replace(payment_filter, reference=reference)
+
+
+def clean_search(text: str) -> str:
+    """Return search text with single plain spaces. Raises: InvalidField."""
+    search = " ".join(text.split())
+    if len(search) > MAX_USER_LENGTH or not search.isprintable():
+        raise InvalidField(field="search", reason=field_errors.BadOptionalText(maximum=MAX_USER_LENGTH))
+    return search
 
 
 def _clean_reason(text: str) -> str:

@@ -41,6 +41,7 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config, Tier
     from cloudgrpc.core.accounts.quota import QuotaShortage
     from cloudgrpc.core.accounts.site import SiteSettings
+    from cloudgrpc.core.payments.plans import PlanForecast
     from cloudgrpc.integrations.campay.client import CampayClient
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
@@ -75,6 +76,7 @@ class Storefront:
     shortage: QuotaShortage
     is_renewal_claimed: bool
     paid_bytes: int
+    outlook: plans.PlanOutlook
 
 
 class CustomerPayments:
@@ -168,7 +170,13 @@ class CustomerPayments:
             shortage,
             is_renewal_claimed,
             paid.total_bytes,
+            await self._db.read(plans.get_outlook, caller.account_id),
         )
+
+    async def forecast(self, caller: Caller, tier_id: str, quantity: int) -> PlanForecast | None:
+        """Return the effect of an order, or None for permanent storage. Raises: anything that `get_offer` raises."""
+        offer = await self.get_offer(tier_id, quantity)
+        return await self._db.read(plans.forecast, caller.account_id, offer) if offer.days else None
 
     async def buy(
         self,
@@ -234,7 +242,7 @@ class CustomerPayments:
         )
         rate_limits = [per_hour(f"payments of {caller.account_id}", self._payments_per_hour), *terms.rate_limits]
         client_info = CURRENT_PEER.get()
-        async with self.record_if_sold_out(caller):
+        async with self.record_if_sold_out(caller, offer):
             payment, is_new = await self._db.run(
                 payments.begin, caller, order, self._overcommit_policy, rate_limits, client_info
             )
@@ -245,12 +253,12 @@ class CustomerPayments:
         return await self._db.read(payments.get_payment, payment.payment_id), not is_new
 
     @asynccontextmanager
-    async def record_if_sold_out(self, caller: Caller) -> AsyncIterator[None]:
+    async def record_if_sold_out(self, caller: Caller, offer: StorageOffer | None = None) -> AsyncIterator[None]:
         """Record a sale that the block rejects for lack of capacity, so that the admin is warned."""
         try:
             yield
         except SoldOut:
-            await self._db.run(rejected_sales.record, caller.account_id, self._overcommit_policy)
+            await self._db.run(rejected_sales.record, caller.account_id, self._overcommit_policy, offer)
             raise
 
     async def check(self, caller: Caller, payment_id: str) -> tuple[Payment, int]:

@@ -9,6 +9,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.page_tokens import read_token, write_token
+from cloudgrpc.actions.payments.payment_admin import clean_search
 from cloudgrpc.core import field_errors
 from cloudgrpc.core.accounts.anonymous_limits import build_guess_limits
 from cloudgrpc.core.accounts.notifications import IDLE, OVER_QUOTA
@@ -19,7 +20,16 @@ from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.core.payments import voucher_codes
 from cloudgrpc.errors import InvalidField, TooManyTries, VoucherUnknown
 from cloudgrpc.meta.accounts import overcommit, rate_limits, site
-from cloudgrpc.meta.payments import deletion_countdowns, payment_numbers, plans, rejected_sales, shop_report, vouchers
+from cloudgrpc.meta.payments import (
+    deletion_countdowns,
+    free_storage,
+    payment_lists,
+    payment_numbers,
+    plans,
+    rejected_sales,
+    shop_report,
+    vouchers,
+)
 from cloudgrpc.system import clock
 from cloudgrpc.text.invisible_characters import is_one_line
 
@@ -67,12 +77,15 @@ class Shop:
         self._next_countdown_s = 0.0
 
     async def run_maintenance(self) -> None:
-        """Update quotas for plans that are due, and advance the countdowns for over-quota and idle accounts.
+        """Update quotas for plans that are due, give free storage that is owed, and advance the deletion countdowns.
 
         A countdown warns the owner several times and then deletes data.
         """
         for account_id in await self._db.read(plans.list_due, PLAN_BATCH_SIZE):
             await self._db.run(plans.settle, account_id)
+        for account_id in await self._db.read(free_storage.list_waiting, PLAN_BATCH_SIZE):
+            if not await self._db.run(free_storage.give, account_id, self._overcommit_policy):
+                break
         if clock.monotonic() >= self._next_countdown_s:
             days = await self._db.read(self._countdown_days)
             for account_id, kind in await self._db.read(
@@ -103,9 +116,12 @@ class Shop:
         warnings: list[AdminWarning] = []
         if self._settings.remove_excess_days and site.get_current(self._site).sells and not self._can_customers_pay():
             warnings.append(CountdownsCancelled())
-        if rejected := rejected_sales.get_warning(self._overcommit_policy):
-            warnings.append(rejected)
-        return warnings
+        others = (
+            rejected_sales.get_warning(self._overcommit_policy),
+            free_storage.get_warning(),
+            payment_lists.get_owed_warning(),
+        )
+        return warnings + [warning for warning in others if warning]
 
     def _advance_countdown(self, account_id: str, kind: str) -> bool:
         # Changing the site settings also takes this lock, so nothing is deleted after the admin has stopped selling.
@@ -165,16 +181,25 @@ class Shop:
     async def compute_voucher_shortfall_bytes(self) -> int:
         return await self._db.read(vouchers.compute_shortfall_bytes, self._overcommit_policy)
 
-    async def list_vouchers(self, page_token: str) -> tuple[list[Voucher], str]:
-        results = await self._db.read(vouchers.get_page, read_token(page_token, int, str), PAGE)
+    async def list_vouchers(self, page_token: str, search: str = "") -> tuple[list[Voucher], str]:
+        """Return a page of vouchers and the next page's token. Raises: InvalidField."""
+        results = await self._db.read(vouchers.get_page, read_token(page_token, int, str), PAGE, clean_search(search))
         return results, write_token(results[-1].created_at, results[-1].digest) if len(results) == PAGE else ""
 
-    async def revoke_voucher(self, admin: AdminIdentity, voucher_id: str) -> None:
-        """Revoke an unused voucher. Raises: VoucherUnknown, VoucherUsed."""
+    async def count_unused_by_batch(self, listed: list[Voucher]) -> dict[str, int]:
+        return await self._db.read(vouchers.count_unused, list({voucher.batch_id for voucher in listed}))
+
+    async def revoke_voucher(self, admin: AdminIdentity, voucher_id: str, *, whole_batch: bool = False) -> int:
+        """Revoke an unused voucher, or all those in its batch. Return how many. Raises: VoucherUnknown, VoucherUsed."""
         if not re.fullmatch(f"[0-9a-f]{{{voucher_codes.ID_LENGTH}}}", voucher_id):
             raise VoucherUnknown
-        await self._db.run(vouchers.revoke, voucher_id, admin.name)
+        if whole_batch:
+            count = await self._db.run(vouchers.revoke_batch, voucher_id, admin.name)
+        else:
+            await self._db.run(vouchers.revoke, voucher_id, admin.name)
+            count = 1
         await self._save_changes()
+        return count
 
     async def report(self) -> shop_report.ShopReport:
         return await self._db.read(shop_report.build, self._overcommit_policy.new_account_bytes, self._campay_mode)

@@ -8,8 +8,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.admin.client import PaymentFilter
 from cloudgrpc.admin.commands import claims, common
 from cloudgrpc.client.payments import short
+from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.core.payments.payment_ids import SHORT_ID_DIGITS
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.core.units import format_size
@@ -34,6 +36,7 @@ QUESTIONS = {
     "reference": "Set the reference and get the status from Campay?",
     "refund": "Mark this payment as refunded and remove the purchased storage?",
     "close": "Close this payment without adding storage?",
+    "returned": "Have you sent the money back?",
 }
 READ_ONLY_WARNING = "The account is over its quota, so it's read-only until some files are deleted."
 REFUND_REMINDER = "This doesn't send any money. Refund the customer through the mobile network."
@@ -101,6 +104,11 @@ def build_parser(_subcommand: str) -> CommandParser:
     refund.description = f"{refund.description}\n{REFUND_REMINDER}"
     description = "Close a payment that won't complete. If the money arrives later, it will still be credited."
     close = _add_action(actions, "close", _close, description, '3f9c2a17 --reason "unknown to Campay"')
+    description = "List the payments for which you still have to return money."
+    actions.add("owed", lambda _: None, description, f"{prog} owed").set_defaults(handler=_list_owed)
+    _add_action(
+        actions, "returned", _mark_returned, "Mark the money that you owed on a payment as returned.", "3f9c2a17"
+    )
     for subparser in (refund, close):
         subparser.add_argument("--reason", metavar="TEXT", required=True, help="reason shown to the customer")
     return parser
@@ -151,6 +159,27 @@ def _refund(client: AdminClient, before: pb.PaymentRecord, args: argparse.Namesp
 
 def _close(client: AdminClient, before: pb.PaymentRecord, args: argparse.Namespace) -> None:
     _print_change(before, client.close_payment(before.payment_id, args.reason).payment)
+
+
+def _list_owed(client: AdminClient, _: argparse.Namespace) -> None:
+    rows = [
+        [short(payment), format_money(payment.owed_amount, payment.currency), payment.email, payment.payer]
+        for payment in client.payments(PaymentFilter(only_owed=True))
+        if payment.owed_amount
+    ]
+    if rows:
+        printable_rows = [[*map(render.printable, row)] for row in rows]
+        render.print_table(("ID", "To return", "Account", "Paid from"), printable_rows, right=["To return"])
+    else:
+        print("You don't have any money to return.")
+
+
+def _mark_returned(client: AdminClient, before: pb.PaymentRecord, _: argparse.Namespace) -> None:
+    if before.owed_amount:
+        client.mark_money_returned(before.payment_id)
+        print(f"Marked {format_money(before.owed_amount, before.currency)} as returned.")
+    else:
+        print(f"You don't owe anything on payment {short(before)}.")
 
 
 def _print_change(before: pb.PaymentRecord, after: pb.PaymentRecord) -> None:

@@ -62,14 +62,15 @@ def _print_receipts(client: AdminClient) -> None:
         writer.writerow(f"'{cell}" if cell.startswith(FORMULA_PREFIXES) else cell for cell in cells)
 
 
-def _show_months(months: Sequence[pb.ShopMonth], amount_title: str) -> None:
-    titles = ("Month (UTC)", "Payments", amount_title, "Refunded", "Fees")
+def _show_months(months: Sequence[pb.ShopMonth], sales_title: str, net_title: str) -> None:
+    titles = ("Month (UTC)", "Payments", sales_title, "Refunded", net_title, "Fees")
     rows = [
         (
             month.month,
             f"{month.payments:,}",
             format_money(month.revenue_xaf, month.currency),
             format_money(month.refunded_xaf, month.currency),
+            format_money(month.revenue_xaf - month.refunded_xaf, month.currency),
             format_money(month.fees_xaf, month.currency),
         )
         for month in months
@@ -79,13 +80,13 @@ def _show_months(months: Sequence[pb.ShopMonth], amount_title: str) -> None:
 
 def _show(report: pb.ShopReportResponse) -> None:
     if report.months:
-        _show_months(report.months, "Revenue")
+        _show_months(report.months, "Sales", "Revenue")
     if report.test_months:
-        _show_months(report.test_months, "Test sales")
+        _show_months(report.test_months, "Test sales", "After refunds")
         print("Test sales don't count as revenue.")
     elif not report.months:
         print("No sales yet.")
-    print(f"\nRenewed: {report.periods_renewed:,} of {report.periods_ended:,} plan periods that ended in the last year")
+    print(f"\nRenewed: {report.periods_renewed:,} of {report.periods_ended:,} paid periods that ended in the last year")
     for name, group in (("Free", report.free), ("Other (paid, refunded or given storage)", report.paying)):
         sizes = f"{format_size(group.used_bytes)} of {format_size(group.quota_bytes)} used"
         print(f"{name}: {render.count(group.accounts, 'account')}, {sizes}")

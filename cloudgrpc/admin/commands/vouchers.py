@@ -9,6 +9,7 @@ from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.core.payments.payment_ids import SHORT_ID_DIGITS
 from cloudgrpc.core.units import format_size
 from cloudgrpc.deployment import format_command
+from cloudgrpc.errors import VoucherUnknown
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.flags import add_yes
 from cloudgrpc.terminal.money import format_validity
@@ -29,7 +30,7 @@ def build_parser(_subcommand: str) -> CommandParser:
     parser = CommandParser(
         PROG, "List, create or revoke vouchers. Each voucher can be redeemed for a plan.", f"{PROG}\n{examples}"
     )
-    parser.set_defaults(handler=_list)
+    parser.set_defaults(handler=_list, search="")
     actions = SubcommandSet(parser, lambda _: None)
     add = actions.add("add", lambda _: None, "Create vouchers. The codes are only shown once.", examples)
     add.set_defaults(handler=_add)
@@ -43,9 +44,11 @@ def build_parser(_subcommand: str) -> CommandParser:
     add.add_argument("--gift", action="store_true", help="don't count the vouchers as revenue when they're redeemed")
     listing = actions.add("list", lambda _: None, "List vouchers, newest first.", f"{PROG} list --json")
     listing.set_defaults(handler=_list)
+    listing.add_argument("--search", metavar="TEXT", default="", help="an ID, a code, or part of a note or plan name")
     revoke = actions.add("revoke", lambda _: None, "Revoke an unused voucher.", f"{PROG} revoke 3f9c2a17b04e")
     revoke.set_defaults(handler=_revoke)
     revoke.add_argument("voucher", metavar="ID", help="voucher ID")
+    revoke.add_argument("--batch", action="store_true", help="revoke all unused vouchers that were created with it")
     for subparser in (parser, add, listing):
         common.add_json(subparser)
     for subparser in (add, revoke):
@@ -54,13 +57,15 @@ def build_parser(_subcommand: str) -> CommandParser:
 
 
 def _list(client: AdminClient, args: argparse.Namespace) -> None:
-    vouchers = list(client.vouchers())
+    vouchers = list(client.vouchers(args.search))
     if args.json:
         render.print_json_list(map(_to_json, vouchers))
     elif vouchers:
         render.print_table(
             ("ID", "Created", "Value", "Payment", "Note"), [_format_row(voucher) for voucher in vouchers]
         )
+    elif args.search:
+        common.print_status("No vouchers found.")
     else:
         common.print_status(f"No vouchers yet. Create some with: {format_command('admin voucher add TIER')}")
 
@@ -84,9 +89,21 @@ def _add(client: AdminClient, args: argparse.Namespace) -> None:
 
 
 def _revoke(client: AdminClient, args: argparse.Namespace) -> None:
-    if common.confirm_unless_yes(args, [], f"Revoke voucher {args.voucher}?"):
+    if args.batch:
+        _revoke_batch(client, args)
+    elif common.confirm_unless_yes(args, [], f"Revoke voucher {args.voucher}?"):
         client.revoke_voucher(args.voucher)
         common.print_status(f"Voucher {args.voucher} revoked.")
+
+
+def _revoke_batch(client: AdminClient, args: argparse.Namespace) -> None:
+    voucher = next((found for found in client.vouchers(args.voucher) if found.voucher_id == args.voucher), None)
+    if voucher is None:
+        raise VoucherUnknown
+    question = f"Revoke {render.count(voucher.unused_in_batch, 'unused voucher')}?"
+    if common.confirm_unless_yes(args, [render.printable(f"{_format_value(voucher)}  {voucher.note}")], question):
+        count = client.revoke_voucher(args.voucher, whole_batch=True)
+        common.print_status(f"Revoked {render.count(count, 'voucher')}.")
 
 
 def _format_value(voucher: pb.VoucherInfo) -> str:

@@ -150,8 +150,9 @@ def _show_totals(totals: pb.PaymentTotalsResponse) -> None:
         ("To review", f"{totals.attention:,}"),
         ("Success rate", f"{totals.success_rate:.1%} of finished payments" if has_finished else "no finished payments"),
         *([("Test sales", format_money(totals.test_sales, totals.currency))] if totals.test_sales else []),
-        ("Revenue", format_money(totals.revenue_xaf, totals.currency)),
+        ("Sales", format_money(totals.revenue_xaf + totals.refunded_xaf, totals.currency)),
         ("Refunded", format_money(totals.refunded_xaf, totals.currency)),
+        ("Revenue", format_money(totals.revenue_xaf, totals.currency)),
         ("Storage sold", format_size(totals.bytes_sold)),
     ]
     if totals.other_currencies:
@@ -201,7 +202,7 @@ def totals_to_json(totals: pb.PaymentTotalsResponse) -> dict[str, object]:
 
     payments: the number of payments by status.
     success_rate: 0 to 1.
-    days: revenue per UTC day, only for days with a completed payment.
+    days: revenue per UTC day, only for days with a sale or refund.
     balance: the Campay balance, or null if Campay didn't respond.
     currency: the currency of all amounts. Payments in other_currencies are counted, but their amounts aren't.
     """

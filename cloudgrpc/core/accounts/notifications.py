@@ -765,6 +765,41 @@ class PlanExpiredNotification(PlanExpiring):
     )
 
 
+class PlanShrinking(Notification):
+    """Storage expires soon, and a smaller plan follows. A renewal wouldn't keep the storage, so none is offered."""
+
+    code = "plan_shrinking"
+    words = "Your {bytes:size} plan expires on {until_at:minute}. Your storage will then drop to {quota_bytes:size}."
+    page = "/storage"
+    is_costly = True
+    give_up_days = 7
+    subject = "Your storage will decrease soon"
+    closing = (
+        "You don't need to renew, because you already have a smaller plan that starts then. You'll keep your files. "
+        "If they exceed your storage limit, you won't be able to add new ones."
+    )
+    closing_without_shop = PlanExpiring.closing_without_shop
+    bytes: int
+    until_at: int
+    quota_bytes: int
+
+
+class PlanShrunk(PlanShrinking):
+    code = "plan_shrunk"
+    words = "Your {bytes:size} plan expired on {until_at:minute}. You now have {quota_bytes:size} of storage."
+    subject = "Your storage has decreased"
+    closing = PlanExpiredNotification.closing
+
+
+class FreeStorageAdded(Notification):
+    code = "free_storage_added"
+    words = "{bytes:size} of free storage has been added to your account."
+    page = "/storage"
+    subject = "Your free storage is ready"
+    closing = "The server was full when you signed up, but there's room now."
+    bytes: int
+
+
 class OverQuota(Notification):
     code = "over_quota"
     page = "/storage"

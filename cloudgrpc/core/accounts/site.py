@@ -246,3 +246,10 @@ def detect_logo_type(image: bytes) -> str:
 
 def hash_logo(image: bytes) -> str:
     return hashlib.sha256(image).hexdigest()[:16] if image else ""
+
+
+def make_change_tokens(settings: SiteSettings) -> dict[str, str]:
+    """Return a digest of each setting, which lets an admin's save be rejected if someone else has changed it."""
+    values = msgspec.to_builtins(settings)
+    encoded = {name: msgspec.json.encode(values[name], order="sorted") for name in FIELDS}
+    return {name: hashlib.blake2s(value, digest_size=8).hexdigest() for name, value in encoded.items()}

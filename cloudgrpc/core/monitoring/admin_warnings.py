@@ -920,6 +920,24 @@ class SalesRejected(RecurringWarning):
     count: int
 
 
+class FreeStorageOwed(AdminWarning):
+    code = "free_storage_owed"
+    words = "{count} accounts haven't received their free storage because the server is full."
+    singular_words = "{count} account hasn't received its free storage because the server is full."
+    counted_by = "count"
+    hint = "Add a node. The storage will be added automatically once there's room."
+    count: int
+
+
+class MoneyOwed(RecurringWarning):
+    code = "money_owed"
+    words = "You still have to return money for {count} payments."
+    singular_words = "You still have to return money for {count} payment."
+    counted_by = "count"
+    hint = "Send the money, then mark it as returned. To list the payments, run: {cloudgrpc:admin payment owed}"
+    count: int
+
+
 class CountdownsCancelled(AdminWarning):
     code = "countdowns_cancelled"
     words = "Customers can't pay, so files over quota won't be deleted."

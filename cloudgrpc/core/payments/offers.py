@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Protocol
 
+from cloudgrpc.core import field_errors
 from cloudgrpc.core.payments.money import DEFAULT_CURRENCY
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.core.units import format_size
+from cloudgrpc.errors import InvalidField
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config, Tier
@@ -23,6 +25,8 @@ REAL_MODES = ("production", VOUCHER, TRANSFER)
 TEST_MODES = ("demo", "sandbox")
 MAX_QUANTITY = 100
 MAX_PRICE_XAF = 100_000_000
+
+_TERM_NAMES = ("storage_bytes", "days", "price_xaf", "currency")
 
 
 @dataclass(frozen=True)
@@ -51,6 +55,25 @@ class StorageOffer:
         unit = "days" if self.days and self.days > 1 else "day"
         duration = f"for {self.days} {unit}" if self.days else ""
         return ", ".join(filter(None, [self.description, duration])) if self.description else duration.capitalize()
+
+
+class OrderTerms(Protocol):
+    """What an order buys, and its price."""
+
+    @property
+    def storage_bytes(self) -> int: ...
+    @property
+    def days(self) -> int: ...
+    @property
+    def price_xaf(self) -> int: ...
+    @property
+    def currency(self) -> str: ...
+
+
+def check_same_terms(open_order: OrderTerms, wanted: OrderTerms, open_quantity: int) -> None:
+    """Check that a tier's open order is what the customer is asking for, so it can be resumed. Raises: InvalidField."""
+    if any(getattr(open_order, name) != getattr(wanted, name) for name in _TERM_NAMES):
+        raise InvalidField(field="quantity", reason=field_errors.OtherOrderOpen(quantity=open_quantity))
 
 
 def build_offer(tier: Tier, quantity: int, amount_xaf: int, currency: str) -> StorageOffer:

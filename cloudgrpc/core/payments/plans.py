@@ -17,6 +17,7 @@ period starts earlier, but not before the refund. Periods that the refunded purc
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from enum import StrEnum
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.clock import DAY_US
@@ -81,6 +82,48 @@ class PlanExtension:
     until_at: int
 
 
+class PurchaseStart(StrEnum):
+    NOW = "now"
+    # When the running plan, which has the same size, expires.
+    EXTENDS = "extends"
+    LATER = "later"
+
+
+@dataclass(frozen=True)
+class PlanForecast:
+    """The effect of a purchase that hasn't been made yet."""
+
+    # The purchase's own period.
+    period: PlanPeriod
+    # All unexpired periods after the purchase.
+    periods: list[PlanPeriod]
+    # When the last period ends without the purchase, if that's later than with it.
+    former_until_at: int | None
+
+    @property
+    def start(self) -> PurchaseStart:
+        running = self.periods[0]
+        if running is self.period:
+            return PurchaseStart.NOW
+        return PurchaseStart.EXTENDS if running.storage_bytes == self.period.storage_bytes else PurchaseStart.LATER
+
+    @property
+    def replaced_bytes(self) -> int:
+        return max((period.storage_bytes for period in self.period.converted), default=0)
+
+    @property
+    def credited_days(self) -> int:
+        return round(self.period.length_us / DAY_US) - self.period.purchase.days
+
+
+def forecast_purchase(timeline: Sequence[PlanPeriod], new: PlanPurchase) -> PlanForecast:
+    """Return the effect of a time-limited purchase that follows all those in the timeline."""
+    periods = [period for period in _apply_purchase(timeline, new) if period.until_at > new.granted_at]
+    own = next(period for period in periods if period.purchase == new)
+    until_at = max((period.until_at for period in timeline), default=0)
+    return PlanForecast(own, periods, until_at if until_at > periods[-1].until_at else None)
+
+
 def build_timeline(purchases: Iterable[PlanPurchase]) -> list[PlanPeriod]:
     """Return the periods of all unrefunded purchases in order, including those that have ended. They never overlap."""
     steps = []
@@ -115,8 +158,18 @@ def find_period_to_renew(timeline: Sequence[PlanPeriod]) -> PlanPeriod | None:
     )
 
 
-def compute_renewable_bytes(timeline: Sequence[PlanPeriod], at: int, *, is_over_quota: bool) -> int:
-    """Return the size of the largest plan that a customer can renew even if storage is sold out.
+def is_renewal_paid(timeline: Sequence[PlanPeriod], expires_at: int) -> bool:
+    """Return whether storage that expires at this time is followed by a paid period, or by the plan to renew.
+
+    A renewal would then only be queued, and wouldn't keep the expiring storage.
+    """
+    usual = find_period_to_renew(timeline)
+    following = [period for period in timeline if period.until_at > expires_at]
+    return any(period is usual or not period.purchase.is_gift for period in following)
+
+
+def list_renewable_purchases(timeline: Sequence[PlanPeriod], at: int, *, is_over_quota: bool) -> list[PlanPurchase]:
+    """Return the purchases that a customer can renew even if storage is sold out.
 
     A late renewal counts for `RENEWAL_WINDOW_US`. For the usual plan, it also counts while the account is over quota.
     """
@@ -125,7 +178,7 @@ def compute_renewable_bytes(timeline: Sequence[PlanPeriod], at: int, *, is_over_
     renewable = [period for period in recent if period is usual or not period.purchase.is_gift]
     if usual and is_over_quota:
         renewable.append(usual)
-    return max((period.storage_bytes for period in renewable), default=0)
+    return [period.purchase for period in renewable]
 
 
 def find_current_period(timeline: Sequence[PlanPeriod], at: int) -> PlanPeriod | None:

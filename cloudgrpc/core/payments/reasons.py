@@ -208,6 +208,11 @@ def from_campay_reason(reason: str, otherwise: type[PaymentFailureReason] = Unsp
     return otherwise(reason=reason)
 
 
+def is_customers_fault(failure: PaymentFailureReason) -> bool:
+    """Return whether the customer could have avoided a failed collection request. If in doubt, they couldn't."""
+    return isinstance(failure, InsufficientFunds | PaymentDeclined | PaymentNotConfirmed | BadPhone)
+
+
 def from_error(error: CloudError) -> PaymentFailureReason:
     """Convert the error from a collection request to a failure."""
     reason = str(error.facts.get("reason", error))

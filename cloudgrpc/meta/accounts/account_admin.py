@@ -179,7 +179,9 @@ def set_quota(
     former = paid_storage.get_quota_parts(account)
     parts = former.with_free(quota_bytes) if is_free_part else former.with_total(quota_bytes)
     paid_storage.save_quota(account, parts)
-    change = Account.update(follows_disks=follows_disks, is_quota_set_by_admin=not follows_disks)
+    change = Account.update(
+        follows_disks=follows_disks, is_quota_set_by_admin=not follows_disks, awaits_free_storage=False
+    )
     change.where(Account.account_id == account.account_id).execute()
     if parts.total_bytes < min(before, parts.paid_bytes):
         notifications.add(account.email, PaidStorageReduced(quota_bytes=parts.total_bytes, paid_bytes=parts.paid_bytes))

@@ -365,8 +365,10 @@ def sign_up(email: str, full_name: str, session: NewSession, policy: OvercommitP
         check_enabled(disabled_at, disabled_reason)
         raise AlreadyEnrolled(email=email)
     invitations.check_can_sign_up(email, site)
+    quota_bytes = overcommit.get_free_quota(email, policy)
+    is_owed = bool(policy.new_account_bytes) and not quota_bytes and not mailboxes.has_claimed_free_storage(email)
     account = create(
-        email, full_name, overcommit.get_free_quota(email, policy), follows_disks=overcommit.tracks_capacity(policy)
+        email, full_name, quota_bytes, follows_disks=overcommit.tracks_capacity(policy), awaits_free_storage=is_owed
     )
     events.record(kinds.UserEnrolled(email=email), account_id=account.account_id, peer=session.peer)
     return open_session(account, session)
@@ -380,6 +382,7 @@ def create(
     *,
     follows_disks: bool = False,
     is_quota_set_by_admin: bool | None = False,
+    awaits_free_storage: bool = False,
 ) -> Account:
     """Create an account with its root folder, and consume its invitation.
 
@@ -397,6 +400,7 @@ def create(
         quota_bytes=quota_bytes,
         follows_disks=follows_disks,
         is_quota_set_by_admin=is_quota_set_by_admin,
+        awaits_free_storage=awaits_free_storage,
         root_id=root_id,
         created_at=now_us,
     )

@@ -81,6 +81,8 @@ class Account(Table):
     is_quota_set_by_admin = BooleanField(null=True)
     # The free part of a quota that an admin has set below the paid part. See `core.payments.paid_storage`.
     cut_free_bytes = BigIntegerField(null=True)
+    # Whether the server was too full to give the account its free storage. See `payments.free_storage`.
+    awaits_free_storage = BooleanField(default=False)
 
 
 class OtpChallenge(Table):

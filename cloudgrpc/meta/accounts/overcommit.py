@@ -39,7 +39,7 @@ class OvercommitPolicy:
     factor: int | Callable[[], int]
     overcommit: float
     # Whether the gateway has a Campay account. With Campay or a payment number, people can still sign up after free
-    # storage has run out, but they don't get any.
+    # storage has run out, but they have to wait for theirs.
     sells: bool = False
     # The number of copies that the admin has accepted while there are too few nodes, or 0 if they haven't.
     accepted_copies: int = 0

@@ -57,6 +57,7 @@ class _PaymentProgress(NamedTuple):
     stage: int
     has_reference: bool
     is_gift_used: bool
+    is_money_returned: bool
 
 
 def replay(records: JournalRecords) -> None:
@@ -181,6 +182,7 @@ def _get_payment_progress(payment: Row) -> _PaymentProgress:
         stage=STAGES.get(payment["state"], STAGE_UNPAID),
         has_reference=bool(payment["reference"]),
         is_gift_used=bool(payment["redemption_id"]),
+        is_money_returned=bool(payment["is_money_returned"]),
     )
 
 
@@ -203,6 +205,9 @@ def _store_payment(theirs: Row, ours: Row | None, account_id: str) -> None:
     row = {**theirs, "account_id": account_id}
     if ours and not row["reference"]:
         row["reference"] = ours["reference"]
+    # The admin mustn't be asked to return the same money twice.
+    if ours and ours["is_money_returned"]:
+        row["is_money_returned"] = True
 
     others = Payment.select().where(Payment.payment_id != row["payment_id"])
     if row["receipt_number"] and others.where(Payment.receipt_number == row["receipt_number"]).exists():
@@ -287,6 +292,7 @@ def recreate_account(account_id: str, records: JournalRecords) -> None:
         account_id,
         follows_disks=theirs["follows_disks"],
         is_quota_set_by_admin=theirs["is_quota_set_by_admin"],
+        awaits_free_storage=theirs["awaits_free_storage"],
     )
     Account.update(
         created_at=theirs["created_at"],

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from peewee import SQL, Case, ColumnBase, ModelSelect, fn
 
-from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.meta.accounts import overcommit
 from cloudgrpc.meta.accounts.models import Account, Session
 from cloudgrpc.meta.accounts.users import IS_NOT_REMOVED
@@ -18,6 +18,7 @@ from cloudgrpc.meta.models import Cluster
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.nodes.models import Node
 from cloudgrpc.meta.nodes.node_admin import count_stuck_copies, estimate_copies
+from cloudgrpc.meta.payments import sales
 from cloudgrpc.meta.payments.models import IS_REAL_MONEY, Payment, Voucher, is_test_sale
 from cloudgrpc.meta.transfers.models import Upload
 from cloudgrpc.text.collation import sort_key
@@ -47,7 +48,7 @@ class ClusterOverview:
     uploads: int
     # The number of payments started today (UTC), by status.
     payments_today: dict[str, int]
-    # Revenue from payments completed today, by currency.
+    # Today's sales minus today's refunds, by currency.
     revenue_today: dict[str, int]
     test_sales_today: dict[str, int]
     payments_attention: int
@@ -154,6 +155,7 @@ def _count_payments_since(moment: int) -> dict[str, int]:
 
 
 def _sum_sales_since(moment: int, condition: ColumnBase) -> dict[str, int]:
-    completed = (Payment.state == PaymentState.COMPLETED) & (Payment.completed_at >= moment) & condition
-    query = Payment.select(Payment.currency, fn.SUM(Payment.amount_xaf)).where(completed).group_by(Payment.currency)
-    return {currency: int(amount) for currency, amount in rows(query)}
+    revenue: Counter[str] = Counter()
+    for (_, currency), totals in sales.sum_by_day(condition, moment).items():
+        revenue[currency] += totals.revenue
+    return dict(revenue)

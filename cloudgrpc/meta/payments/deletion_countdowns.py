@@ -77,7 +77,8 @@ def advance(account_id: str, kind: str, days: float, free_bytes: int) -> bool:
     if account is None or not days or (kind == OVER_QUOTA and excess_bytes <= 0):
         Countdown.delete().where(is_match).execute()
         return False
-    countdown = Countdown.get_or_none(is_match) or Countdown.create(
+    # The lock keeps a failing payment open until this step has finished. See `payments.restart_countdown`.
+    countdown = locked(Countdown.select().where(is_match)).first() or Countdown.create(
         account=account_id, kind=kind, stepped_at=current_time
     )
     # Days left until the deletion at each step. The IDLE condition already includes `days`, so its first warning is due

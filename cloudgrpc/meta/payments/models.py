@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from peewee import (
+    SQL,
     BigIntegerField,
     BooleanField,
     CompositeKey,
@@ -101,6 +102,14 @@ class Payment(Table):
     claim_count = IntegerField(default=0)
     # The amount that the admin found in the statement. Set on at most one payment per `transaction_key`.
     received_amount = BigIntegerField(null=True)
+    # Whether the admin has sent back an overpayment, or the money of a rejected transfer.
+    is_money_returned = BooleanField(default=False)
+
+    @property
+    def owed_amount(self) -> int:
+        """What the admin has yet to send back: an overpayment, or all of a rejected transfer. See also `IS_OWED`."""
+        kept_amount = self.amount_xaf if self.completed_at else 0
+        return 0 if self.is_money_returned else max(0, (self.received_amount or 0) - kept_amount)
 
     class Meta:
         # The unique index on open payments is in the migration, because peewee can't define partial indexes here.
@@ -109,6 +118,10 @@ class Payment(Table):
 
 # The payments that can count as revenue. Those made in Campay's sandbox and demo modes are only tests.
 IS_REAL_MONEY = Payment.mode.in_(REAL_MODES)
+
+
+# The payments with an `owed_amount`. Written exactly as in the partial index, or SQLite wouldn't use the index.
+IS_OWED = SQL("NOT is_money_returned AND received_amount > CASE WHEN completed_at IS NULL THEN 0 ELSE amount_xaf END")
 
 
 def is_test_sale(campay_mode: str) -> Expression:
@@ -209,6 +222,8 @@ class Voucher(Table):
     is_revoked = BooleanField(default=False)
     # The ID of the payment that bought the voucher as a gift, or "" if an admin created it.
     purchase_id = TextField(default="")
+    # Shared by the vouchers that an admin created together. "" for a gift.
+    batch_id = TextField(default="", index=True)
 
 
 class Countdown(Table):

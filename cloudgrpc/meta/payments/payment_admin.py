@@ -19,7 +19,7 @@ from cloudgrpc.meta.accounts import notifications, overcommit
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.payments import paid_storage, plans
-from cloudgrpc.meta.payments.models import Payment, StorageGrant
+from cloudgrpc.meta.payments.models import IS_OWED, Payment, StorageGrant
 from cloudgrpc.meta.payments.payment_changes import change, record
 from cloudgrpc.meta.payments.payments import get_payment, state_unless_cancelled
 
@@ -155,6 +155,12 @@ def close(payment_id: str, reason: str, peer: PeerInfo, operator: str) -> Paymen
         look_at=Case(None, [(Payment.account_id == "", None)], Payment.look_at),
     ):
         raise NotClosable(status_=get_payment(payment_id).state)
+    return get_payment(payment_id)
+
+
+def mark_money_returned(payment_id: str, peer: PeerInfo, operator: str) -> Payment:
+    """Record that the admin has sent back what they owed on a payment, if anything. Raises: PaymentUnknown."""
+    change(payment_id, IS_OWED, kinds.PaymentMoneyReturned, peer=peer, operator=operator, is_money_returned=True)
     return get_payment(payment_id)
 
 

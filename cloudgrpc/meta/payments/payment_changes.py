@@ -41,6 +41,7 @@ class PaymentUpdate(TypedDict, total=False):
     amount_xaf: int
     price_xaf: int
     days: int
+    is_money_returned: bool
 
 
 def change(

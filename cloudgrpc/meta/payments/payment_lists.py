@@ -2,18 +2,32 @@
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from peewee import SQL, Case, ColumnBase, Expression, fn
 
-from cloudgrpc.core.payments import transaction_ids
+from cloudgrpc.core.monitoring.admin_warnings import MoneyOwed
+from cloudgrpc.core.payments import phone, transaction_ids
 from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.payments.models import IS_REAL_MONEY, JoinedRequest, Payment, TransactionAlias, is_test_sale
+from cloudgrpc.meta.payments.models import (
+    IS_OWED,
+    IS_REAL_MONEY,
+    JoinedRequest,
+    Payment,
+    TransactionAlias,
+    is_test_sale,
+)
+from cloudgrpc.meta.payments.sales import SalesTotals, sum_by_day
 
-DAY_US = 86_400_000_000
+# Any shorter prefix of a payment ID could also be a receipt number or an amount.
+MIN_SEARCHED_ID_DIGITS = 6
+MIN_SEARCHED_PHONE_DIGITS = 8
+# Campay's phone numbers are all in Cameroon.
+CAMPAY_CALLING_CODE = "237"
 
 # Like revenue, this leaves out test payments and free vouchers. A gift counts through its purchase.
 _SOLD_BYTES = Case(None, [(IS_REAL_MONEY & (Payment.amount_xaf > 0), Payment.storage_bytes)], 0)
@@ -41,9 +55,23 @@ class PaymentListFilter:
     reference: str = ""
     # Whether `since` and `until` apply to the date paid, as in the shop report, instead of the date started.
     by_date_paid: bool = False
+    # Anything on the receipt.
+    search: str = ""
+    only_owed: bool = False
+
+    def _build_date_condition(self) -> Expression:
+        dated_at = Payment.completed_at if self.by_date_paid else Payment.created_at
+        clause = Payment.payment_id != ""
+        if self.by_date_paid:
+            clause &= Payment.completed_at.is_null(False)
+        if self.since is not None:
+            clause &= dated_at >= self.since
+        if self.until is not None:
+            clause &= dated_at < self.until
+        return clause
 
     def build_condition(self) -> Expression:
-        clause = Payment.payment_id != ""
+        clause = self._build_date_condition()
         if self.account_id:
             clause &= Payment.account_id == self.account_id
         if self.user:
@@ -52,13 +80,6 @@ class PaymentListFilter:
             clause &= (Payment.account_id == (owner_id or self.user)) | (Payment.email == self.user.lower())
         if self.state:
             clause &= Payment.state == self.state
-        dated_at = Payment.completed_at if self.by_date_paid else Payment.created_at
-        if self.by_date_paid:
-            clause &= Payment.completed_at.is_null(False)
-        if self.since is not None:
-            clause &= dated_at >= self.since
-        if self.until is not None:
-            clause &= dated_at < self.until
         if self.only_attention:
             # Written exactly as in the partial index, or SQLite wouldn't use the index.
             clause &= SQL("attention <> ''")
@@ -66,24 +87,52 @@ class PaymentListFilter:
             # IDs are hexadecimal, so appending "g" sorts after every ID with this prefix.
             clause &= (Payment.payment_id >= self.id_begins) & (Payment.payment_id < self.id_begins + "g")
         if self.reference:
-            key = transaction_ids.make_key(self.reference)
-            aliased = TransactionAlias.select(TransactionAlias.payment_id).where(
-                TransactionAlias.transaction_key == key
-            )
-            clause &= (
-                (Payment.reference == self.reference)
-                | (Payment.operator_reference == self.reference.upper())
-                | (Payment.transaction_key == key)
-                | (Payment.payment_id == aliased)
-            )
+            clause &= _has_reference(self.reference)
+        if self.search:
+            clause &= _is_on_receipt(self.search)
+        if self.only_owed:
+            clause &= IS_OWED
         return clause
+
+
+def _has_reference(reference: str) -> Expression:
+    key = transaction_ids.make_key(reference)
+    aliased = TransactionAlias.select(TransactionAlias.payment_id).where(TransactionAlias.transaction_key == key)
+    return (
+        (Payment.reference == reference)
+        | (Payment.operator_reference == reference.upper())
+        | (Payment.transaction_key == key)
+        | (Payment.payment_id == aliased)
+    )
+
+
+def _is_on_receipt(text: str) -> Expression:
+    """Match the payments whose receipt shows this text. Numbers and IDs may be typed with spaces between groups."""
+    clause = _has_reference(text.rstrip("."))
+    for column in (Payment.email, Payment.tier_name, Payment.payer, Payment.place_name, Payment.refund_reason):
+        # Short numbers appear in too many addresses and phone numbers.
+        if not text.isdigit() or len(text) >= MIN_SEARCHED_ID_DIGITS:
+            clause |= column.contains(text)
+    customers = Account.select(Account.account_id).where(
+        Account.full_name.contains(text) | (Account.email == text.lower())
+    )
+    clause |= Payment.account_id.in_(customers) | (Payment.place_number == text)
+    compact = re.sub(r"[\s,+#-]", "", text).lower()
+    if len(compact) >= MIN_SEARCHED_ID_DIGITS:
+        clause |= Payment.payment_id.startswith(compact)
+    if number := re.fullmatch(r"([0-9]{1,15})(?:[a-z]{3,4})?", compact):
+        clause |= (Payment.receipt_number == int(number[1])) | (Payment.amount_xaf == int(number[1]))
+    if re.fullmatch(f"[0-9*•]{{{MIN_SEARCHED_PHONE_DIGITS},}}", compact):
+        masked = [phone.mask(compact), phone.mask(CAMPAY_CALLING_CODE + compact)]
+        clause |= Payment.phone.in_(masked) | Payment.payer.endswith(compact.lstrip("0") or compact)
+    return clause
 
 
 @dataclass(frozen=True)
 class PaymentTotals:
     """Totals for the selected payments.
 
-    `days` maps the start of each day, in microseconds since 1970, to its revenue and number of completed payments.
+    `days` maps the start of each day, in microseconds since 1970, to its totals.
     """
 
     # The amounts only include payments in this currency. The counts and `sold_bytes` include all currencies.
@@ -93,13 +142,15 @@ class PaymentTotals:
     by_state: dict[str, int]
     unclear: int
     attention: int
-    revenue_xaf: int
-    refunded_xaf: int
     sold_bytes: int
     # The amount paid (including refunded payments) and the fees in cents, per mode.
     by_mode: dict[str, tuple[int, int]]
-    days: dict[int, tuple[int, int]]
-    test_days: dict[int, tuple[int, int]]
+    days: dict[int, SalesTotals]
+    test_days: dict[int, SalesTotals]
+
+    @property
+    def money(self) -> SalesTotals:
+        return sum(self.days.values(), SalesTotals())
 
 
 def get_page(
@@ -119,26 +170,19 @@ def get_page(
 def calculate_totals(payment_filter: PaymentListFilter, currency: str, campay_mode: str = "") -> PaymentTotals:
     """Calculate totals for the payments that match a filter.
 
-    Revenue and sold storage exclude refunded payments. Amounts only include payments in `currency`. Test payments
-    are left out of every amount except `by_mode` and `test_days`.
+    Amounts only include payments in `currency`, and always go by the date that the money moved. Test payments are left
+    out of every amount except `by_mode` and `test_days`. Sold storage excludes refunded payments.
     """
     condition = payment_filter.build_condition()
     is_in_currency = Payment.currency == currency
-    is_paid = Payment.completed_at.is_null(False)
-    amount_in_currency = Case(None, [(is_in_currency & IS_REAL_MONEY, Payment.amount_xaf)], 0)
-    by_state = rows(
-        Payment.select(Payment.state, fn.COUNT(Payment.payment_id), fn.SUM(amount_in_currency), fn.SUM(_SOLD_BYTES))
-        .where(condition)
-        .group_by(Payment.state)
-    )
-    counts = {state: count for state, count, _, _ in by_state}
-    money = {state: int(amount) for state, _, amount, _ in by_state}
-    sizes = {state: int(size) for state, _, _, size in by_state}
+    is_paid = replace(payment_filter, by_date_paid=True).build_condition()
+    states = Payment.select(Payment.state, fn.COUNT(Payment.payment_id), fn.SUM(_SOLD_BYTES)).group_by(Payment.state)
+    by_state = rows(states.where(condition))
+    counts = {state: count for state, count, _ in by_state}
+    sizes = {state: int(size) for state, _, size in by_state}
     paid = Payment.select(Payment.mode, fn.SUM(Payment.amount_xaf), fn.SUM(Payment.fee_cents)).group_by(Payment.mode)
-    by_mode = rows(paid.where(condition & is_paid & is_in_currency))
-    others = rows(
-        Payment.select(Payment.currency).where(condition & is_paid & IS_REAL_MONEY & ~is_in_currency).distinct()
-    )
+    by_mode = rows(paid.where(is_paid & is_in_currency))
+    others = rows(Payment.select(Payment.currency).where(is_paid & IS_REAL_MONEY & ~is_in_currency).distinct())
     return PaymentTotals(
         currency=currency,
         other_currencies=sorted(code for (code,) in others),
@@ -148,23 +192,22 @@ def calculate_totals(payment_filter: PaymentListFilter, currency: str, campay_mo
         unclear=Payment.select().where(condition & Payment.is_unclear).count(),
         # These payments need admin review.
         attention=Payment.select().where(condition & (Payment.attention != "")).count(),
-        revenue_xaf=money.get(PaymentState.COMPLETED, 0),
-        refunded_xaf=money.get(PaymentState.REFUNDED, 0),
         sold_bytes=sizes.get(PaymentState.COMPLETED, 0),
-        days=_compute_daily_totals(condition & is_in_currency & IS_REAL_MONEY),
-        test_days=_compute_daily_totals(condition & is_in_currency & is_test_sale(campay_mode)),
+        days=_compute_daily_totals(payment_filter, is_in_currency & IS_REAL_MONEY),
+        test_days=_compute_daily_totals(payment_filter, is_in_currency & is_test_sale(campay_mode)),
     )
 
 
-def _compute_daily_totals(condition: ColumnBase) -> dict[int, tuple[int, int]]:
-    """Return each day's revenue and number of completed payments, excluding refunded and free ones."""
-    completed = condition & (Payment.state == PaymentState.COMPLETED) & (Payment.amount_xaf > 0)
-    # Integer division rounds down to the start of the day. Don't use %, which peewee translates to LIKE.
-    day = Payment.completed_at / DAY_US * DAY_US
-    query = Payment.select(day, fn.SUM(Payment.amount_xaf), fn.COUNT(Payment.payment_id)).where(completed)
-    return {
-        int(day_start): (int(amount), count) for day_start, amount, count in rows(query.group_by(day).order_by(day))
-    }
+def _compute_daily_totals(payment_filter: PaymentListFilter, condition: ColumnBase) -> dict[int, SalesTotals]:
+    undated = replace(payment_filter, since=None, until=None).build_condition()
+    days = sum_by_day(undated & condition, payment_filter.since, payment_filter.until)
+    return {day_at: totals for (day_at, _), totals in days.items()}
+
+
+def get_owed_warning() -> MoneyOwed | None:
+    owed = Payment.select(fn.COUNT(Payment.payment_id), fn.MAX(Payment.claimed_at)).where(IS_OWED)
+    count, latest_at = rows(owed)[0]
+    return MoneyOwed(count=count, latest_at=latest_at or 0) if count else None
 
 
 def has_real_payments() -> bool:

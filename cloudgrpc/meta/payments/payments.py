@@ -13,16 +13,15 @@ from typing import TYPE_CHECKING
 from peewee import Case, ColumnBase, Expression, ModelSelect
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core import field_errors
-from cloudgrpc.core.accounts.notifications import OrderPlaced
+from cloudgrpc.core.accounts.notifications import OVER_QUOTA, OrderPlaced
 from cloudgrpc.core.accounts.rate_limit import ceil_seconds
 from cloudgrpc.core.payments import payment_ids, reasons
 from cloudgrpc.core.payments import payment_states as states
-from cloudgrpc.core.payments.offers import TRANSFER, StorageOffer
+from cloudgrpc.core.payments.offers import TRANSFER, StorageOffer, check_same_terms
 from cloudgrpc.core.payments.payment_states import PaymentState
-from cloudgrpc.core.payments.plans import compute_renewable_bytes
+from cloudgrpc.core.payments.plans import list_renewable_purchases
 from cloudgrpc.core.units import SizeFact
-from cloudgrpc.errors import InvalidField, PaymentEnded, PaymentUnknown, RequestIdReused, SoldOut, TooManyPayments
+from cloudgrpc.errors import PaymentEnded, PaymentUnknown, RequestIdReused, SoldOut, TooManyPayments
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import notifications, overcommit, rate_limits
 from cloudgrpc.meta.accounts.models import Account
@@ -30,7 +29,7 @@ from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.models import Cluster, Columns, new_id
 from cloudgrpc.meta.payments import crediting, paid_storage, plans
-from cloudgrpc.meta.payments.models import JoinedRequest, Payment
+from cloudgrpc.meta.payments.models import Countdown, JoinedRequest, Payment
 from cloudgrpc.meta.payments.payment_changes import change, record
 
 if TYPE_CHECKING:
@@ -39,6 +38,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.accounts.rate_limit import RateLimit
     from cloudgrpc.core.nodes.peers import PeerInfo
     from cloudgrpc.core.payments.payment_numbers import PaymentNumber
+    from cloudgrpc.core.payments.plans import PlanPurchase
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 
@@ -74,8 +74,8 @@ def begin(
     """Return a payment for this order, and whether it's new.
 
     A customer can only have one open payment and one open gift per tier, and one payment per `request_id`. If a
-    matching payment already exists, it's returned. A gift stops counting once the customer reports its transfer as
-    sent. `rules` are the rate limits for new payments.
+    matching payment already exists, it's returned. An open payment with other terms blocks the order. A gift stops
+    counting once the customer reports its transfer as sent. `rules` are the rate limits for new payments.
 
     `overcommit_policy` is the policy that limits the sum of all quotas. A new payment is only recorded as pending. The
     caller must call `mark_requested` before asking Campay to collect the money.
@@ -86,8 +86,7 @@ def begin(
     if existing := _find_retried(caller, order):
         return existing, False
     if existing := _find_open(caller, order):
-        if existing.quantity != order.offer.quantity:
-            raise InvalidField(field="quantity", reason=field_errors.OtherQuantityOpen(quantity=existing.quantity))
+        check_same_terms(existing, order.offer, existing.quantity)
         _record_joined_request(existing, order.request_id)
         return existing, False
     if wait_us := rate_limits.take(rules):
@@ -96,7 +95,13 @@ def begin(
     if offer.is_gift:
         _check_gift_available(caller.account_id, offer.storage_bytes, overcommit_policy)
     else:
-        check_available(caller.account_id, offer.storage_bytes, offer.days, overcommit_policy)
+        check_available(
+            caller.account_id,
+            offer.storage_bytes,
+            offer.days,
+            overcommit_policy,
+            product=(offer.tier_id, offer.quantity),
+        )
     is_renewable = bool(offer.days) and not offer.is_gift
     # `place` is the seller's payment number, for a customer who sends the money directly instead of through Campay.
     is_transfer = order.place is not None
@@ -151,21 +156,26 @@ def _build_order_notification(offer: StorageOffer, payment_number: PaymentNumber
 
 
 def check_available(
-    account_id: str, storage_bytes: int, days: int, overcommit_policy: OvercommitPolicy, *, is_prepaid: bool = False
+    account_id: str,
+    storage_bytes: int,
+    days: int,
+    overcommit_policy: OvercommitPolicy,
+    *,
+    is_prepaid: bool = False,
+    product: tuple[str, int] | None = None,
 ) -> None:
     """Check that this storage can be sold. Raises: SoldOut.
 
     Capacity never blocks a voucher that `is_prepaid`, a purchase that only covers files that are already stored, or a
-    renewal.
+    renewal. `product` is the tier ID and quantity.
     """
     account = Account.get_by_id(account_id)
     quota = account.quota_bytes
     paid = paid_storage.get(account_id)
     # A purchase with `days` replaces the current plan's storage; any other purchase adds to the quota.
     new_quota = quota + storage_bytes - (paid.plan_bytes if days else 0)
-    is_renewal = bool(days) and storage_bytes <= compute_renewable_bytes(
-        paid.timeline, now(), is_over_quota=account.used_bytes > quota
-    )
+    renewable = list_renewable_purchases(paid.timeline, now(), is_over_quota=account.used_bytes > quota)
+    is_renewal = bool(days) and any(_is_renewal_of(purchase, storage_bytes, product) for purchase in renewable)
     needs_more_capacity = new_quota > max(quota, account.used_bytes)
     if needs_more_capacity and not is_renewal and not is_prepaid:
         overcommit.check_sale(account_id, new_quota, overcommit_policy)
@@ -175,6 +185,24 @@ def check_available(
             promised=SizeFact(size_bytes=quota),
             limit=SizeFact(size_bytes=MAX_QUOTA),
         )
+
+
+def _is_renewal_of(earlier: PlanPurchase, storage_bytes: int, product: tuple[str, int] | None) -> bool:
+    """Return whether an order is no larger than an earlier purchase, or repeats it after its tier has grown."""
+    payment = get_payment(earlier.payment_id)
+    return storage_bytes <= earlier.storage_bytes or product == (payment.tier_id, payment.quantity)
+
+
+def restart_countdown(account_id: str) -> None:
+    """Restart the over-quota deletion countdown of a customer who tried to pay, but couldn't because of us."""
+    Countdown.delete().where(Countdown.account == account_id, Countdown.kind == OVER_QUOTA).execute()
+
+
+def _restart_buyers_countdown(payment_id: str) -> None:
+    payment = get_payment(payment_id)
+    # A gift wouldn't have kept the customer's own files.
+    if not payment.is_gift:
+        restart_countdown(payment.account_id)
 
 
 def _check_gift_available(customer_id: str, storage_bytes: int, overcommit_policy: OvercommitPolicy) -> None:
@@ -267,7 +295,7 @@ def mark_rejected(payment_id: str, reason: reasons.PaymentFailureReason) -> bool
     Return False unless the payment was still waiting for Campay's response (`is_unclear`). A payment that was cancelled
     in the meantime stays cancelled.
     """
-    return change(
+    is_changed = change(
         payment_id,
         Payment.reference.is_null()
         & Payment.state.in_([PaymentState.PROCESSING, PaymentState.CANCELLED])
@@ -279,6 +307,9 @@ def mark_rejected(payment_id: str, reason: reasons.PaymentFailureReason) -> bool
         # No money can arrive, so stop polling Campay.
         look_at=None,
     )
+    if is_changed and not reasons.is_customers_fault(reason):
+        _restart_buyers_countdown(payment_id)
+    return is_changed
 
 
 def mark_unclear(payment_id: str, reason: str) -> bool:
@@ -287,7 +318,7 @@ def mark_unclear(payment_id: str, reason: str) -> bool:
     `reason` is shown to the customer. Return False if Campay's response has been recorded in the meantime.
     """
     is_unclear = Payment.reference.is_null() & Payment.is_unclear
-    return change(
+    is_changed = change(
         payment_id,
         is_unclear,
         kinds.PaymentUnclearEvent,
@@ -295,11 +326,14 @@ def mark_unclear(payment_id: str, reason: str) -> bool:
         # Make the next check with Campay due immediately.
         look_at=now(),
     )
+    if is_changed:
+        _restart_buyers_countdown(payment_id)
+    return is_changed
 
 
 def fail_if_unsent(payment_id: str) -> bool:
     """Mark a stale pending payment as failed, because its gateway crashed before contacting Campay."""
-    return change(
+    is_changed = change(
         payment_id,
         # A direct transfer never goes to Campay: it's pending while the customer sends the money.
         (Payment.mode != TRANSFER)
@@ -310,6 +344,9 @@ def fail_if_unsent(payment_id: str) -> bool:
         reason=reasons.PaymentNeverSent(),
         look_at=None,
     )
+    if is_changed:
+        _restart_buyers_countdown(payment_id)
+    return is_changed
 
 
 def record_transaction_details(payment_id: str, operator_reference: str, fee_cents: int | None) -> None:

@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
 from peewee import ModelInsert, ModelSelect, fn
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.accounts.notifications import PlanExpiredNotification, PlanExpiring
+from cloudgrpc.core.accounts.notifications import PlanExpiredNotification, PlanExpiring, PlanShrinking, PlanShrunk
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments import plans
-from cloudgrpc.core.payments.paid_storage import compute_paid_storage
-from cloudgrpc.core.payments.plans import ClaimedRenewal, PlanPeriod, PlanPurchase
+from cloudgrpc.core.payments.paid_storage import QuotaParts, compute_paid_storage
+from cloudgrpc.core.payments.plans import ClaimedRenewal, PlanForecast, PlanPeriod, PlanPurchase
 from cloudgrpc.core.payments.transfers import GRACE_PERIOD_US
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import notifications
@@ -20,7 +21,10 @@ from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.payments import paid_storage
-from cloudgrpc.meta.payments.models import Payment, Plan, StorageGrant
+from cloudgrpc.meta.payments.models import Payment, Plan, StorageGrant, Voucher
+
+if TYPE_CHECKING:
+    from cloudgrpc.core.payments.offers import StorageOffer
 
 
 @prepared.rows(str)
@@ -42,12 +46,49 @@ class QuotaSource:
     until_at: int | None = None
 
 
-def get_timeline(account_id: str, *planned: PlanPurchase) -> list[PlanPeriod]:
-    """Return the storage periods from an account's time-limited purchases, excluding refunded ones.
+@dataclass(frozen=True)
+class PlanOutlook:
+    """What follows the storage that is expiring or has expired."""
 
-    `planned` adds purchases that haven't been saved, for a preview.
-    """
-    return compute_paid_storage([*paid_storage.list_purchases(account_id), *planned], [], now()).timeline
+    is_renewal_paid: bool
+    next_quota_bytes: int
+
+
+def get_timeline(account_id: str) -> list[PlanPeriod]:
+    """Return the storage periods from an account's time-limited purchases, excluding refunded ones."""
+    return compute_paid_storage(paid_storage.list_purchases(account_id), [], now()).timeline
+
+
+def forecast(account_id: str, terms: StorageOffer | Voucher) -> PlanForecast:
+    """Return the effect of paying for a time-limited offer, or redeeming a time-limited voucher, right now."""
+    timeline = get_timeline(account_id)
+    is_free = not terms.amount_xaf
+    purchase = PlanPurchase(
+        "",
+        terms.storage_bytes,
+        terms.days,
+        terms.price_xaf,
+        compute_next_change_at(account_id),
+        is_gift=is_free,
+        currency=terms.currency,
+        converts_before=plans.compute_converts_before(timeline, terms.storage_bytes, now(), is_gift=is_free),
+    )
+    return plans.forecast_purchase(timeline, purchase)
+
+
+def get_outlook(account_id: str) -> PlanOutlook:
+    plan = get_plan(account_id)
+    is_past_expiry = plan.ended_at and not (plan.storage_bytes and plan.reminders)
+    expires_at = plan.ended_at if is_past_expiry else plan.until_at
+    is_paid = plans.is_renewal_paid(get_timeline(account_id), expires_at or 0)
+    quota = paid_storage.get_quota_parts(Account.get_by_id(account_id))
+    return PlanOutlook(is_paid, _compute_quota_bytes_at(account_id, quota, plan.until_at))
+
+
+def _compute_quota_bytes_at(account_id: str, current: QuotaParts, at: int) -> int:
+    """Return the quota at a future time if nothing more is bought."""
+    later = compute_paid_storage(paid_storage.list_purchases(account_id), [], at)
+    return current.with_paid(later.total_bytes).total_bytes
 
 
 def get_plan(account_id: str) -> Plan:
@@ -91,11 +132,12 @@ def settle(account_id: str) -> list[PlanPeriod]:
     period = paid.period
     storage_bytes = paid.plan_bytes
     former_quota = paid_storage.split_quota(account, paid.permanent_bytes + plan.storage_bytes)
-    paid_storage.save_quota(account, former_quota.with_paid(paid.total_bytes))
+    quota = former_quota.with_paid(paid.total_bytes)
+    paid_storage.save_quota(account, quota)
     # Storage that shrinks before its expiry date, such as after a refund, hasn't expired and triggers no email.
     if storage_bytes < plan.storage_bytes and plan.until_at <= at:
         plan.ended_at = plan.until_at
-        _notify_expired(account, plan.storage_bytes, plan.until_at)
+        _notify_expired(account, plan.storage_bytes, plan.until_at, quota.total_bytes)
     elif storage_bytes > plan.storage_bytes:
         plan.ended_at = None
     plan.storage_bytes = storage_bytes
@@ -115,9 +157,7 @@ def settle(account_id: str) -> list[PlanPeriod]:
             and not account.is_removal_pending
             and not paid_storage.list_claimed_renewals(account_id)
         ):
-            renewal_name = _get_renewal_name(account_id)
-            reminder = PlanExpiring(bytes=storage_bytes, until_at=period.until_at, renewal_name=renewal_name)
-            notifications.add(account.email, reminder)
+            _remind(account, period, _compute_quota_bytes_at(account_id, quota, period.until_at))
         plan.reminders = due_count
         plan.until_at = period.until_at
         plan.check_at = min(*reminder_times[due_count:], period.until_at, plan.check_at)
@@ -175,8 +215,22 @@ def _get_renewal_name(account_id: str) -> str:
     return purchase.tier_name if purchase else ""
 
 
-def _notify_expired(account: Account, storage_bytes: int, until_at: int) -> None:
-    renewal_name = _get_renewal_name(account.account_id)
-    expired = PlanExpiredNotification(bytes=storage_bytes, until_at=until_at, renewal_name=renewal_name)
-    notifications.add(account.email, expired)
+def _remind(account: Account, period: PlanPeriod, next_quota_bytes: int) -> None:
+    size_bytes, until_at = period.storage_bytes, period.until_at
+    if plans.is_renewal_paid(get_timeline(account.account_id), until_at):
+        notifications.add(
+            account.email, PlanShrinking(bytes=size_bytes, until_at=until_at, quota_bytes=next_quota_bytes)
+        )
+    else:
+        renewal_name = _get_renewal_name(account.account_id)
+        notifications.add(account.email, PlanExpiring(bytes=size_bytes, until_at=until_at, renewal_name=renewal_name))
+
+
+def _notify_expired(account: Account, storage_bytes: int, until_at: int, quota_bytes: int) -> None:
+    if plans.is_renewal_paid(get_timeline(account.account_id), until_at):
+        notifications.add(account.email, PlanShrunk(bytes=storage_bytes, until_at=until_at, quota_bytes=quota_bytes))
+    else:
+        renewal_name = _get_renewal_name(account.account_id)
+        expired = PlanExpiredNotification(bytes=storage_bytes, until_at=until_at, renewal_name=renewal_name)
+        notifications.add(account.email, expired)
     events.record(kinds.PlanExpired(bytes=storage_bytes), account_id=account.account_id, by="")

@@ -12,17 +12,24 @@ from cloudgrpc.meta.accounts import overcommit
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.payments import paid_storage
 from cloudgrpc.meta.payments.models import RejectedSale
-from cloudgrpc.meta.payments.payments import MAX_QUOTA
+from cloudgrpc.meta.payments.payments import MAX_QUOTA, restart_countdown
 
 if TYPE_CHECKING:
+    from cloudgrpc.core.payments.offers import StorageOffer
+    from cloudgrpc.meta.accounts.models import Account
     from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 
 WARNING_US = 7 * DAY_US
 
 
-def record(account_id: str, policy: OvercommitPolicy) -> None:
-    """Record a rejection. Call this in a new transaction, because the sale's own has been rolled back."""
-    if paid_storage.lock_account(account_id):
+def record(account_id: str, policy: OvercommitPolicy, offer: StorageOffer | None = None) -> None:
+    """Record a rejection, and restart the deletion countdown of a customer who was trying to keep their files.
+
+    `offer` is None for a voucher. Call this in a new transaction, because the sale's own has been rolled back.
+    """
+    if account := paid_storage.lock_account(account_id):
+        if offer is None or _is_needed(account, offer):
+            restart_countdown(account_id)
         limit_bytes = _compute_limit_bytes(policy)
         # A customer who keeps trying mustn't send the admin a new alert each time.
         is_outdated = (RejectedSale.rejected_at <= now() - WARNING_US) | (RejectedSale.limit_bytes < limit_bytes)
@@ -30,6 +37,16 @@ def record(account_id: str, policy: OvercommitPolicy) -> None:
         RejectedSale.insert(
             account=account_id, limit_bytes=limit_bytes, rejected_at=now()
         ).on_conflict_ignore().execute()
+
+
+def _is_needed(account: Account, offer: StorageOffer) -> bool:
+    """Return whether an order is for the smallest quantity of its tier that fits the account's files, or less.
+
+    Otherwise, anyone could avoid the deletion for ever by ordering more than any server can sell.
+    """
+    replaced_bytes = paid_storage.get(account.account_id).plan_bytes if offer.days else 0
+    one_less_bytes = offer.storage_bytes - offer.storage_bytes // offer.quantity
+    return not offer.is_gift and account.quota_bytes - replaced_bytes + one_less_bytes < account.used_bytes
 
 
 def get_warning(policy: OvercommitPolicy) -> SalesRejected | None:

@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import defaultdict
 from dataclasses import dataclass
 
 from peewee import ColumnBase, fn
 
 from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.core.payments.offers import REAL_MODES
 from cloudgrpc.core.payments.plans import RENEWAL_WINDOW_US
 from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.meta.accounts import overcommit
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.payments.models import IS_REAL_MONEY, Payment, Plan, is_test_sale
+from cloudgrpc.meta.payments.sales import SalesTotals, sum_by_day
 
 EXPIRING_SOON_US = 14 * DAY_US
 
@@ -32,15 +34,14 @@ class AccountGroupTotals:
 class ShopReport:
     """Sales, renewal and usage figures for the shop.
 
-    `months` maps each UTC month and currency to its `revenue_xaf`, `payments`, `fees_cents` and `refunded_xaf`. A
-    refund counts in the month it was made.
+    `months` has the totals for each UTC month and currency, such as ("2026-03", "KES").
 
     `ending` lists the email address, storage and expiry time of each plan that expires soon. `ended` and `renewed`
-    count the periods that expired in the last year, and how many of them were renewed.
+    count the paid periods that expired in the last year, and how many of them were renewed.
     """
 
-    months: dict[tuple[str, str], Counter[str]]
-    test_months: dict[tuple[str, str], Counter[str]]
+    months: dict[tuple[str, str], SalesTotals]
+    test_months: dict[tuple[str, str], SalesTotals]
     ending: list[tuple[str, int, int]]
     ended: int
     renewed: int
@@ -65,31 +66,21 @@ def build(free_bytes: int, campay_mode: str = "") -> ShopReport:
     )
 
 
-def _compute_monthly_totals(condition: ColumnBase) -> dict[tuple[str, str], Counter[str]]:
-    """Total the revenue, payments, fees and refunds by UTC month and currency, e.g. ("2026-03", "KES").
-
-    A refunded payment stays in its original month's revenue, and the refund counts in the month it was made.
-    """
-    months: dict[tuple[str, str], Counter[str]] = defaultdict(Counter)
-    for column, name in ((Payment.completed_at, "revenue_xaf"), (Payment.refunded_at, "refunded_xaf")):
-        day = column / DAY_US * DAY_US
-        sums = fn.SUM(Payment.amount_xaf), fn.COUNT(Payment.payment_id), fn.SUM(Payment.fee_cents)
-        query = Payment.select(day, Payment.currency, *sums).group_by(day, Payment.currency)
-        query = query.where(column.is_null(False), condition)
-        # Redeeming a gift or a free voucher has no amount and isn't a sale.
-        query = query.where(Payment.amount_xaf > 0)
-        for day_at, currency, amount, count, fees in rows(query):
-            extra = {"payments": count, "fees_cents": int(fees or 0)} if name == "revenue_xaf" else {}
-            months[format_rfc3339(day_at)[:7], currency].update({name: int(amount), **extra})
-    return dict(sorted(months.items()))
+def _compute_monthly_totals(condition: ColumnBase) -> dict[tuple[str, str], SalesTotals]:
+    months: dict[tuple[str, str], SalesTotals] = defaultdict(SalesTotals)
+    for (day_at, currency), totals in sum_by_day(condition).items():
+        months[format_rfc3339(day_at)[:7], currency] += totals
+    return {key: months[key] for key in sorted(months)}
 
 
 def _count_renewals(moment: int) -> tuple[int, int]:
+    """Count the expired periods and their renewals. Free vouchers, gifts and test payments count as neither."""
     later = Payment.alias()
     follows = (later.completed_at > Payment.completed_at) & (later.completed_at < Payment.until_at + RENEWAL_WINDOW_US)
     renewal = later.select(later.payment_id).where(later.account_id == Payment.account_id, later.days > 0, follows)
-    renewal = renewal.where(~later.is_gift)
+    renewal = renewal.where(~later.is_gift, later.mode.in_(REAL_MODES), later.amount_xaf > 0)
     expired = Payment.select().where(Payment.until_at.between(moment - YEAR_US, moment), Payment.refunded_at.is_null())
+    expired = expired.where(IS_REAL_MONEY, Payment.amount_xaf > 0)
     return expired.count(), expired.where(fn.EXISTS(renewal.where(later.refunded_at.is_null()))).count()
 
 

@@ -11,12 +11,12 @@ from typing import TYPE_CHECKING
 from peewee import fn
 
 from cloudgrpc.core import event_kinds as kinds
+from cloudgrpc.core.payments import voucher_codes
 from cloudgrpc.core.payments.offers import VOUCHER
 from cloudgrpc.core.payments.payment_states import PaymentState
-from cloudgrpc.core.payments.plans import PlanPeriod, PlanPurchase, compute_converts_before
 from cloudgrpc.errors import VoucherUnknown, VoucherUsed
 from cloudgrpc.meta.accounts import overcommit
-from cloudgrpc.meta.db import now
+from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.payments import crediting, payments, plans
@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from cloudgrpc.core.payments.offers import StorageOffer
+    from cloudgrpc.core.payments.plans import PlanPeriod
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 
@@ -50,7 +51,7 @@ class VoucherPreview:
 def add(digests: Sequence[str], offer: StorageOffer, note: str, operator: str) -> list[Voucher]:
     """Create vouchers for an offer. The offer's `amount_xaf` is what each voucher is sold for."""
     names = ("tier_id", "storage_bytes", "days", "price_xaf", "amount_xaf", "currency")
-    fields = {name: getattr(offer, name) for name in names}
+    fields = {name: getattr(offer, name) for name in names} | {"batch_id": new_id()}
     created = [
         Voucher.create(digest=digest, tier_name=offer.name, note=note, created_at=now(), **fields) for digest in digests
     ]
@@ -58,16 +59,27 @@ def add(digests: Sequence[str], offer: StorageOffer, note: str, operator: str) -
     return created
 
 
-def get_page(after: tuple[int, str] | None, limit: int) -> list[Voucher]:
+def get_page(after: tuple[int, str] | None, limit: int, search: str = "") -> list[Voucher]:
     """Return a page of vouchers, newest first.
 
-    `after` is the creation time and digest of the last voucher on the previous page.
+    `after` is the creation time and digest of the last voucher on the previous page. `search` is an ID or ID
+    prefix, a whole code, or part of a note or plan name.
     """
     query = Voucher.select().where(_IS_ADMIN_VOUCHER).order_by(Voucher.created_at.desc(), Voucher.digest.desc())
+    if search:
+        has_text = Voucher.note.contains(search) | Voucher.tier_name.contains(search)
+        has_code = Voucher.digest == voucher_codes.hash_code(search)
+        query = query.where(has_text | has_code | Voucher.digest.startswith(search))
     if after:
         same = (Voucher.created_at == after[0]) & (Voucher.digest < after[1])
         query = query.where((Voucher.created_at < after[0]) | same)
     return list(query.limit(limit))
+
+
+def count_unused(batch_ids: Sequence[str]) -> dict[str, int]:
+    """Return the number of unused vouchers in each of these batches that has any."""
+    counts = Voucher.select(Voucher.batch_id, fn.COUNT(Voucher.digest)).group_by(Voucher.batch_id)
+    return dict(rows(counts.where(Voucher.batch_id.in_(batch_ids), Voucher.payment_id == "", _IS_ADMIN_VOUCHER)))
 
 
 def has_unused() -> bool:
@@ -82,15 +94,31 @@ def compute_shortfall_bytes(policy: OvercommitPolicy) -> int:
 
 def revoke(voucher_id: str, operator: str) -> None:
     """Revoke an unused voucher, identified by its digest prefix. Raises: VoucherUnknown, VoucherUsed."""
-    overcommit.lock_quotas()
-    # Digests are hexadecimal, so appending "g" sorts after every digest with this prefix.
-    voucher = Voucher.get_or_none(Voucher.digest.between(voucher_id, f"{voucher_id}g"), _IS_ADMIN_VOUCHER)
-    if voucher is None:
-        raise VoucherUnknown
+    voucher = _lock_by_id(voucher_id)
     if voucher.payment_id:
         raise VoucherUsed
     Voucher.update(is_revoked=True).where(Voucher.digest == voucher.digest).execute()
     events.record(kinds.VoucherRevoked(voucher_id=voucher_id), operator=operator)
+
+
+def revoke_batch(voucher_id: str, operator: str) -> int:
+    """Revoke the unused vouchers that were created together with this one. Return how many. Raises: VoucherUnknown."""
+    voucher = _lock_by_id(voucher_id)
+    is_unused = (Voucher.batch_id == voucher.batch_id) & (Voucher.payment_id == "") & _IS_ADMIN_VOUCHER
+    count: int = Voucher.update(is_revoked=True).where(is_unused).execute()
+    if count:
+        events.record(kinds.VoucherBatchRevoked(tier_name=voucher.tier_name, count=count), operator=operator)
+    return count
+
+
+def _lock_by_id(voucher_id: str) -> Voucher:
+    overcommit.lock_quotas()
+    # Digests are hexadecimal, so appending "g" sorts after every digest with this prefix.
+    has_id = Voucher.digest.between(voucher_id, f"{voucher_id}g")
+    voucher: Voucher | None = Voucher.get_or_none(has_id, _IS_ADMIN_VOUCHER)
+    if voucher is None:
+        raise VoucherUnknown
+    return voucher
 
 
 def redeem(caller: Caller, digest: str, overcommit_policy: OvercommitPolicy, seller: str) -> Payment:
@@ -106,11 +134,16 @@ def redeem(caller: Caller, digest: str, overcommit_policy: OvercommitPolicy, sel
     if voucher.payment_id:
         return payments.get_payment(voucher.payment_id)
     is_prepaid = bool(voucher.purchase_id or voucher.amount_xaf)
-    payments.check_available(
-        caller.account_id, voucher.storage_bytes, voucher.days, overcommit_policy, is_prepaid=is_prepaid
-    )
     # A renewal reuses the quantity, which is only stored on a gift's purchase, not on the voucher.
     quantity = payments.get_payment(voucher.purchase_id).quantity if voucher.purchase_id else 1
+    payments.check_available(
+        caller.account_id,
+        voucher.storage_bytes,
+        voucher.days,
+        overcommit_policy,
+        is_prepaid=is_prepaid,
+        product=(voucher.tier_id, quantity),
+    )
     names = ("tier_id", "tier_name", "storage_bytes", "days", "price_xaf", "amount_xaf", "currency")
     payment_id = Payment.create(
         payment_id=new_id(),
@@ -144,25 +177,10 @@ def preview(caller: Caller, digest: str) -> VoucherPreview:
     Raises: VoucherUnknown, VoucherUsed.
     """
     voucher = _get_usable(caller, digest)
-    account_id = caller.account_id
     if voucher.payment_id or not voucher.days:
         return VoucherPreview(voucher, [], None)
-    at = plans.compute_next_change_at(account_id)
-    timeline = plans.get_timeline(account_id)
-    is_gift = not voucher.amount_xaf
-    purchase = PlanPurchase(
-        "",
-        voucher.storage_bytes,
-        voucher.days,
-        voucher.price_xaf,
-        at,
-        is_gift=is_gift,
-        currency=voucher.currency,
-        converts_before=compute_converts_before(timeline, voucher.storage_bytes, now(), is_gift=is_gift),
-    )
-    new_periods = [period for period in plans.get_timeline(account_id, purchase) if period.until_at > at]
-    until_at = max((period.until_at for period in timeline), default=0)
-    return VoucherPreview(voucher, new_periods, until_at if until_at > new_periods[-1].until_at else None)
+    forecast = plans.forecast(caller.account_id, voucher)
+    return VoucherPreview(voucher, forecast.periods, forecast.former_until_at)
 
 
 def _get_usable(caller: Caller, digest: str) -> Voucher:

@@ -212,15 +212,17 @@ class PayCommands:
         """
         session = self._get_session(args.email)
         code = "".join(args.code)
-        if terminal.can_ask() and not (args.yes or args.json):
-            preview = PaymentClient(session).preview(code)
-            if not preview.payment_id:
-                quota_breakdown.show_preview(preview)
-                if not terminal.confirm_change("Redeem this voucher?"):
-                    return
+        preview = PaymentClient(session).preview(code)
+        if not preview.payment_id and terminal.can_ask() and not (args.yes or args.json):
+            quota_breakdown.show_preview(preview)
+            if not terminal.confirm_change("Redeem this voucher?"):
+                return
         payment = PaymentClient(session).redeem(code)
         if args.json:
             render.print_json(receipt.to_json(payment))
+        elif preview.payment_id:
+            print("You've already redeemed this voucher, so no more storage was added.\n")
+            receipt.show(payment)
         else:
             PurchaseFlow(session, self._prompts).show_paid(payment, "Redeemed")
 

@@ -6,7 +6,7 @@ import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.payments import build_order
+from cloudgrpc.client.payments import PaymentClient, build_order
 from cloudgrpc.config import Payments as PaymentSettings
 from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.core.payments.offers import TRANSFER
@@ -134,7 +134,7 @@ class Checkout:
             return self._order_transfer(offer, tier, payment_number, options)
         phone = self._get_phone(options.phone)
         provider = self._get_provider(options.provider, phone)
-        self._prompts.tell(_describe_order(offer, tier, options))
+        self._prompts.tell(self._describe_order(offer, tier, options))
         if pricing_note := describe_pricing(offer):
             self._prompts.tell(pricing_note)
         charged = (
@@ -172,7 +172,7 @@ class Checkout:
         self, offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, number: pb.PaymentPlace, options: PurchaseOptions
     ) -> pb.InitiatePaymentResponse:
         """Place an order to be paid by transfer. Nothing is charged, so no confirmation is needed."""
-        self._prompts.tell(_describe_order(offer, tier, options))
+        self._prompts.tell(self._describe_order(offer, tier, options))
         request = build_order(
             self._session,
             tier,
@@ -251,16 +251,16 @@ class Checkout:
         reply.is_repeat = False
         return reply
 
-
-def _describe_order(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, options: PurchaseOptions) -> str:
-    """Describe the order. The storage and price in `tier` are totals for the whole quantity."""
-    if not options.is_gift:
-        return describe_purchase(offer, tier, options.quantity)
-    price = format_money(tier.price_xaf, tier.currency)
-    return (
-        f"Gift voucher: {format_size(tier.storage_bytes)} {format_validity(tier.days)}, at {price}. Your own storage "
-        "won't change."
-    )
+    def _describe_order(self, offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, options: PurchaseOptions) -> str:
+        """Describe the order. The storage and price in `tier` are totals for the whole quantity."""
+        if not options.is_gift:
+            forecast = PaymentClient(self._session).forecast(tier.tier_id, options.quantity)
+            return describe_purchase(offer, tier, options.quantity, forecast)
+        price = format_money(tier.price_xaf, tier.currency)
+        return (
+            f"Gift voucher: {format_size(tier.storage_bytes)} {format_validity(tier.days)}, at {price}. Your own "
+            "storage won't change."
+        )
 
 
 def build_renewal_options(offer: pb.GetStorageTiersResponse, options: PurchaseOptions) -> PurchaseOptions:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.core.payments.offers import MAX_PRICE_XAF, MAX_QUANTITY
 from cloudgrpc.core.payments.payment_ids import SHORT_ID_DIGITS
+from cloudgrpc.core.payments.plans import PurchaseStart
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import TierUnknown, UsageWrong
 from cloudgrpc.terminal import render
@@ -73,11 +74,15 @@ def describe_shortfall(offer: pb.GetStorageTiersResponse) -> str:
     return f"{need}Adding {format_size(offer.needed_bytes)} would leave room for upcoming photos."
 
 
-def describe_purchase(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, quantity: int) -> str:
+def describe_purchase(
+    offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, quantity: int, forecast: pb.OrderForecast
+) -> str:
     """Describe what a purchase adds, and warn if it isn't enough. `tier` is the result of `multiply_tier`."""
     is_short = offer.missing_bytes > max(0, tier.storage_bytes - _replaced_bytes(offer, tier))
-    return _describe_gain(offer, tier, quantity) + (
-        f" That won't be enough. {describe_shortfall(offer)}" if is_short else ""
+    return (
+        _describe_gain(tier, quantity)
+        + _describe_forecast(forecast)
+        + (f" That won't be enough. {describe_shortfall(offer)}" if is_short else "")
     )
 
 
@@ -86,23 +91,29 @@ def _replaced_bytes(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier) -> 
     return offer.plan.storage_bytes if tier.days else 0
 
 
-def _describe_gain(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, quantity: int) -> str:
+def _describe_gain(tier: pb.StorageTier, quantity: int) -> str:
     name = f"{quantity} x {tier.title}" if quantity > 1 else tier.title
     size = format_size(tier.storage_bytes)
     price = format_money(tier.price_xaf, tier.currency)
-    current_bytes = offer.plan.storage_bytes
     if not tier.days:
         return f"{name}: {size} of extra storage for {price}."
-    summary = f"{name}: {size} {format_validity(tier.days)}, at {price}."
-    if tier.storage_bytes == current_bytes:
-        return f"{summary} This will extend your current plan."
-    if tier.storage_bytes < current_bytes:
-        return f"{summary} It will start when your current {format_size(current_bytes)} plan expires."
-    replaces = (
-        f" It will replace your current {format_size(current_bytes)} plan, and the remaining time will be converted "
-        "into extra days."
-    )
-    return summary + (replaces if current_bytes else "")
+    return f"{name}: {size} {format_validity(tier.days)}, at {price}."
+
+
+def _describe_forecast(forecast: pb.OrderForecast) -> str:
+    if not forecast.start:
+        return ""
+    until = render.local_time(forecast.valid_until)
+    if forecast.start == PurchaseStart.EXTENDS:
+        return f" This will extend your current plan until {until}."
+    if forecast.start == PurchaseStart.LATER:
+        return f" It will start on {render.local_time(forecast.valid_from)} and last until {until}."
+    if forecast.replaced_bytes:
+        return (
+            f" It will replace your current {format_size(forecast.replaced_bytes)} plan and last until {until}, "
+            f"including {render.count(forecast.credited_days, 'extra day')} for the time left."
+        )
+    return f" It will last until {until}."
 
 
 def describe_pricing(offer: pb.GetStorageTiersResponse) -> str:

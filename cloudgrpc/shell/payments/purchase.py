@@ -9,14 +9,15 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client.payments import PaymentClient, short, tiers
 from cloudgrpc.client.storage import get_storage_info, get_storage_usage
-from cloudgrpc.core.payments.offers import TRANSFER
+from cloudgrpc.core.payments.offers import TRANSFER, check_same_terms
 from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
 from cloudgrpc.core.payments.phone import mask, normalise
 from cloudgrpc.core.units import format_size
-from cloudgrpc.errors import PaymentEnded
+from cloudgrpc.errors import InvalidField, PaymentEnded
 from cloudgrpc.shell.files import storage_bar
 from cloudgrpc.shell.payments import transfers
 from cloudgrpc.shell.payments.checkout import Checkout, PurchaseCancelled
+from cloudgrpc.shell.payments.offers import multiply_tier
 from cloudgrpc.shell.payments.payment_polling import raise_unless_paid, wait_for
 from cloudgrpc.terminal import receipt, render, terminal
 
@@ -74,21 +75,30 @@ class PurchaseFlow:
         checkout = Checkout(self._session, self._prompts)
         tier = checkout.choose(offer, options)
         pending = self._get_pending(tier.open_gift_payment_id if options.is_gift else tier.open_payment_id)
-        if pending and pending.mode == TRANSFER:
-            self._prompts.tell(
-                f"Payment {short(pending)} for {pending.tier_name} is still pending. To cancel it, run: pay cancel"
-            )
-            return pending
-        if pending and _can_replace(pending, options):
+        if pending and pending.mode != TRANSFER and _can_replace(pending, options):
             pending = self._offer_cancel(pending)
-        # Only resume a pending payment if the quantity matches. The gateway rejects a different quantity.
-        if pending and (pending.quantity or 1) == options.quantity:
-            self._report_existing(pending)
-            return pending
+        if pending:
+            return self._resume(pending, multiply_tier(offer, tier, options.quantity))
         reply = checkout.begin(offer, tier, options)
         if reply.is_repeat:
             self._report_existing(reply.payment)
         return reply.payment
+
+    def _resume(self, pending: pb.PaymentRecord, wanted: pb.StorageTier) -> pb.PaymentRecord:
+        """Return a pending payment. Raises: InvalidField, after showing the payment, if it has other terms."""
+        try:
+            check_same_terms(pending, wanted, pending.quantity or 1)
+        except InvalidField:
+            self._prompts.tell(render.printable(receipt.format_summary(pending)))
+            self._prompts.tell(f"To cancel it, run: pay cancel --payment-id {short(pending)}")
+            raise
+        if pending.mode == TRANSFER:
+            self._prompts.tell(
+                f"Payment {short(pending)} for {pending.tier_name} is still pending. To cancel it, run: pay cancel"
+            )
+        else:
+            self._report_existing(pending)
+        return pending
 
     def _continue_transfer(self, payment: pb.PaymentRecord, *, may_ask: bool) -> pb.PaymentRecord:
         """Show payment instructions for an unclaimed order, and submit the transaction ID if the user has it."""

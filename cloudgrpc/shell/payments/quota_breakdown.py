@@ -78,11 +78,14 @@ def _build_advice(offer: pb.GetStorageTiersResponse) -> list[str]:
             f"The admin has limited your storage to {format_size(offer.quota_bytes)}, although you paid for "
             f"{format_size(offer.paid_bytes)}."
         )
-    advice = "" if offer.has_no_shop else f" To renew {render.printable(plan.tier_name) or 'it'}, run: pay renew"
+    is_renewable = not (offer.has_no_shop or plan.is_renewal_paid)
+    advice = f" To renew {render.printable(plan.tier_name) or 'it'}, run: pay renew" if is_renewable else ""
     if plan.ended_at:
         notes.append(f"Your paid storage expired on {render.local_time(plan.ended_at)}.{advice}")
     elif plan.is_ending:
         size = format_size(plan.storage_bytes)
+        if plan.is_renewal_paid:
+            advice = f" Your storage will then drop to {format_size(plan.next_quota_bytes)}."
         notes.append(f"Your {size} plan expires on {render.local_time(plan.until)}.{advice}")
     if (excess := offer.used_bytes - offer.quota_bytes) > 0:
         notes.append(

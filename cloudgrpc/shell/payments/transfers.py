@@ -30,8 +30,9 @@ def find_payment_number(places: Sequence[pb.PaymentPlace], typed: str) -> pb.Pay
 
 def format_instructions(payment: pb.PaymentRecord, places: Sequence[pb.PaymentPlace]) -> list[str]:
     """Return the lines that tell the customer how much to send and where."""
-    ordered = (payment.place_name, payment.place_number)
-    payment_number = next((entry for entry in places if (entry.name, entry.number) == ordered), None)
+    # The admin may have renamed the number or changed its spacing since the order.
+    same_numbers = [entry for entry in places if entry.number.replace(" ", "") == payment.place_number.replace(" ", "")]
+    payment_number = max(same_numbers, key=lambda entry: entry.name == payment.place_name, default=None)
     claim_command = f"pay claim TRANSACTION_ID --payment-id {short(payment)}"
     if payment_number is None:
         return [

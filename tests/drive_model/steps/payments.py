@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from datetime import datetime
 from typing import TYPE_CHECKING, Any
 
 from grpc import StatusCode
@@ -42,9 +43,14 @@ def buy(history: ModelHistory) -> None:
     user = history.users[customer]
     request_id = f"purchase-{history.serial()}"
     history.drive.wait_for_payment_limit()
+    forecast = history.call(customer, "GetStorageTiers", forecast_tier_id=tier["tier_id"]).forecast
     payment_id = user.buy(PAYING_PHONE, tier["tier_id"], request_id).payment_id
     user.buy(PAYING_PHONE, tier["tier_id"], request_id)
     history.drive.eventually(lambda: user.payment(payment_id).status == "completed", "the payment is completed")
+    if tier["days"]:
+        until = user.payment(payment_id).payment.valid_until
+        error = datetime.fromisoformat(until) - datetime.fromisoformat(forecast.valid_until)
+        require(abs(error.total_seconds()) < DAY_S, 4, "the plan expires on another day than its forecast showed")
     record_purchase(history, customer, tier, payment_id)
     history.check()
 

@@ -497,12 +497,12 @@ def test_admin_payment_list_is_paginated_filtered_and_totalled(buying: SandboxCu
             break
     assert [payment.state for payment in listed] == ["refunded", "failed", "completed"]
     totals = buying.shop.run(desk.get_totals(everything))
-    assert (totals.revenue_xaf, totals.refunded_xaf, totals.sold_bytes) == (0, 0, 0)
+    assert (totals.money.revenue, totals.money.refunded, totals.sold_bytes) == (0, 0, 0)
     buying.database.sql("UPDATE payment SET mode = 'production'")
     totals = buying.shop.run(desk.get_totals(everything))
-    assert (totals.revenue_xaf, totals.refunded_xaf) == (10, 10)
+    assert (totals.money.revenue, totals.money.refunded) == (10, 10)
     assert totals.by_state == {"completed": 1, "failed": 1, "refunded": 1}
-    assert list(totals.days.values()) == [(10, 1)]
+    assert [(day.revenue, day.payments) for day in totals.days.values()] == [(10, 2)]
     bob_filter = parse_filter("", bob.email.upper(), "", "")
     assert [payment.payment_id for payment in buying.shop.run(desk.list(bob_filter, 0, ""))[0]] == [refunded.payment_id]
     older_filter = replace(everything, until=listed[-1].created_at)

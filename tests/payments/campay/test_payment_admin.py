@@ -124,7 +124,7 @@ def test_payment_list_shows_totals_and_payments_needing_attention(alice: ShellUs
     assert "3: 1 processing, 2 completed" in output
     assert "100.0% of finished payments" in output
     assert "Campay balance " in output, "a space separates the longest label from its value"
-    assert "Test sales 20 XAF Revenue 0 XAF" in " ".join(output.split())
+    assert "Test sales 20 XAF Sales 0 XAF Refunded 0 XAF Revenue 0 XAF" in " ".join(output.split())
     assert "20 XAF (2)" in output.partition("Test sales by day")[2]
     assert "Test sales" in admin(alice.cluster, "sales")
     assert "XAF in test sales" in admin(alice.cluster, "--status")

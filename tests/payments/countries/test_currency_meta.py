@@ -30,9 +30,13 @@ def test_totals_leave_out_test_payments(database, alice, mode):
     buy(database, alice)
     assert database.read(cluster_totals.count, 1).revenue == {"XAF": 500}
     assert database.read(overview.get_overview).revenue_today == {"XAF": 500}
-    assert [month["revenue_xaf"] for month in database.read(shop_report.build, 0).months.values()] == [500]
+    assert [month.sales for month in database.read(shop_report.build, 0).months.values()] == [500]
     totals = database.read(payment_lists.calculate_totals, payment_lists.PaymentListFilter(), "XAF")
-    assert (totals.revenue_xaf, list(totals.days.values()), totals.by_state) == (500, [(500, 1)], {"completed": 2})
+    assert (totals.money.revenue, [(day.revenue, day.payments) for day in totals.days.values()], totals.by_state) == (
+        500,
+        [(500, 1)],
+        {"completed": 2},
+    )
 
 
 @pytest.mark.parametrize(("campay_mode", "amounts"), [("demo", [10]), ("production", []), ("", [])])
@@ -43,9 +47,9 @@ def test_test_sales_are_only_reported_in_test_mode(database, alice, campay_mode,
     today = database.read(overview.get_overview, campay_mode)
     assert (list(today.test_sales_today.values()), today.revenue_today) == (amounts, {"XAF": 500})
     months = database.read(shop_report.build, 0, campay_mode).test_months
-    assert [month["revenue_xaf"] for month in months.values()] == amounts
+    assert [month.sales for month in months.values()] == amounts
     totals = database.read(payment_lists.calculate_totals, payment_lists.PaymentListFilter(), "XAF", campay_mode)
-    assert ([amount for amount, _ in totals.test_days.values()], totals.revenue_xaf) == (amounts, 500)
+    assert ([day.revenue for day in totals.test_days.values()], totals.money.revenue) == (amounts, 500)
 
 
 def test_totals_keep_currencies_separate(database, alice):
@@ -55,10 +59,10 @@ def test_totals_keep_currencies_separate(database, alice):
     assert database.read(cluster_totals.count, 1).revenue == both
     assert database.read(overview.get_overview).revenue_today == both
     months = database.read(shop_report.build, 0).months
-    assert {currency: sums["revenue_xaf"] for (_, currency), sums in months.items()} == both
+    assert {currency: sums.sales for (_, currency), sums in months.items()} == both
     totals = database.read(payment_lists.calculate_totals, payment_lists.PaymentListFilter(), "KES")
-    assert (totals.revenue_xaf, totals.by_mode, totals.other_currencies) == (100, {"production": (100, 0)}, ["XAF"])
-    assert list(totals.days.values()) == [(100, 1)]
+    assert (totals.money.revenue, totals.by_mode, totals.other_currencies) == (100, {"production": (100, 0)}, ["XAF"])
+    assert [(day.revenue, day.payments) for day in totals.days.values()] == [(100, 1)]
 
 
 def test_prices_are_offered_only_in_their_original_currency(database):

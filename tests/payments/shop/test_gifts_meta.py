@@ -76,7 +76,7 @@ def test_redeemed_gift_counts_as_one_sale(database, family):
     buy_gift(database, child)
     redeem(database, parent)
     months = database.read(shop_report.build, 100).months.values()
-    assert [(month["payments"], month["revenue_xaf"]) for month in months] == [(1, 500)]
+    assert [(month.payments, month.sales) for month in months] == [(1, 500)]
 
 
 def test_gift_sends_receipt_to_purchaser_and_credits_recipient_once(database, family):
@@ -95,7 +95,7 @@ def test_gift_sends_receipt_to_purchaser_and_credits_recipient_once(database, fa
     assert (purchase.receipt_number, purchase.redemption_id) == (1, redemption.payment_id)
     assert (redemption.receipt_number, queued_emails(database)) == (None, [(child.email, "gift_receipt")])
     totals = database.read(payment_lists.calculate_totals, payment_lists.PaymentListFilter(), "XAF")
-    assert (totals.revenue_xaf, totals.sold_bytes) == (500, 1000)
+    assert (totals.money.revenue, totals.sold_bytes) == (500, 1000)
 
 
 def test_voucher_is_issued_only_to_purchaser_of_paid_gift(database, family):

@@ -286,4 +286,4 @@ def test_payments_can_be_filtered_by_date_paid_and_test_sales_sell_no_storage(da
     listed, _ = database.read(payment_lists.get_page, today, None, 10)
     assert {payment.payment_id for payment in listed} == {paid_id, test_id}
     totals = database.read(payment_lists.calculate_totals, today, "XAF")
-    assert (totals.revenue_xaf, totals.sold_bytes) == (500, 1000)
+    assert (totals.money.revenue, totals.sold_bytes) == (500, 1000)

@@ -178,6 +178,7 @@ def test_redeem_previews_voucher_and_requires_confirmation(alice: ShellUser) -> 
         terminal.expect_exact("storage will be:")
         answer(terminal, "Redeem this voucher?", reply)
         assert (terminal.wait_for_exit(), len(history(alice))) == (Exit.OK, payments)
+    assert "already redeemed" in alice.run_in_process("pay", "redeem", voucher["code"])
 
 
 def test_unconfirmed_payment_stays_open_is_not_charged_twice_and_is_cancellable(

@@ -88,7 +88,7 @@ def test_plan_sends_reminders_expires_keeps_files_and_can_be_renewed(database):
     assert [source.storage_bytes for source in database.read(plans.list_sources, alice.account_id)] == [100, 1000]
     report = database.read(shop_report.build, 100)
     assert (report.ended, report.renewed, report.paying.accounts) == (1, 1, 1)
-    assert sum(month["revenue_xaf"] for month in report.months.values()) == 1000
+    assert sum(month.sales for month in report.months.values()) == 1000
 
 
 def test_permanent_purchase_clears_plan_expiry(database):

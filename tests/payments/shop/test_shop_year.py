@@ -90,7 +90,7 @@ def test_plan_over_a_year_with_reminder_renewal_expiry_and_late_payment(shop, tm
     (line,) = csv.DictReader(admin(shop, "sales", "--csv").splitlines())
     assert (line["receipt_number"], line["amount_xaf"], line["payment_id"]) == ("1", "5000", listed["payment_id"])
     assert line["valid_until"] == facts("storage")["plan"]["until"]
-    assert "Renewed: 1 of 2 plan periods" in admin(shop, "sales")
+    assert "Renewed: 0 of 0 paid periods" in admin(shop, "sales")
 
     aicha.run_in_process("pay", "buy", "--tier", "month", "--phone", UNCONFIRMED_PHONE, "--yes", "--no-wait")
     more = ("pay", "buy", "--tier", "month", "--quantity", "3", "--phone", UNCONFIRMED_PHONE, "--yes", "--no-wait")

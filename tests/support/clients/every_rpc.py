@@ -82,7 +82,7 @@ _RULES = {
     ("OPERATE_ROLE", "READS"): "ExportChunks",
     ("OPERATE_ROLE", "MANAGES"): """ReconcilePayment SetPaymentReference RefundPayment ClosePayment CreateVouchers
         ConfirmPayment RefusePayment AnnounceExport ImportTransactions KeepPayment DisconnectForwarder ConfirmBalance
-        ExcludeTransaction RemoveSmsLayout ConfirmRetention
+        ExcludeTransaction RemoveSmsLayout ConfirmRetention MarkMoneyReturned
         RevokeVoucher SetQuota SetUserDisabled CreateUser RenameUser RemoveUser InviteUsers RevokeInvitation SetSite
         EndUserKey EndLinks DrainNode RemoveNode StartRepair StartScrub ReclaimSpace ConfirmClock BackupMetadata
         MoveDrive RestoreMetadata InviteNode RevokeNode RetryPreviews ChangeNode Announce HandleReport
@@ -786,6 +786,7 @@ RPCS: dict[str, RpcCase] = {
     "AdminService/ClosePayment": _admin_rpc(
         lambda p: pb.ClosePaymentRequest(payment_id=p.payment_id, reason="nothing came")
     ),
+    "AdminService/MarkMoneyReturned": _admin_rpc(lambda p: pb.MarkMoneyReturnedRequest(payment_id=p.payment_id)),
     "AdminService/RefundPayment": _admin_rpc(
         lambda p: pb.RefundPaymentRequest(payment_id=p.payment_id, reason="paid twice")
     ),

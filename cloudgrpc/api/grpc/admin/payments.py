@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
     from cloudgrpc.meta.payments.payment_admin import RefundPreview
     from cloudgrpc.meta.payments.payment_lists import PaymentTotals
+    from cloudgrpc.meta.payments.sales import SalesTotals
 
 FINISHED_STATES = (PaymentState.COMPLETED, PaymentState.FAILED, PaymentState.CANCELLED)
 
@@ -44,6 +45,8 @@ class AdminPayments:
             only_attention=request.only_attention,
             id_begins=request.payment_id,
             by_date_paid=request.by_date_paid,
+            search=request.search,
+            only_owed=request.only_owed,
         )
         payment_filter = with_reference(payment_filter, request.reference)
         payments, token = await self.payment_admin.list(payment_filter, request.page_size, request.page_token)
@@ -84,8 +87,8 @@ class AdminPayments:
             failed_payments=sum(
                 totals.by_state.get(state, 0) for state in (PaymentState.FAILED, PaymentState.CANCELLED)
             ),
-            total_revenue_xaf=totals.revenue_xaf,
-            total_revenue=totals.revenue_xaf,
+            total_revenue_xaf=totals.money.revenue,
+            total_revenue=totals.money.revenue,
             currency=totals.currency,
             total_storage_sold_bytes=totals.sold_bytes,
         )
@@ -135,6 +138,12 @@ class AdminPayments:
             success=True, message=views.words(payment), payment=views.serialize_admin_record(payment)
         )
 
+    async def MarkMoneyReturned(
+        self, request: pb.MarkMoneyReturnedRequest, admin: AdminIdentity
+    ) -> pb.MarkMoneyReturnedResponse:
+        payment = await self.payment_admin.mark_money_returned(admin, views.parse_payment_id(request.payment_id))
+        return pb.MarkMoneyReturnedResponse(success=True, payment=views.serialize_admin_record(payment))
+
 
 def _serialize_refund_preview(preview: RefundPreview) -> pb.RefundPreview:
     return pb.RefundPreview(
@@ -170,25 +179,28 @@ def _serialize_totals(totals: PaymentTotals, mode: str) -> pb.PaymentTotalsRespo
         fees_xaf=fees,
         collected=collected,
         collected_xaf=collected,
-        revenue=totals.revenue_xaf,
-        refunded=totals.refunded_xaf,
+        sales=totals.money.sales,
+        revenue=totals.money.revenue,
+        refunded=totals.money.refunded,
         success=True,
         payments=totals.by_state,
         unclear=totals.unclear,
         attention=totals.attention,
-        revenue_xaf=totals.revenue_xaf,
-        refunded_xaf=totals.refunded_xaf,
+        revenue_xaf=totals.money.revenue,
+        refunded_xaf=totals.money.refunded,
         bytes_sold=totals.sold_bytes,
         success_rate=totals.by_state.get(PaymentState.COMPLETED, 0) / finished if finished else 0.0,
         days=_serialize_days(totals.days),
-        test_sales=sum(amount for amount, _ in totals.test_days.values()),
+        test_sales=sum(day.revenue for day in totals.test_days.values()),
         test_days=_serialize_days(totals.test_days),
         mode=mode,
     )
 
 
-def _serialize_days(days: dict[int, tuple[int, int]]) -> list[pb.RevenueDay]:
+def _serialize_days(days: dict[int, SalesTotals]) -> list[pb.RevenueDay]:
     return [
-        pb.RevenueDay(day=format_day(first), amount=amount, amount_xaf=amount, payments=count)
-        for first, (amount, count) in days.items()
+        pb.RevenueDay(
+            day=format_day(first), amount=day.revenue, amount_xaf=day.revenue, sales=day.sales, payments=day.payments
+        )
+        for first, day in days.items()
     ]

@@ -10,11 +10,10 @@ from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from collections import Counter
-
     from cloudgrpc.actions.payments.shop import Shop
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
     from cloudgrpc.meta.payments.models import Voucher
+    from cloudgrpc.meta.payments.sales import SalesTotals
 
 
 @dataclass(kw_only=True)
@@ -34,14 +33,14 @@ class AdminShop:
         )
 
     async def ListVouchers(self, request: pb.ListVouchersRequest, _admin: AdminIdentity) -> pb.ListVouchersResponse:
-        vouchers, token = await self.shop.list_vouchers(request.page_token)
-        return pb.ListVouchersResponse(
-            success=True, vouchers=map(_serialize_voucher_info, vouchers), next_page_token=token
-        )
+        vouchers, token = await self.shop.list_vouchers(request.page_token, request.search)
+        unused = await self.shop.count_unused_by_batch(vouchers)
+        infos = [_serialize_voucher_info(row, unused_in_batch=unused.get(row.batch_id, 0)) for row in vouchers]
+        return pb.ListVouchersResponse(success=True, vouchers=infos, next_page_token=token)
 
     async def RevokeVoucher(self, request: pb.RevokeVoucherRequest, admin: AdminIdentity) -> pb.RevokeVoucherResponse:
-        await self.shop.revoke_voucher(admin, request.voucher_id)
-        return pb.RevokeVoucherResponse(success=True)
+        count = await self.shop.revoke_voucher(admin, request.voucher_id, whole_batch=request.whole_batch)
+        return pb.RevokeVoucherResponse(success=True, count=count)
 
     async def GetShopReport(self, _request: pb.ShopReportRequest, _admin: AdminIdentity) -> pb.ShopReportResponse:
         report = await self.shop.report()
@@ -60,28 +59,29 @@ class AdminShop:
         )
 
 
-def _serialize_months(months: dict[tuple[str, str], Counter[str]]) -> list[pb.ShopMonth]:
+def _serialize_months(months: dict[tuple[str, str], SalesTotals]) -> list[pb.ShopMonth]:
     return [
         pb.ShopMonth(
             month=month,
             currency=currency,
-            revenue=sums["revenue_xaf"],
-            refunded=sums["refunded_xaf"],
-            fees=sums["fees_cents"] / 100,
-            revenue_xaf=sums["revenue_xaf"],
-            payments=sums["payments"],
-            refunded_xaf=sums["refunded_xaf"],
-            fees_xaf=sums["fees_cents"] / 100,
+            revenue=totals.sales,
+            refunded=totals.refunded,
+            fees=totals.fees_cents / 100,
+            revenue_xaf=totals.sales,
+            payments=totals.payments,
+            refunded_xaf=totals.refunded,
+            fees_xaf=totals.fees_cents / 100,
         )
-        for (month, currency), sums in months.items()
+        for (month, currency), totals in months.items()
     ]
 
 
-def _serialize_voucher_info(voucher: Voucher, code: str = "") -> pb.VoucherInfo:
+def _serialize_voucher_info(voucher: Voucher, code: str = "", *, unused_in_batch: int = 0) -> pb.VoucherInfo:
     names = ("tier_id", "tier_name", "storage_bytes", "days", "amount_xaf", "currency", "note", "payment_id")
     return pb.VoucherInfo(
         voucher_id=voucher.digest[:ID_LENGTH],
         code=code,
+        unused_in_batch=unused_in_batch,
         amount=voucher.amount_xaf,
         created_at=format_rfc3339(voucher.created_at),
         **{name: getattr(voucher, name) for name in names},

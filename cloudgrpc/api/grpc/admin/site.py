@@ -17,6 +17,7 @@ from cloudgrpc.core.accounts.site import (
     FIELDS,
     MAX_INVITATIONS_PER_REQUEST,
     SELLER_FIELDS,
+    make_change_tokens,
 )
 from cloudgrpc.core.sharing import email_lists
 from cloudgrpc.core.units import format_rfc3339
@@ -46,7 +47,9 @@ class AdminSite:
         previous_tiers = {tier.tier_id: tier for tier in before.tiers}
         for tier in request.settings.tiers:
             _complete_tier(tier, previous_tiers.get(tier.tier_id))
-        await self.site.change(_parse_settings(request.settings), list(request.change), list(request.reset), admin)
+        await self.site.change(
+            _parse_settings(request.settings), list(request.change), list(request.reset), admin, dict(request.if_match)
+        )
         return pb.SetSiteResponse(success=True, site=await self._build_site_response())
 
     async def Announce(self, request: pb.AnnounceRequest, admin: AdminIdentity) -> pb.AnnounceResponse:
@@ -105,6 +108,7 @@ class AdminSite:
             success=True,
             settings=settings,
             overridden=overridden,
+            change_tokens=make_change_tokens(site),
             logo_path=site.logo_path,
             terms=pb.TermsResponse(success=True, text=text, **terms._asdict()),
             has_no_codes=not self.site.gives_codes,

@@ -75,7 +75,12 @@ class PaymentService:
             plan = views.serialize_storage_plan(
                 storefront.plan, storefront.renewal, storefront.last_phone, is_renewal_claimed=is_claimed
             )
+            plan.is_renewal_paid = storefront.outlook.is_renewal_paid
+            plan.next_quota_bytes = storefront.outlook.next_quota_bytes
             response.plan.CopyFrom(plan)
+        tier_id, quantity = request.forecast_tier_id, request.forecast_quantity or 1
+        if tier_id and (forecast := await self._payments.forecast(caller, tier_id, quantity)):
+            response.forecast.CopyFrom(views.serialize_forecast(forecast))
         return response
 
     async def InitiatePayment(self, request: pb.InitiatePaymentRequest, caller: Caller) -> pb.InitiatePaymentResponse:

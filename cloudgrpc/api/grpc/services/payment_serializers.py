@@ -17,6 +17,7 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
     from cloudgrpc.core.payments.payment_numbers import PaymentNumber
+    from cloudgrpc.core.payments.plans import PlanForecast
     from cloudgrpc.meta.payments.models import Payment, Plan
     from cloudgrpc.meta.payments.plans import QuotaSource
 
@@ -106,6 +107,8 @@ def record(payment: Payment) -> pb.PaymentRecord:
         payer=payment.payer,
         claimed_at=format_rfc3339(payment.claimed_at),
         received_amount=payment.received_amount or 0,
+        is_money_returned=payment.is_money_returned,
+        owed_amount=payment.owed_amount,
         **seller,
     )
 
@@ -123,6 +126,16 @@ def serialize_storage_source(source: QuotaSource) -> pb.StorageSource:
         payment_id=source.payment_id,
         valid_from=format_rfc3339(source.from_at),
         valid_until=format_rfc3339(source.until_at),
+    )
+
+
+def serialize_forecast(forecast: PlanForecast) -> pb.OrderForecast:
+    return pb.OrderForecast(
+        start=forecast.start,
+        valid_from=format_rfc3339(forecast.period.from_at),
+        valid_until=format_rfc3339(forecast.period.until_at),
+        replaced_bytes=forecast.replaced_bytes,
+        credited_days=forecast.credited_days,
     )
 
 

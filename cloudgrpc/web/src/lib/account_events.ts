@@ -60,6 +60,7 @@ const EVENTS: Record<keyof AccountEvents, Message> = {
   "payment.closed": msg("Payment of {amount_xaf:money} closed"),
   "payment.completed": msg("Payment of {amount_xaf:money} received"),
   "payment.failed": msg("Payment of {amount_xaf:money} failed"),
+  "payment.money_returned": msg("Money returned for transaction {reference}"),
   "payment.processing": msg("Payment of {amount_xaf:money} requested"),
   "payment.reconciled": msg("Payment of {amount_xaf:money} checked by an admin"),
   "payment.referenced": msg("Reference recorded for payment of {amount_xaf:money}"),

@@ -1878,6 +1878,8 @@ export interface TrashDuplicateResponse {
 export interface GetStorageTiersRequest {
   waitingBytes?: string;
   showsCurrency?: boolean;
+  forecastTierId?: string;
+  forecastQuantity?: number;
 }
 
 export interface GetStorageTiersResponse {
@@ -1903,6 +1905,7 @@ export interface GetStorageTiersResponse {
   operatorName?: string;
   hasUnusedVouchers?: boolean;
   paidBytes?: string;
+  forecast?: OrderForecast;
 }
 
 export interface StorageTier {
@@ -1945,6 +1948,8 @@ export interface StoragePlan {
   placeName?: string;
   payerNumber?: string;
   tierName?: string;
+  isRenewalPaid?: boolean;
+  nextQuotaBytes?: string;
 }
 
 export interface PaymentPlace {
@@ -1953,6 +1958,14 @@ export interface PaymentPlace {
   number?: string;
   holder?: string;
   instruction?: string;
+}
+
+export interface OrderForecast {
+  start?: string;
+  validFrom?: string;
+  validUntil?: string;
+  replacedBytes?: string;
+  creditedDays?: number;
 }
 
 export interface InitiatePaymentRequest {
@@ -2034,6 +2047,8 @@ export interface PaymentRecord {
   price?: number;
   amount?: number;
   fee?: number;
+  isMoneyReturned?: boolean;
+  owedAmount?: number;
 }
 
 export interface CheckPaymentStatusRequest {
@@ -2544,6 +2559,8 @@ export interface ListPaymentsRequest {
   reference?: string;
   byDatePaid?: boolean;
   previewRefund?: boolean;
+  search?: string;
+  onlyOwed?: boolean;
 }
 
 export interface ListPaymentsResponse {
@@ -2593,6 +2610,7 @@ export interface PaymentTotalsResponse {
   collected?: number;
   testSales?: string;
   testDays?: RevenueDay[];
+  sales?: string;
 }
 
 export interface RevenueDay {
@@ -2600,6 +2618,7 @@ export interface RevenueDay {
   amountXaf?: string;
   payments?: number;
   amount?: string;
+  sales?: string;
 }
 
 export type PaymentStatsRequest = object;
@@ -2668,6 +2687,15 @@ export interface ClosePaymentRequest {
 export interface ClosePaymentResponse {
   success?: boolean;
   message?: string;
+  payment?: PaymentRecord;
+}
+
+export interface MarkMoneyReturnedRequest {
+  paymentId?: string;
+}
+
+export interface MarkMoneyReturnedResponse {
+  success?: boolean;
   payment?: PaymentRecord;
 }
 
@@ -2918,10 +2946,12 @@ export interface VoucherInfo {
   paymentId?: string;
   currency?: string;
   amount?: number;
+  unusedInBatch?: number;
 }
 
 export interface ListVouchersRequest {
   pageToken?: string;
+  search?: string;
 }
 
 export interface ListVouchersResponse {
@@ -2932,10 +2962,12 @@ export interface ListVouchersResponse {
 
 export interface RevokeVoucherRequest {
   voucherId?: string;
+  wholeBatch?: boolean;
 }
 
 export interface RevokeVoucherResponse {
   success?: boolean;
+  count?: number;
 }
 
 export type ShopReportRequest = object;
@@ -3138,6 +3170,7 @@ export interface SiteResponse {
   terms?: TermsResponse;
   countries?: SiteSettings[];
   hasNoCodes?: boolean;
+  changeTokens?: Record<string, string>;
 }
 
 export interface SiteSettings {
@@ -3180,6 +3213,7 @@ export interface SetSiteRequest {
   settings?: SiteSettings;
   change?: string[];
   reset?: string[];
+  ifMatch?: Record<string, string>;
 }
 
 export interface SetSiteResponse {
@@ -4056,6 +4090,7 @@ export interface AdminCalls {
   SetPaymentReference: [SetPaymentReferenceRequest, SetPaymentReferenceResponse];
   RefundPayment: [RefundPaymentRequest, RefundPaymentResponse];
   ClosePayment: [ClosePaymentRequest, ClosePaymentResponse];
+  MarkMoneyReturned: [MarkMoneyReturnedRequest, MarkMoneyReturnedResponse];
   ListClaims: [ListClaimsRequest, ListClaimsResponse];
   ConfirmPayment: [ConfirmPaymentRequest, ConfirmPaymentResponse];
   RefusePayment: [RefusePaymentRequest, RefusePaymentResponse];
@@ -4317,6 +4352,7 @@ export interface Concerns {
   "payments": { node_id: string; count: number };
   "claims": { node_id: string; latest_at: number; count: number; totals: Record<string, number>; url: string };
   "sales_rejected": { node_id: string; latest_at: number; count: number };
+  "money_owed": { node_id: string; latest_at: number; count: number };
   "money_missing": { node_id: string; latest_at: number; count: number };
   "orders_unclaimed": { node_id: string; latest_at: number; count: number };
   "money_without_order": { node_id: string; latest_at: number; count: number };
@@ -4324,6 +4360,7 @@ export interface Concerns {
   "payments_disputed": { node_id: string; latest_at: number; count: number };
   "reversal_unmatched": { node_id: string; latest_at: number; amounts: string };
   "places_changed": { node_id: string; latest_at: number; operator: string; places: string };
+  "free_storage_owed": { node_id: string; count: number };
   "countdowns_cancelled": { node_id: string };
   "balance_unconfirmed": { node_id: string };
   "forwarder_silent": { node_id: string };
@@ -4565,6 +4602,19 @@ export interface Events {
     reason: string;
     for_operators: string;
   };
+  "payment.money_returned": {
+    email: string;
+    bytes: number;
+    payment_id: string;
+    status: string;
+    amount_xaf: number;
+    currency: string;
+    mode: string;
+    tier_name: string;
+    reference: string;
+    reason: string;
+    for_operators: string;
+  };
   "payment.reconciled": {
     email: string;
     bytes: number;
@@ -4758,6 +4808,7 @@ export interface Events {
   "transactions.excluded": { reference: string };
   "site.announced": { count: number; text: string };
   "voucher.made": { tier_name: string; count: number };
+  "voucher.batch_revoked": { tier_name: string; count: number };
   "voucher.revoked": { voucher_id: string };
   "backup.failed": { reason: string };
   "backup.tried": object;
@@ -5020,6 +5071,19 @@ export interface AccountEvents {
     for_operators: string;
   };
   "payment.refunded": {
+    email: string;
+    bytes: number;
+    payment_id: string;
+    status: string;
+    amount_xaf: number;
+    currency: string;
+    mode: string;
+    tier_name: string;
+    reference: string;
+    reason: string;
+    for_operators: string;
+  };
+  "payment.money_returned": {
     email: string;
     bytes: number;
     payment_id: string;

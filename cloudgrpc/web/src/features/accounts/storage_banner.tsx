@@ -31,21 +31,24 @@ interface StorageWarning {
 export function getStorageWarning(): StorageWarning | undefined {
   if (!storage.value) return;
   const { keptBytes, quotaBytes } = storage.value;
-  const { endedAt, until, isEnding, storageBytes } = offer.value?.plan ?? {};
+  const { endedAt, until, isEnding, storageBytes, isRenewalPaid, nextQuotaBytes } = offer.value?.plan ?? {};
+  const isRenewable = !isRenewalPaid;
   const ended = endedAt && t("Your paid storage expired on {day}.", { day: day(endedAt) });
   if (ended && keptBytes >= quotaBytes) {
     return {
       text: `${ended} ${t("You can still download and delete files, but you can't add new ones.")}`,
-      isRenewable: true,
+      isRenewable,
     };
   }
   if (isEnding && until) {
-    const text = t("Your {size} of storage expires on {day}.", { size: size(storageBytes), day: day(until) });
-    return { text, reason: `${until} ${daysLeft(until, serverNow()) > 1}`, isRenewable: true };
+    const expiry = t("Your {size} of storage expires on {day}.", { size: size(storageBytes), day: day(until) });
+    const drop = t("Your storage will then drop to {size}.", { size: size(nextQuotaBytes) });
+    const reason = `${until} ${daysLeft(until, serverNow()) > 1}`;
+    return { text: isRenewable ? expiry : `${expiry} ${drop}`, reason, isRenewable };
   }
   if (!quotaBytes && !keptBytes) {
     const why = t(
-      "Free storage is limited to one account per email inbox. It's only available while the server has enough space.",
+      "Free storage is limited to one account per email inbox. If the server is full, you'll get yours as soon as there's room.",
     );
     const isExplained = Number(startupData.newAccountBytes) && !hasNoShop.value;
     return { text: `${t("This account doesn't have any storage yet.")} ${isExplained ? why : ""}` };
@@ -58,7 +61,7 @@ export function getStorageWarning(): StorageWarning | undefined {
       : t("Your storage is full. You can still download and delete files.");
     return { text, reason: String(quotaBytes) };
   }
-  if (ended && !until) return { text: ended, reason: endedAt, isRenewable: true };
+  if (ended && !until) return { text: ended, reason: endedAt, isRenewable };
 }
 
 export function BuyLink(

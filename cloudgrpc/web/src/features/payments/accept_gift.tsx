@@ -3,7 +3,6 @@
  * and a shared phone may be signed in to a different account.
  */
 import type { JSX } from "preact";
-import { useEffect } from "preact/hooks";
 import { isError } from "../../lib/api.ts";
 import { useFragment } from "../../lib/fragment.ts";
 import { t } from "../../lib/language.ts";
@@ -15,7 +14,7 @@ import { useAsyncAction } from "../../ui/forms.ts";
 import { FieldError } from "../../ui/parts.tsx";
 import { callOnce } from "./calls.ts";
 import { BackToFiles, Title } from "./parts.tsx";
-import { VoucherEffect } from "./voucher.tsx";
+import { AlreadyRedeemed, VoucherEffect } from "./voucher.tsx";
 
 export function GiftPage(): JSX.Element {
   const code = useFragment();
@@ -31,9 +30,15 @@ function Gift({ code }: { code: string }): JSX.Element {
   };
   // The preview includes a payment ID if this account has already accepted the gift.
   const earlierId = preview.data?.paymentId;
-  useEffect(() => {
-    if (earlierId) showRedemption(earlierId);
-  }, [earlierId]);
+  if (earlierId) {
+    return (
+      <section>
+        <Title>{t("This gift has already been used")}</Title>
+        <AlreadyRedeemed paymentId={earlierId} />
+        <BackToFiles />
+      </section>
+    );
+  }
 
   const error = preview.error ?? work.error;
   const isUsed = isError(error, "voucher_used");
@@ -48,24 +53,23 @@ function Gift({ code }: { code: string }): JSX.Element {
   }
   return (
     <Shown of={preview}>
-      {(found) =>
-        !earlierId && (
-          <section>
-            <Title>{t("You've received a gift of storage")}</Title>
-            <div class="stack near">
-              <VoucherEffect preview={found} />
-            </div>
-            <p>
-              {t("This gift is already paid for. The storage will be added to your account ({mail}).", {
-                mail: account.value?.email ?? "…",
-              })}
-            </p>
-            <FieldError id="gift-error" error={work.error} />
-            <button type="button" class="button main wide" aria-disabled={work.isBusy} onClick={() => work.run(accept)}>
-              {t("Accept gift")}
-            </button>
-          </section>
-        )}
+      {(found) => (
+        <section>
+          <Title>{t("You've received a gift of storage")}</Title>
+          <div class="stack near">
+            <VoucherEffect preview={found} />
+          </div>
+          <p>
+            {t("This gift is already paid for. The storage will be added to your account ({mail}).", {
+              mail: account.value?.email ?? "…",
+            })}
+          </p>
+          <FieldError id="gift-error" error={work.error} />
+          <button type="button" class="button main wide" aria-disabled={work.isBusy} onClick={() => work.run(accept)}>
+            {t("Accept gift")}
+          </button>
+        </section>
+      )}
     </Shown>
   );
 }

@@ -15,6 +15,7 @@ import type { GetStorageTiersResponse as Offer } from "../../lib/rpc_types.ts";
 import { account, refreshAccount } from "../../lib/session.ts";
 import { Shown } from "../../ui/loading_states.tsx";
 import { Contact, Terms } from "../../ui/brand.tsx";
+import { toast } from "../../ui/dialogs.tsx";
 import { submitHandler, useAsyncAction } from "../../ui/forms.ts";
 import { Icon } from "../../ui/parts.tsx";
 import { callOnce, fetchRecentPayments, POLL_MS } from "./calls.ts";
@@ -107,7 +108,7 @@ function Purchase(): JSX.Element {
                 reload={offer.reload}
               />
             )
-            : query.has("renew") && data.plan
+            : query.has("renew") && data.plan && !data.plan.isRenewalPaid
             ? <Renewal offer={data} ordered={setOrder} reload={offer.reload} />
             : <ChooseStorageStep offer={data} />}
       </Shown>
@@ -122,6 +123,12 @@ function adjustOfferForGift(offer: Offer): Offer {
 /** Replace the form's history entry so that going back doesn't offer to pay again. */
 function showPayment(paymentId: string): void {
   navigate(`/payment/${paymentId}`, { replace: true });
+}
+
+/** Say why another order appears, because its quantity or price may differ from what the customer has just chosen. */
+function showOpenPayment(paymentId: string): void {
+  showPayment(paymentId);
+  toast(t("You already have an order for this plan. Finish or cancel it before you place another."));
 }
 
 /** Shown when storage isn't on sale. If the site has no shop at all, old links redirect to the storage page. */
@@ -185,7 +192,7 @@ function PaymentMethodStep(props: PayProps): JSX.Element | null {
   const { offer, choice, reload, isRenewal } = props;
   const { openPaymentId } = choice.tier;
   useEffect(() => {
-    if (openPaymentId) showPayment(openPaymentId);
+    if (openPaymentId) showOpenPayment(openPaymentId);
   }, [openPaymentId]);
   if (openPaymentId) return null;
   const places = <PaymentNumbers offer={offer} choice={choice} reload={reload} />;
@@ -215,7 +222,7 @@ function PaymentMethodStep(props: PayProps): JSX.Element | null {
       <section>
         <Title>{t(isRenewal ? "Renew your storage" : "How would you like to pay?")}</Title>
         <OpenPayments offer={offer} />
-        <OrderSummary choice={choice} offer={offer} />
+        <OrderSummary choice={choice} />
         <NotEnoughWarning choice={choice} offer={offer} />
         {places}
         <p class="hint">
@@ -250,7 +257,7 @@ function PhoneNumberStep({ offer, choice, ordered, isRenewal }: PayProps): JSX.E
     const { tiers } = adjustOfferForGift(await callOnce("PaymentService/GetStorageTiers", {}));
     if (!field.current) return; // the user has left the page
     const begun = tiers?.find((each) => each.tierId === tierId)?.openPaymentId;
-    if (begun) showPayment(begun);
+    if (begun) showOpenPayment(begun);
     else {ordered(
         saveOrder({
           tierId,
@@ -295,7 +302,7 @@ function PhoneNumberStep({ offer, choice, ordered, isRenewal }: PayProps): JSX.E
               : t(isWrong ? "That isn't an MTN or Orange number in Cameroon." : "Enter 9 digits, starting with 6.")}
           </p>
         </div>
-        <OrderSummary choice={choice} offer={offer} />
+        <OrderSummary choice={choice} />
         <NotEnoughWarning choice={choice} offer={offer} />
         <ModeNote mode={offer.mode} />
         <button type="submit" class="button main wide" aria-disabled={work.isBusy}>

@@ -42,7 +42,7 @@ export function Sources(): JSX.Element | null {
           </li>
         ))}
       </ul>
-      {isSelling.value && plan?.until && !plan.isEnding && (
+      {isSelling.value && plan?.until && !plan.isEnding && !plan.isRenewalPaid && (
         <div class="buttons">
           <Link class="button" href="/buy?renew=1">{t("Renew {plan}", { plan: plan.tierName })}</Link>
         </div>

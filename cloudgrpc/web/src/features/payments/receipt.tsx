@@ -43,9 +43,14 @@ export function Receipt(
         {newQuota && !payment.isGift && <PasskeyOffer isAfterPayment />}
         {surplus > 0 && (
           <p class="note">
-            {t("You overpaid by {amount}. The admin will refund the difference.", {
-              amount: money(surplus, payment.currency),
-            })}
+            {t(
+              payment.isMoneyReturned
+                ? "You overpaid by {amount}. The admin has refunded the difference."
+                : "You overpaid by {amount}. The admin will refund the difference.",
+              {
+                amount: money(surplus, payment.currency),
+              },
+            )}
           </p>
         )}
         <PaymentDetails payment={payment} />

@@ -1,18 +1,13 @@
-/**
- * Choose which tier and quantity to suggest, and predict the effect of buying it. The gateway's rule is in
- * core/payments/plans.py.
- */
+/** Choose which tier and quantity to suggest. */
 import type {
   GetStorageTiersResponse as Offer,
   InitiatePaymentRequest,
   PaymentRecord,
-  StorageSource,
   StorageTier,
 } from "../../lib/rpc_types.ts";
 
 const MAX_QUANTITY = 100;
 const MAX_PRICE_XAF = 100_000_000;
-const DAY_MS = 86_400_000;
 
 /** A tier and a quantity. The storage and price are totals for that quantity. */
 export interface Choice {
@@ -105,47 +100,4 @@ export function savedPercent({ tier }: Choice, { tiers = [] }: Offer): number {
   const [shortest] = tiers.filter((each) => each.days && each.storageBytes === tier.storageBytes)
     .sort((a, b) => a.days! - b.days!);
   return tier.days ? Math.floor(100 - 100 * tier.priceXaf! * shortest.days! / (shortest.priceXaf! * tier.days)) : 0;
-}
-
-export interface Forecast {
-  begins: "now" | "at the end" | "after a larger one";
-  from: Date;
-  until: Date;
-  /** The periods with less storage that this purchase replaces, and the extra days credited for them. */
-  replaced: StorageSource[];
-  creditedDays: number;
-}
-
-/** Return the fraction of a day of `choice` that one day of a smaller purchase is worth. */
-function getCreditPerDay(old: PaymentRecord, choice: Choice): number {
-  // Prices in different currencies can't be compared, so use the storage sizes instead.
-  if (old.currency !== choice.tier.currency) return Number(old.storageBytes) / choice.storageBytes;
-  return Math.min(1, old.priceXaf! * choice.days / (old.days! * choice.priceXaf));
-}
-
-/** Predict the period of a time-limited choice. Replaced periods whose payment isn't in `payments` earn no credit. */
-export function forecastPeriod(
-  choice: Choice,
-  { sources = [] }: Offer,
-  payments: PaymentRecord[],
-  now: number,
-): Forecast {
-  const periods = sources.filter(({ validUntil = "" }) => Date.parse(validUntil) > now);
-  const before = periods.filter(({ storageBytes }) => Number(storageBytes) >= choice.storageBytes).at(-1);
-  // Only an upgrade converts smaller periods. Otherwise they follow the new one in full.
-  const replaced = before ? [] : periods;
-  let creditMs = 0;
-  for (const { paymentId, validFrom, validUntil } of replaced) {
-    const old = payments.find((payment) => payment.paymentId === paymentId);
-    const worth = old ? getCreditPerDay(old, choice) : 0;
-    creditMs += worth * (Date.parse(validUntil!) - Math.max(now, Date.parse(validFrom!)));
-  }
-  const from = new Date(before?.validUntil ?? now);
-  return {
-    begins: !before ? "now" : Number(before.storageBytes) > choice.storageBytes ? "after a larger one" : "at the end",
-    from,
-    until: new Date(from.getTime() + choice.days * DAY_MS + creditMs),
-    replaced,
-    creditedDays: Math.round(creditMs / DAY_MS),
-  };
 }

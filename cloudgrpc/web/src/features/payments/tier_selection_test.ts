@@ -4,7 +4,6 @@ import {
   chargedXaf,
   type Choice,
   findReplacement,
-  forecastPeriod,
   isEnough,
   makeChoice,
   savedPercent,
@@ -12,7 +11,6 @@ import {
 } from "./tier_selection.ts";
 
 const GB = 2 ** 30;
-const DAY_MS = 86_400_000;
 const makeTier = (tierId: string, gb: number, priceXaf: number, days = 0): StorageTier => (
   { tierId, storageBytes: String(gb * GB), priceXaf, amountXaf: priceXaf, days }
 );
@@ -24,7 +22,6 @@ const [MONTH, YEAR, LARGE] = [
 ];
 const TIMED_TIERS = [MONTH, YEAR, LARGE];
 const describeChoice = (choice?: Choice) => `${choice?.quantity} ${choice?.tier.tierId}`;
-const dayToIso = (days: number) => new Date(days * DAY_MS).toISOString();
 
 Deno.test("suggested plan is the cheapest that is large enough, using multiples if needed", () => {
   deepStrictEqual([0, .9, 2.9, 6.35].map((gb) => describeChoice(suggestChoice(gb * GB, { tiers: PERMANENT_TIERS }))), [
@@ -56,26 +53,6 @@ Deno.test("discontinued tier is replaced by one with enough storage and the near
     "1 year",
     "2 premium",
   ]);
-});
-
-Deno.test("plan forecast extends the plan, starts after a larger one, or credits a smaller one", () => {
-  const sources = [{ storageBytes: String(20 * GB), paymentId: "a", validFrom: dayToIso(0), validUntil: dayToIso(30) }];
-  const payments = [{ paymentId: "a", priceXaf: 1000, days: 30 }];
-  const told = [makeChoice(MONTH, 2), makeChoice(MONTH), makeChoice(LARGE)].map((choice) => {
-    const { begins, until, creditedDays } = forecastPeriod(choice, { sources }, payments, 6 * DAY_MS);
-    return [begins, Math.round(until.getTime() / DAY_MS), creditedDays];
-  });
-  deepStrictEqual(told, [["at the end", 60, 0], ["after a larger one", 60, 0], ["now", 56, 20]]);
-});
-
-Deno.test("plan forecast keeps a queued year when the running gift is extended", () => {
-  const sources = [
-    { storageBytes: String(50 * GB), paymentId: "gift", validFrom: dayToIso(0), validUntil: dayToIso(30) },
-    { storageBytes: String(10 * GB), paymentId: "year", validFrom: dayToIso(30), validUntil: dayToIso(390) },
-  ];
-  const payments = [{ paymentId: "year", priceXaf: 5000, days: 365 }];
-  const { begins, until, replaced } = forecastPeriod(makeChoice(LARGE), { sources }, payments, DAY_MS);
-  deepStrictEqual([begins, until.getTime() / DAY_MS, replaced], ["at the end", 60, []]);
 });
 
 Deno.test("total price is the tier price times the quantity, capped at the demo amount", () => {

@@ -15,6 +15,7 @@ import { Link } from "../../ui/link.tsx";
 import { FieldError } from "../../ui/parts.tsx";
 import { callOnce } from "./calls.ts";
 import { secondPayments } from "./order.ts";
+import { findOrderedNumber } from "./ordered_number.ts";
 import {
   BackToFiles,
   describePurchase,
@@ -52,7 +53,7 @@ function Send({ payment, look }: Props): JSX.Element {
       </div>
       <Shown of={offer}>
         {({ places = [] }) => {
-          const place = places.find(({ name, number }) => name === payment.placeName && number === payment.placeNumber);
+          const place = findOrderedNumber(places, payment);
           if (!place) {
             return (
               <p class="note warn" role="alert">

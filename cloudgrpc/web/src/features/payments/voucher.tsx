@@ -6,19 +6,17 @@ import { t } from "../../lib/language.ts";
 import { navigate } from "../../lib/router.ts";
 import type { PreviewVoucherResponse } from "../../lib/rpc_types.ts";
 import { submitHandler, useAsyncAction } from "../../ui/forms.ts";
+import { Link } from "../../ui/link.tsx";
 import { FieldError } from "../../ui/parts.tsx";
-import { callOnce } from "./calls.ts";
+import { type CheckedVoucher, submitVoucher } from "./redeeming.ts";
 
 export function Voucher(): JSX.Element {
   const work = useAsyncAction();
-  const [preview, setPreview] = useState<PreviewVoucherResponse & { code: string }>();
+  const [preview, setPreview] = useState<CheckedVoucher>();
   const redeem = async (code: string) => {
-    if (preview?.code !== code) {
-      const found = await callOnce("PaymentService/PreviewVoucher", { code });
-      return found.paymentId ? navigate(`/payment/${found.paymentId}`) : setPreview({ ...found, code });
-    }
-    const { payment } = await callOnce("PaymentService/RedeemVoucher", { code });
-    navigate(`/payment/${payment!.paymentId}`);
+    const result = await submitVoucher(code, preview);
+    if (result.redemptionId) navigate(`/payment/${result.redemptionId}`);
+    else setPreview(result.preview);
   };
   return (
     <details>
@@ -40,12 +38,25 @@ export function Voucher(): JSX.Element {
           />
           <FieldError id="voucher-error" error={work.error} />
         </div>
-        <div class="stack near" role="status">{preview && <VoucherEffect preview={preview} />}</div>
+        <div class="stack near" role="status">
+          {preview?.paymentId
+            ? <AlreadyRedeemed paymentId={preview.paymentId} />
+            : preview && <VoucherEffect preview={preview} />}
+        </div>
         <button type="submit" class="button" aria-disabled={work.isBusy}>
-          {t(preview ? "Redeem" : "Check voucher")}
+          {t(preview && !preview.paymentId ? "Redeem" : "Check voucher")}
         </button>
       </form>
     </details>
+  );
+}
+
+export function AlreadyRedeemed({ paymentId }: { paymentId: string }): JSX.Element {
+  return (
+    <div class="note warn">
+      <p>{t("You've already redeemed this voucher, so no more storage was added.")}</p>
+      <Link class="button" href={`/payment/${paymentId}/receipt`}>{t("Receipt")}</Link>
+    </div>
   );
 }
 

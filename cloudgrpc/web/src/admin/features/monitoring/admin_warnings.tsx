@@ -64,8 +64,14 @@ const FIX_BUTTONS: { [Code in keyof Catalogue]?: (facts: Record<string, string>)
   money_maybe_counted: reviewClaimsButton,
   payments_disputed: reviewClaimsButton,
   balance_unconfirmed: reviewClaimsButton,
-  payments: () => <Link class="button" href="/admin/payments">{t("Review")}</Link>,
+  payments: reviewPaymentsButton,
+  money_owed: reviewPaymentsButton,
+  free_storage_owed: addNodeButton,
 };
+
+function reviewPaymentsButton(): JSX.Element {
+  return <Link class="button" href="/admin/payments">{t("Review")}</Link>;
+}
 
 function reviewClaimsButton(): JSX.Element {
   return <Link class="button" href="/admin/claims">{t("Review")}</Link>;

@@ -17,7 +17,7 @@ import { Field, Filters, Select } from "../../ui/fields.tsx";
 import { Badge, Item, KeyValueList, Live, PagedList, Section, Table } from "../../ui/parts.tsx";
 import { ActionButton, showInfoDialog } from "../../ui/confirmations.tsx";
 import { downloadPayments } from "./downloads.ts";
-import { Payment, PaymentActions, paymentSummary } from "./payment.tsx";
+import { MarkReturnedButton, Payment, PaymentActions, paymentSummary } from "./payment.tsx";
 import { paymentState, STATES } from "./state.ts";
 import { reasonText } from "./reasons.ts";
 
@@ -28,16 +28,17 @@ const DATE_KINDS = { "": msg("Date ordered"), paid: msg("Date paid") };
 
 export function PaymentsPage(): JSX.Element {
   const first = address.value.query.get("user") ?? "";
-  const [{ user, status, from, to, dates, id, reference }, setFields] = useState<Record<string, string>>({
+  const [{ user, status, from, to, dates }, setFields] = useState<Record<string, string>>({
     user: first,
   });
+  const [search, setSearch] = useState("");
   const period = {
     user,
     byDatePaid: dates === "paid",
     since: from && `${from}T00:00:00Z`,
     until: to && new Date(Date.parse(to) + DAY_MS).toISOString(),
   };
-  const filter = { ...period, status, paymentId: id?.toLowerCase(), reference };
+  const filter = { ...period, status, search };
   const totals = useLive(
     () => call("GetPaymentTotals", period),
     [period, cluster.value.revenueTodayXaf, cluster.value.testSalesToday],
@@ -60,6 +61,10 @@ export function PaymentsPage(): JSX.Element {
         </p>
       )}
       {cluster.value.paymentsAttention && <PaymentsNeedingDecision />}
+      <MoneyToReturn />
+      <Filters apply={(fields) => setSearch(fields.search)}>
+        <Field label={t("Search by anything on the receipt")} name="search" type="search" maxLength={200} />
+      </Filters>
       <details open={!!first}>
         <summary>{t("Filter")}</summary>
         <Filters apply={setFields}>
@@ -68,13 +73,13 @@ export function PaymentsPage(): JSX.Element {
           <Select label={t("Filter by")} name="dates" options={DATE_KINDS} />
           <Field label={t("Email address")} name="user" defaultValue={first} />
           <Select label={t("Status")} name="status" options={STATES} />
-          <Field label={t("Payment ID")} name="id" />
-          <Field label={t("SMS or Campay reference")} name="reference" />
         </Filters>
       </details>
-      <Live of={totals}>
-        {(found) => <Totals totals={found} lastDay={to || cluster.value.askedAt!.slice(0, 10)} />}
-      </Live>
+      {!search && (
+        <Live of={totals}>
+          {(found) => <Totals totals={found} lastDay={to || cluster.value.askedAt!.slice(0, 10)} />}
+        </Live>
+      )}
       <PagedList filter={filter} read={(pageToken) => call("ListPayments", { ...filter, pageToken, pageSize: 50 })}>
         {({ payments }) => <PaymentTable payments={payments} byDatePaid={period.byDatePaid} />}
       </PagedList>
@@ -109,9 +114,31 @@ function PaymentsNeedingDecision(): JSX.Element {
   );
 }
 
+function MoneyToReturn(): JSX.Element | null {
+  const { payments } = useLive(() => call("ListPayments", { onlyOwed: true })).data ?? {};
+  if (!payments) return null;
+  return (
+    <Section isPart title={t("Money to return")}>
+      <ul class="items">
+        {payments.map((payment) => (
+          <Item
+            key={payment.paymentId}
+            icon="money"
+            tone="warn"
+            title={money(payment.owedAmount, payment.currency)}
+            text={[payment.email, payment.payer, payment.operatorReference].filter(Boolean).join(" · ")}
+          >
+            <MarkReturnedButton payment={payment} />
+          </Item>
+        ))}
+      </ul>
+    </Section>
+  );
+}
+
 function Totals({ totals, lastDay }: { totals: PaymentTotalsResponse; lastDay: string }): JSX.Element {
-  const revenue = (prefix: string, sales = totals.days ?? []) =>
-    sales.reduce((sum, each) => sum + (each.day!.startsWith(prefix) ? num(each.amountXaf) : 0), 0);
+  const revenue = (prefix: string) =>
+    (totals.days ?? []).reduce((sum, each) => sum + (each.day!.startsWith(prefix) ? num(each.amountXaf) : 0), 0);
   const days = Array.from(
     { length: CHART_DAYS },
     (_, back) => new Date(Date.parse(lastDay) - back * DAY_MS).toISOString().slice(0, 10),
@@ -120,7 +147,7 @@ function Totals({ totals, lastDay }: { totals: PaymentTotalsResponse; lastDay: s
     <Chart
       title={title}
       note=""
-      points={days.map((each) => [day(`${each}T12:00`), revenue(each, sales)])}
+      points={days.map((each) => [day(`${each}T12:00`), num(sales.find((sold) => sold.day === each)?.sales)])}
       written={(amount) => money(amount, totals.currency)}
     />
   );
@@ -142,10 +169,11 @@ function Totals({ totals, lastDay }: { totals: PaymentTotalsResponse; lastDay: s
         class="sums"
         of={[
           [t("Test sales"), totals.testSales && money(totals.testSales, totals.currency)],
+          [t("Sales"), money(totals.sales, totals.currency)],
+          [t("Refunded"), money(totals.refundedXaf, totals.currency)],
           [t("Revenue"), money(totals.revenueXaf, totals.currency)],
           [t("This month"), lastDay >= today && money(revenue(today.slice(0, 7)), totals.currency)],
           [t("Today"), lastDay >= today && money(revenue(today), totals.currency)],
-          [t("Refunded"), money(totals.refundedXaf, totals.currency)],
           [t("Storage sold"), size(totals.bytesSold)],
           [t("Success rate"), totals.payments && formatPercent(totals.successRate)],
           [t("Campay fees"), totals.feesXaf && money(totals.feesXaf, totals.currency)],
@@ -163,7 +191,7 @@ function Totals({ totals, lastDay }: { totals: PaymentTotalsResponse; lastDay: s
           })}
         </p>
       )}
-      {totals.days && chart(t("Revenue by day"), totals.days)}
+      {totals.days && chart(t("Sales by day"), totals.days)}
       {totals.testDays && chart(t("Test sales by day"), totals.testDays)}
     </>
   );

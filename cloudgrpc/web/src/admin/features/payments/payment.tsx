@@ -43,6 +43,7 @@ export function Payment({ known }: { known: PaymentRecord }): JSX.Element {
           [t("Sent to"), payment.placeName && `${payment.placeName} · ${payment.placeNumber}`],
           [t("Paid from"), payment.payer],
           [t("Amount received"), payment.receivedAmount && money(payment.receivedAmount, payment.currency)],
+          [t("Money to return"), payment.owedAmount && money(payment.owedAmount, payment.currency)],
           [t("Date"), formatTimestamp(payment.createdAt)],
           [t("Payment ID"), payment.paymentId],
           [t("Campay reference"), payment.transactionRef],
@@ -53,9 +54,26 @@ export function Payment({ known }: { known: PaymentRecord }): JSX.Element {
       />
       <p class="buttons">
         <PaymentActions payment={payment} />
+        <MarkReturnedButton payment={payment} />
       </p>
     </>
   );
+}
+
+export function MarkReturnedButton({ payment }: { payment: PaymentRecord }): JSX.Element | null {
+  const { paymentId, owedAmount, currency } = payment;
+  if (!owedAmount) return null;
+  const confirm = () =>
+    confirmAction({
+      title: t("Have you sent back {amount}?", { amount: money(owedAmount, currency) }),
+      lines: [
+        paymentSummary(payment),
+        t("No money will be transferred, so you'll need to refund the customer through the mobile network."),
+      ],
+      button: t("Mark as returned"),
+      submit: () => call("MarkMoneyReturned", { paymentId }),
+    });
+  return <ActionButton name={t("Mark as returned")} run={confirm} />;
 }
 
 export function paymentSummary(payment: PaymentRecord): string {

@@ -9,6 +9,7 @@ import { useLive } from "../../lib/live_updates.ts";
 import { Field } from "../../ui/fields.tsx";
 import { Item, Live, Section } from "../../ui/parts.tsx";
 import { ActionButton, confirmAction } from "../../ui/confirmations.tsx";
+import { saveNumber } from "./number_changes.ts";
 
 export function PaymentNumbers(): JSX.Element {
   return (
@@ -47,12 +48,6 @@ function PaymentNumberItem({ place }: { place: PaymentPlace }): JSX.Element {
   );
 }
 
-/** Apply the change to a freshly fetched list, to avoid undoing changes made on another device. */
-async function updateNumbers(change: (places: PaymentPlace[]) => PaymentPlace[]): Promise<void> {
-  const { places = [] } = await call("GetPaymentPlaces", {});
-  await call("SetPaymentPlaces", { places: change(places) });
-}
-
 /** Edit a payment number, or add a new one if `old` is omitted. */
 function editNumber(old?: PaymentPlace): void {
   confirmAction({
@@ -80,9 +75,7 @@ function editNumber(old?: PaymentPlace): void {
     button: t("Save number"),
     submit: async (entered) => {
       if (entered.number !== old?.number) await checkNumber(entered.number);
-      await updateNumbers((places) =>
-        old ? places.map((each) => each.placeId === old.placeId ? entered : each) : [...places, entered]
-      );
+      await saveNumber(old, entered);
     },
   });
 }
@@ -104,6 +97,6 @@ function removeNumber(place: PaymentPlace): void {
     ],
     button: t("Remove"),
     isLoss: true,
-    submit: () => updateNumbers((places) => places.filter(({ placeId }) => placeId !== place.placeId)),
+    submit: () => saveNumber(place),
   });
 }

@@ -61,9 +61,9 @@ function MonthlySales({ months = [], isTest }: { months?: ShopMonth[] | undefine
         columns={[
           [t("Month (UTC)"), ({ month }) => formatDate(new Date(`${month}-15`), { month: "long", year: "numeric" })],
           [t("Payments"), (row) => formatCount(row.payments), "titled"],
-          [t(isTest ? "Test sales" : "Revenue"), (row) => money(row.revenueXaf, row.currency), "titled"],
+          [t(isTest ? "Test sales" : "Sales"), (row) => money(row.revenueXaf, row.currency), "titled"],
           [t("Refunded"), (row) => money(row.refundedXaf, row.currency), "titled"],
-          [t("After refunds"), (row) => money(row.netXaf, row.currency), "titled"],
+          [t(isTest ? "After refunds" : "Revenue"), (row) => money(row.netXaf, row.currency), "titled"],
           ...(rows.some((row) => row.feesXaf) ? [fees] : []),
         ]}
       />
@@ -79,7 +79,7 @@ function Renewals({ report }: { report: ShopReportResponse }): JSX.Element {
         <KeyValueList
           class="sums"
           of={[
-            [t("Expired plan periods"), formatCount(ended)],
+            [t("Paid periods that expired"), formatCount(ended)],
             [t("Renewed within 30 days"), ended > 0 && `${formatCount(renewed)} (${formatPercent(renewed / ended)})`],
           ]}
         />

@@ -1,14 +1,15 @@
 /** Create, print, list and revoke vouchers. */
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
+import { useState } from "preact/hooks";
 import { money, planLength, size } from "../../../lib/format.ts";
-import { t } from "../../../lib/language.ts";
+import { plural, t } from "../../../lib/language.ts";
 import { askBeforeLeaving } from "../../../lib/unload_warning.ts";
 import type { VoucherInfo } from "../../../lib/rpc_types.ts";
 import { siteName } from "../../../ui/brand.tsx";
 import { call, num } from "../../lib/api.ts";
 import { formatTier, formatTimestamp } from "../../lib/texts.ts";
-import { Check, Field, Select } from "../../ui/fields.tsx";
+import { Check, Field, Filters, Select } from "../../ui/fields.tsx";
 import { Badge, PagedList, Section, Table } from "../../ui/parts.tsx";
 import { ActionButton, confirmAction } from "../../ui/confirmations.tsx";
 import { saveCsv } from "./downloads.ts";
@@ -20,13 +21,23 @@ const shortfallBytes = signal(0);
 askBeforeLeaving(() => newVouchers.value.length > 0);
 
 export function VouchersPage(): JSX.Element {
+  const [search, setSearch] = useState("");
   if (newVouchers.value.length) return <VoucherCodes vouchers={newVouchers.value} />;
   return (
     <Section
       title={t("Vouchers")}
       actions={<ActionButton class="main" name={t("Create vouchers")} run={createVouchers} />}
     >
-      <PagedList read={(pageToken) => call("ListVouchers", { pageToken })}>
+      <Filters apply={(fields) => setSearch(fields.search)}>
+        <Field
+          label={t("Search by ID, code, note or plan")}
+          name="search"
+          type="search"
+          defaultValue={search}
+          maxLength={200}
+        />
+      </Filters>
+      <PagedList filter={search} read={(pageToken) => call("ListVouchers", { search, pageToken })}>
         {({ vouchers }) => (
           <Table
             rows={vouchers}
@@ -38,14 +49,7 @@ export function VouchersPage(): JSX.Element {
               [t("Status"), (voucher) => <Badge of={voucher.paymentId ? [t("redeemed"), "ok"] : [t("unused"), ""]} />],
               [t("Date"), (voucher) => formatTimestamp(voucher.createdAt)],
               [t("Note"), (voucher) => <bdi>{voucher.note}</bdi>],
-              ["", (voucher) =>
-                !voucher.paymentId && (
-                  <ActionButton
-                    class="plain"
-                    name={t("Revoke")}
-                    run={() => revokeVoucher(voucher)}
-                  />
-                ), "num"],
+              ["", (voucher) => <RevokeButtons voucher={voucher} />, "num"],
             ]}
           />
         )}
@@ -77,6 +81,29 @@ async function createVouchers(): Promise<void> {
       shortfallBytes.value = num(reply.shortfallBytes);
       newVouchers.value = reply.vouchers ?? [];
     },
+  });
+}
+
+function RevokeButtons({ voucher }: { voucher: VoucherInfo }): JSX.Element {
+  const otherUnused = num(voucher.unusedInBatch) - (voucher.paymentId ? 0 : 1);
+  return (
+    <span class="buttons">
+      {!voucher.paymentId && <ActionButton class="plain" name={t("Revoke")} run={() => revokeVoucher(voucher)} />}
+      {otherUnused > 0 && <ActionButton class="plain" name={t("Revoke batch")} run={() => revokeBatch(voucher)} />}
+    </span>
+  );
+}
+
+function revokeBatch(voucher: VoucherInfo): void {
+  confirmAction({
+    title: t(plural("Revoke {n} unused voucher?", "Revoke {n} unused vouchers?"), { n: num(voucher.unusedInBatch) }),
+    lines: [
+      [voucherValue(voucher), formatTimestamp(voucher.createdAt), voucher.note].filter(Boolean).join(" · "),
+      t("All the unused codes in this batch will stop working, including any that have been sold."),
+    ],
+    button: t("Revoke batch"),
+    isLoss: true,
+    submit: () => call("RevokeVoucher", { voucherId: voucher.voucherId, wholeBatch: true }),
   });
 }
 

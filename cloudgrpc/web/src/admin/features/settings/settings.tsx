@@ -34,12 +34,14 @@ interface SettingProps {
 
 /** A row in the settings list. `children` are the fields of its edit dialog. */
 function Setting({ site, icon, title, text, names, read = (fields) => fields, children }: SettingProps): JSX.Element {
+  // A dialog keeps the tokens from when it was opened, so that it can't undo what another admin has saved since.
+  const ifMatch = Object.fromEntries(Object.entries(site.changeTokens ?? {}).filter(([name]) => names.includes(name)));
   const change = () =>
     confirmAction({
       title: translate(title),
       fields: children,
       button: t("Save"),
-      submit: async (fields) => call("SetSite", { settings: await read(fields), change: names }),
+      submit: async (fields) => call("SetSite", { settings: await read(fields), change: names, ifMatch }),
     });
   const reset = () =>
     confirmAction({
@@ -47,7 +49,7 @@ function Setting({ site, icon, title, text, names, read = (fields) => fields, ch
       lines: [t("This setting will go back to the value in the gateway's configuration.")],
       button: t("Reset"),
       isLoss: true,
-      submit: () => call("SetSite", { reset: names }),
+      submit: () => call("SetSite", { reset: names, ifMatch }),
     });
   return (
     <Item icon={icon} title={translate(title)} text={text || "–"}>
