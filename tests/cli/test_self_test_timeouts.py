@@ -1,4 +1,4 @@
-"""Test that the self-test tells a slow repair from a stuck one."""
+"""Test that the self-test tells a slow cluster from a stuck one."""
 
 from __future__ import annotations
 
@@ -7,7 +7,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from cloudgrpc.errors import SelfTestFailed
+from cloudgrpc.core.units import SizeFact
+from cloudgrpc.errors import PoolPromised, SelfTestFailed
 from cloudgrpc.servers.demo import self_test
 
 pytestmark = pytest.mark.quick
@@ -29,3 +30,19 @@ def test_self_test_fails_when_repair_stops():
     missing = itertools.chain([9, 8], itertools.repeat(7, 10))
     with pytest.raises(SelfTestFailed, match="7 lost copies"):
         self_test.wait_until_repaired(lambda: next(missing))
+
+
+def test_self_test_waits_while_new_cluster_looks_full():
+    quotas = [1 << 30, 0, None]
+
+    def try_sign_up():
+        quota = quotas.pop()
+        if quota is None:
+            nothing = SizeFact(size_bytes=0)
+            raise PoolPromised(needed=nothing, promised=nothing, limit=nothing)
+        return quota
+
+    self_test.wait_for_free_storage(try_sign_up)
+    assert quotas == []
+    with pytest.raises(SelfTestFailed, match="free space"):
+        self_test.wait_for_free_storage(lambda: 0)

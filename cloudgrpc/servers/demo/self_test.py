@@ -11,13 +11,14 @@ import sys
 import tempfile
 import time
 from collections import Counter
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Protocol, cast
 
 import grpc
 
 import cloudgrpc
+from cloudgrpc.client.payments import tiers
 from cloudgrpc.client.places import Places, WorkingFolder
 from cloudgrpc.client.progress import Unwatched
 from cloudgrpc.client.session import Gateway, Session
@@ -29,7 +30,7 @@ from cloudgrpc.core.backups.node_backups import is_piece
 from cloudgrpc.core.photos.media import detect_kind
 from cloudgrpc.core.units import format_size
 from cloudgrpc.decoder.samples import SAMPLES
-from cloudgrpc.errors import Exit, SelfTestFailed
+from cloudgrpc.errors import Exit, PoolPromised, SelfTestFailed
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceStub
@@ -52,6 +53,7 @@ CODE_S = 10.0
 # How long to wait for the next restored copy, and for each preview. The total time depends on the machine.
 REPAIR_S = 120.0
 PREVIEWS_S = 60.0
+FREE_STORAGE_S = 120.0
 LOOK_S = 0.5
 
 
@@ -141,8 +143,14 @@ class _SelfTest:
             call(auth.SendOTP, pb.SendOTPRequest(email=email))
             proof = call(auth.VerifyOTP, pb.VerifyOTPRequest(email=email, otp=self._wait_for_code(email)))
             request = pb.EnrollRequest(email=email, full_name="Self Test", verification_token=proof.verification_token)
-            self._session = Session(self._gateway, call(auth.Enroll, request).session_token)
+            wait_for_free_storage(lambda: self._try_sign_up(request))
             report.append(f"created account {email}")
+
+    def _try_sign_up(self, request: pb.EnrollRequest) -> int:
+        """Create the account unless it exists, and return its quota in bytes. Raises: PoolPromised."""
+        if not self._session.token:
+            self._session = Session(self._gateway, self._gateway.call(self._gateway.auth.Enroll, request).session_token)
+        return tiers(self._gateway, self._session.token).quota_bytes
 
     def _make_files(self) -> tuple[Path, Path]:
         """Copy the program's own files, and create a big file of random bytes. Return both paths."""
@@ -271,6 +279,21 @@ class _SelfTest:
         report: list[str] = []
         yield report
         print(f"{self._step:2}. {', '.join(report)}", flush=True)
+
+
+def wait_for_free_storage(try_sign_up: Callable[[], int]) -> None:
+    """Wait until the test account has a quota. Raises: SelfTestFailed.
+
+    A new cluster looks full while its nodes count as offline, which takes only a few seconds on a busy machine. It's
+    really full if the disk is.
+    """
+    deadline = time.monotonic() + FREE_STORAGE_S
+    while time.monotonic() <= deadline:
+        with suppress(PoolPromised):
+            if try_sign_up():
+                return
+        time.sleep(LOOK_S)
+    raise SelfTestFailed(reason="the test account got no storage; check that this disk has enough free space")
 
 
 def wait_until_repaired(count_missing: Callable[[], int]) -> None:
