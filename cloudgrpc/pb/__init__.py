@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 234be034fdc2482b4abe75d1b97b7283e4eafb5ef5263460acf6a965f038a364
+# sha256 of the proto: a7dcebcd3693a24d0a55f0fb6260b14b9bedd49ae61c7274db59c6390bd6a099

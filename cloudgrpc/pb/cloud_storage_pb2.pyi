@@ -10393,22 +10393,30 @@ class GetStorageTiersRequest(_message.Message):
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
     WAITING_BYTES_FIELD_NUMBER: _builtins.int
     SHOWS_CURRENCY_FIELD_NUMBER: _builtins.int
+    FORECAST_TIER_ID_FIELD_NUMBER: _builtins.int
+    FORECAST_QUANTITY_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     """optional; without it, the response has no data about the caller"""
     waiting_bytes: _builtins.int
     """size of the files that the caller wants to add; counted in needed_bytes"""
     shows_currency: _builtins.bool
     """set by the shell, because some supported gateways require it; other clients can omit it"""
+    forecast_tier_id: _builtins.str
+    """with a session: also forecast an order for this tier"""
+    forecast_quantity: _builtins.int
+    """0 means 1"""
     def __init__(
         self,
         *,
         session_token: _builtins.str = ...,
         waiting_bytes: _builtins.int = ...,
         shows_currency: _builtins.bool = ...,
+        forecast_tier_id: _builtins.str = ...,
+        forecast_quantity: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["session_token", b"session_token", "shows_currency", b"shows_currency", "waiting_bytes", b"waiting_bytes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["forecast_quantity", b"forecast_quantity", "forecast_tier_id", b"forecast_tier_id", "session_token", b"session_token", "shows_currency", b"shows_currency", "waiting_bytes", b"waiting_bytes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -10440,6 +10448,7 @@ class GetStorageTiersResponse(_message.Message):
     OPERATOR_NAME_FIELD_NUMBER: _builtins.int
     HAS_UNUSED_VOUCHERS_FIELD_NUMBER: _builtins.int
     PAID_BYTES_FIELD_NUMBER: _builtins.int
+    FORECAST_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     quota_bytes: _builtins.int
     """the caller's quota"""
@@ -10492,6 +10501,10 @@ class GetStorageTiersResponse(_message.Message):
     def places(self) -> _containers.RepeatedCompositeFieldContainer[Global___PaymentPlace]:
         """payment numbers for transfers; only returned with a session"""
 
+    @_builtins.property
+    def forecast(self) -> Global___OrderForecast:
+        """only if forecast_tier_id is a time-limited tier"""
+
     def __init__(
         self,
         *,
@@ -10517,10 +10530,11 @@ class GetStorageTiersResponse(_message.Message):
         operator_name: _builtins.str = ...,
         has_unused_vouchers: _builtins.bool = ...,
         paid_bytes: _builtins.int = ...,
+        forecast: Global___OrderForecast | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["plan", b"plan"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["forecast", b"forecast", "plan", b"plan"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["country", b"country", "currency", b"currency", "has_campay", b"has_campay", "has_no_shop", b"has_no_shop", "has_unused_vouchers", b"has_unused_vouchers", "is_deleting_enough", b"is_deleting_enough", "is_freeing_enough", b"is_freeing_enough", "missing_bytes", b"missing_bytes", "mode", b"mode", "mtn_prefixes", b"mtn_prefixes", "needed_bytes", b"needed_bytes", "operator_contact", b"operator_contact", "operator_name", b"operator_name", "orange_prefixes", b"orange_prefixes", "paid_bytes", b"paid_bytes", "places", b"places", "plan", b"plan", "quota_bytes", b"quota_bytes", "sources", b"sources", "success", b"success", "tiers", b"tiers", "used_bytes", b"used_bytes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["country", b"country", "currency", b"currency", "forecast", b"forecast", "has_campay", b"has_campay", "has_no_shop", b"has_no_shop", "has_unused_vouchers", b"has_unused_vouchers", "is_deleting_enough", b"is_deleting_enough", "is_freeing_enough", b"is_freeing_enough", "missing_bytes", b"missing_bytes", "mode", b"mode", "mtn_prefixes", b"mtn_prefixes", "needed_bytes", b"needed_bytes", "operator_contact", b"operator_contact", "operator_name", b"operator_name", "orange_prefixes", b"orange_prefixes", "paid_bytes", b"paid_bytes", "places", b"places", "plan", b"plan", "quota_bytes", b"quota_bytes", "sources", b"sources", "success", b"success", "tiers", b"tiers", "used_bytes", b"used_bytes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -10693,6 +10707,8 @@ class StoragePlan(_message.Message):
     PLACE_NAME_FIELD_NUMBER: _builtins.int
     PAYER_NUMBER_FIELD_NUMBER: _builtins.int
     TIER_NAME_FIELD_NUMBER: _builtins.int
+    IS_RENEWAL_PAID_FIELD_NUMBER: _builtins.int
+    NEXT_QUOTA_BYTES_FIELD_NUMBER: _builtins.int
     storage_bytes: _builtins.int
     """the plan's current share of the quota"""
     until: _builtins.str
@@ -10714,6 +10730,10 @@ class StoragePlan(_message.Message):
     """the phone number given with that transfer's order, or "" """
     tier_name: _builtins.str
     """the name that tier_id had when it was bought"""
+    is_renewal_paid: _builtins.bool
+    """a smaller paid period follows the expiring or expired storage, so a renewal wouldn't keep that storage"""
+    next_quota_bytes: _builtins.int
+    """the quota after `until`"""
     def __init__(
         self,
         *,
@@ -10729,14 +10749,52 @@ class StoragePlan(_message.Message):
         place_name: _builtins.str = ...,
         payer_number: _builtins.str = ...,
         tier_name: _builtins.str = ...,
+        is_renewal_paid: _builtins.bool = ...,
+        next_quota_bytes: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["ended_at", b"ended_at", "is_ending", b"is_ending", "is_extended", b"is_extended", "payer_number", b"payer_number", "phone_number", b"phone_number", "place_name", b"place_name", "provider", b"provider", "quantity", b"quantity", "storage_bytes", b"storage_bytes", "tier_id", b"tier_id", "tier_name", b"tier_name", "until", b"until"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["ended_at", b"ended_at", "is_ending", b"is_ending", "is_extended", b"is_extended", "is_renewal_paid", b"is_renewal_paid", "next_quota_bytes", b"next_quota_bytes", "payer_number", b"payer_number", "phone_number", b"phone_number", "place_name", b"place_name", "provider", b"provider", "quantity", b"quantity", "storage_bytes", b"storage_bytes", "tier_id", b"tier_id", "tier_name", b"tier_name", "until", b"until"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___StoragePlan: _TypeAlias = StoragePlan  # noqa: Y015
+
+@_typing.final
+class OrderForecast(_message.Message):
+    """What an order for time-limited storage would provide if it were paid now."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    START_FIELD_NUMBER: _builtins.int
+    VALID_FROM_FIELD_NUMBER: _builtins.int
+    VALID_UNTIL_FIELD_NUMBER: _builtins.int
+    REPLACED_BYTES_FIELD_NUMBER: _builtins.int
+    CREDITED_DAYS_FIELD_NUMBER: _builtins.int
+    start: _builtins.str
+    """"now", "extends" (when the current plan of the same size expires) or "later" """
+    valid_from: _builtins.str
+    valid_until: _builtins.str
+    replaced_bytes: _builtins.int
+    """the size of the smaller plan that it would replace, or 0"""
+    credited_days: _builtins.int
+    """the extra days for the time left on that plan, rounded; included in valid_until"""
+    def __init__(
+        self,
+        *,
+        start: _builtins.str = ...,
+        valid_from: _builtins.str = ...,
+        valid_until: _builtins.str = ...,
+        replaced_bytes: _builtins.int = ...,
+        credited_days: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["credited_days", b"credited_days", "replaced_bytes", b"replaced_bytes", "start", b"start", "valid_from", b"valid_from", "valid_until", b"valid_until"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___OrderForecast: _TypeAlias = OrderForecast  # noqa: Y015
 
 @_typing.final
 class IssueGiftVoucherRequest(_message.Message):
@@ -10928,6 +10986,7 @@ class VoucherInfo(_message.Message):
     PAYMENT_ID_FIELD_NUMBER: _builtins.int
     CURRENCY_FIELD_NUMBER: _builtins.int
     AMOUNT_FIELD_NUMBER: _builtins.int
+    UNUSED_IN_BATCH_FIELD_NUMBER: _builtins.int
     voucher_id: _builtins.str
     code: _builtins.str
     """only returned when the voucher is created"""
@@ -10945,6 +11004,8 @@ class VoucherInfo(_message.Message):
     """currency of all amounts here, including the _xaf fields, such as "KES" """
     amount: _builtins.int
     """same as amount_xaf"""
+    unused_in_batch: _builtins.int
+    """the number of unused vouchers that were created together with it; lists only"""
     def __init__(
         self,
         *,
@@ -10960,10 +11021,11 @@ class VoucherInfo(_message.Message):
         payment_id: _builtins.str = ...,
         currency: _builtins.str = ...,
         amount: _builtins.int = ...,
+        unused_in_batch: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["amount", b"amount", "amount_xaf", b"amount_xaf", "code", b"code", "created_at", b"created_at", "currency", b"currency", "days", b"days", "note", b"note", "payment_id", b"payment_id", "storage_bytes", b"storage_bytes", "tier_id", b"tier_id", "tier_name", b"tier_name", "voucher_id", b"voucher_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["amount", b"amount", "amount_xaf", b"amount_xaf", "code", b"code", "created_at", b"created_at", "currency", b"currency", "days", b"days", "note", b"note", "payment_id", b"payment_id", "storage_bytes", b"storage_bytes", "tier_id", b"tier_id", "tier_name", b"tier_name", "unused_in_batch", b"unused_in_batch", "voucher_id", b"voucher_id"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -11039,17 +11101,21 @@ class ListVouchersRequest(_message.Message):
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
     PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    SEARCH_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     page_token: _builtins.str
+    search: _builtins.str
+    """an ID or ID prefix, a whole code, or part of a note or plan name"""
     def __init__(
         self,
         *,
         admin_key: _builtins.str = ...,
         page_token: _builtins.str = ...,
+        search: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "page_token", b"page_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "page_token", b"page_token", "search", b"search"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -11091,17 +11157,21 @@ class RevokeVoucherRequest(_message.Message):
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
     VOUCHER_ID_FIELD_NUMBER: _builtins.int
+    WHOLE_BATCH_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     voucher_id: _builtins.str
+    whole_batch: _builtins.bool
+    """revoke all the unused vouchers that were created together with this one"""
     def __init__(
         self,
         *,
         admin_key: _builtins.str = ...,
         voucher_id: _builtins.str = ...,
+        whole_batch: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "voucher_id", b"voucher_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "voucher_id", b"voucher_id", "whole_batch", b"whole_batch"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -11114,15 +11184,19 @@ class RevokeVoucherResponse(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
+    COUNT_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
+    count: _builtins.int
+    """the number of vouchers revoked"""
     def __init__(
         self,
         *,
         success: _builtins.bool = ...,
+        count: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["count", b"count", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -11166,6 +11240,7 @@ class ShopMonth(_message.Message):
     FEES_FIELD_NUMBER: _builtins.int
     month: _builtins.str
     revenue_xaf: _builtins.int
+    """the sales, before refunds"""
     payments: _builtins.int
     refunded_xaf: _builtins.int
     fees_xaf: _builtins.float
@@ -11607,6 +11682,8 @@ class PaymentRecord(_message.Message):
     PRICE_FIELD_NUMBER: _builtins.int
     AMOUNT_FIELD_NUMBER: _builtins.int
     FEE_FIELD_NUMBER: _builtins.int
+    IS_MONEY_RETURNED_FIELD_NUMBER: _builtins.int
+    OWED_AMOUNT_FIELD_NUMBER: _builtins.int
     payment_id: _builtins.str
     tier_name: _builtins.str
     amount_xaf: _builtins.int
@@ -11683,6 +11760,10 @@ class PaymentRecord(_message.Message):
     """same as amount_xaf"""
     fee: _builtins.float
     """same as fee_xaf"""
+    is_money_returned: _builtins.bool
+    """the admin has sent back an overpayment, or the money of a rejected transfer"""
+    owed_amount: _builtins.int
+    """the amount that the admin has yet to send back"""
     @_builtins.property
     def joined_request_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """IDs of later requests that returned this payment while it was open; payment history only"""
@@ -11745,10 +11826,12 @@ class PaymentRecord(_message.Message):
         price: _builtins.int = ...,
         amount: _builtins.int = ...,
         fee: _builtins.float | None = ...,
+        is_money_returned: _builtins.bool = ...,
+        owed_amount: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_fee", b"_fee", "_fee_xaf", b"_fee_xaf", "attention_coded", b"attention_coded", "failure", b"failure", "fee", b"fee", "fee_xaf", b"fee_xaf"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_fee", b"_fee", "_fee_xaf", b"_fee_xaf", "amount", b"amount", "amount_xaf", b"amount_xaf", "attention", b"attention", "attention_coded", b"attention_coded", "claimed_at", b"claimed_at", "completed_at", b"completed_at", "created_at", b"created_at", "currency", b"currency", "days", b"days", "email", b"email", "failure", b"failure", "fee", b"fee", "fee_xaf", b"fee_xaf", "is_gift", b"is_gift", "is_gift_used", b"is_gift_used", "is_unclear", b"is_unclear", "joined_request_ids", b"joined_request_ids", "looks_again_at", b"looks_again_at", "message", b"message", "mode", b"mode", "operator_reference", b"operator_reference", "payer", b"payer", "payment_id", b"payment_id", "phone_number", b"phone_number", "place_name", b"place_name", "place_number", b"place_number", "price", b"price", "price_xaf", b"price_xaf", "provider", b"provider", "quantity", b"quantity", "reason", b"reason", "receipt_number", b"receipt_number", "received_amount", b"received_amount", "refund_reason", b"refund_reason", "refunded_at", b"refunded_at", "request_id", b"request_id", "seller_address", b"seller_address", "seller_name", b"seller_name", "seller_tax_id", b"seller_tax_id", "status", b"status", "storage_added", b"storage_added", "storage_bytes", b"storage_bytes", "tier_id", b"tier_id", "tier_name", b"tier_name", "transaction_ref", b"transaction_ref", "user_id", b"user_id", "ussd_code", b"ussd_code", "valid_from", b"valid_from", "valid_until", b"valid_until"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_fee", b"_fee", "_fee_xaf", b"_fee_xaf", "amount", b"amount", "amount_xaf", b"amount_xaf", "attention", b"attention", "attention_coded", b"attention_coded", "claimed_at", b"claimed_at", "completed_at", b"completed_at", "created_at", b"created_at", "currency", b"currency", "days", b"days", "email", b"email", "failure", b"failure", "fee", b"fee", "fee_xaf", b"fee_xaf", "is_gift", b"is_gift", "is_gift_used", b"is_gift_used", "is_money_returned", b"is_money_returned", "is_unclear", b"is_unclear", "joined_request_ids", b"joined_request_ids", "looks_again_at", b"looks_again_at", "message", b"message", "mode", b"mode", "operator_reference", b"operator_reference", "owed_amount", b"owed_amount", "payer", b"payer", "payment_id", b"payment_id", "phone_number", b"phone_number", "place_name", b"place_name", "place_number", b"place_number", "price", b"price", "price_xaf", b"price_xaf", "provider", b"provider", "quantity", b"quantity", "reason", b"reason", "receipt_number", b"receipt_number", "received_amount", b"received_amount", "refund_reason", b"refund_reason", "refunded_at", b"refunded_at", "request_id", b"request_id", "seller_address", b"seller_address", "seller_name", b"seller_name", "seller_tax_id", b"seller_tax_id", "status", b"status", "storage_added", b"storage_added", "storage_bytes", b"storage_bytes", "tier_id", b"tier_id", "tier_name", b"tier_name", "transaction_ref", b"transaction_ref", "user_id", b"user_id", "ussd_code", b"ussd_code", "valid_from", b"valid_from", "valid_until", b"valid_until"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__fee: _TypeAlias = _typing.Literal["fee"]  # noqa: Y015
     _WhichOneofArgType__fee: _TypeAlias = _typing.Literal["_fee", b"_fee"]  # noqa: Y015
@@ -14978,10 +15061,31 @@ Global___GetSiteRequest: _TypeAlias = GetSiteRequest  # noqa: Y015
 class SetSiteRequest(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
+    @_typing.final
+    class IfMatchEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
+
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        value: _builtins.str
+        def __init__(
+            self,
+            *,
+            key: _builtins.str = ...,
+            value: _builtins.str = ...,
+        ) -> None: ...
+        _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
+
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
     SETTINGS_FIELD_NUMBER: _builtins.int
     CHANGE_FIELD_NUMBER: _builtins.int
     RESET_FIELD_NUMBER: _builtins.int
+    IF_MATCH_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     @_builtins.property
     def settings(self) -> Global___SiteSettings: ...
@@ -14993,6 +15097,10 @@ class SetSiteRequest(_message.Message):
     def reset(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """the fields to reset to the gateways' configuration"""
 
+    @_builtins.property
+    def if_match(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]:
+        """change_tokens from GetSite; nothing is saved if any of these fields has changed since"""
+
     def __init__(
         self,
         *,
@@ -15000,10 +15108,11 @@ class SetSiteRequest(_message.Message):
         settings: Global___SiteSettings | None = ...,
         change: _abc.Iterable[_builtins.str] | None = ...,
         reset: _abc.Iterable[_builtins.str] | None = ...,
+        if_match: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["settings", b"settings"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "change", b"change", "reset", b"reset", "settings", b"settings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "change", b"change", "if_match", b"if_match", "reset", b"reset", "settings", b"settings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -15013,6 +15122,26 @@ Global___SetSiteRequest: _TypeAlias = SetSiteRequest  # noqa: Y015
 class SiteResponse(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
+    @_typing.final
+    class ChangeTokensEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
+
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        value: _builtins.str
+        def __init__(
+            self,
+            *,
+            key: _builtins.str = ...,
+            value: _builtins.str = ...,
+        ) -> None: ...
+        _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
+
     SUCCESS_FIELD_NUMBER: _builtins.int
     SETTINGS_FIELD_NUMBER: _builtins.int
     OVERRIDDEN_FIELD_NUMBER: _builtins.int
@@ -15020,6 +15149,7 @@ class SiteResponse(_message.Message):
     TERMS_FIELD_NUMBER: _builtins.int
     COUNTRIES_FIELD_NUMBER: _builtins.int
     HAS_NO_CODES_FIELD_NUMBER: _builtins.int
+    CHANGE_TOKENS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     logo_path: _builtins.str
     """relative to the web app's URL; "" if there is no logo"""
@@ -15039,6 +15169,10 @@ class SiteResponse(_message.Message):
     def countries(self) -> _containers.RepeatedCompositeFieldContainer[Global___SiteSettings]:
         """only if with_countries is set: each country, with its suggested currency and time_zone"""
 
+    @_builtins.property
+    def change_tokens(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]:
+        """for each field of `settings`, a token that changes with its value"""
+
     def __init__(
         self,
         *,
@@ -15049,10 +15183,11 @@ class SiteResponse(_message.Message):
         terms: Global___TermsResponse | None = ...,
         countries: _abc.Iterable[Global___SiteSettings] | None = ...,
         has_no_codes: _builtins.bool = ...,
+        change_tokens: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["settings", b"settings", "terms", b"terms"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["countries", b"countries", "has_no_codes", b"has_no_codes", "logo_path", b"logo_path", "overridden", b"overridden", "settings", b"settings", "success", b"success", "terms", b"terms"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["change_tokens", b"change_tokens", "countries", b"countries", "has_no_codes", b"has_no_codes", "logo_path", b"logo_path", "overridden", b"overridden", "settings", b"settings", "success", b"success", "terms", b"terms"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -17207,6 +17342,8 @@ class ListPaymentsRequest(_message.Message):
     REFERENCE_FIELD_NUMBER: _builtins.int
     BY_DATE_PAID_FIELD_NUMBER: _builtins.int
     PREVIEW_REFUND_FIELD_NUMBER: _builtins.int
+    SEARCH_FIELD_NUMBER: _builtins.int
+    ONLY_OWED_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     status: _builtins.str
     """"" for all"""
@@ -17228,6 +17365,10 @@ class ListPaymentsRequest(_message.Message):
     """only payments that were paid, with since and until applied to completed_at"""
     preview_refund: _builtins.bool
     """if exactly one payment matches, show what refunding it would do"""
+    search: _builtins.str
+    """anything on the receipt, such as its number, a reference, a name, a phone number or the amount"""
+    only_owed: _builtins.bool
+    """only payments with an owed_amount"""
     def __init__(
         self,
         *,
@@ -17243,10 +17384,12 @@ class ListPaymentsRequest(_message.Message):
         reference: _builtins.str = ...,
         by_date_paid: _builtins.bool = ...,
         preview_refund: _builtins.bool = ...,
+        search: _builtins.str = ...,
+        only_owed: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "by_date_paid", b"by_date_paid", "only_attention", b"only_attention", "page_size", b"page_size", "page_token", b"page_token", "payment_id", b"payment_id", "preview_refund", b"preview_refund", "reference", b"reference", "since", b"since", "status", b"status", "until", b"until", "user", b"user"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "by_date_paid", b"by_date_paid", "only_attention", b"only_attention", "only_owed", b"only_owed", "page_size", b"page_size", "page_token", b"page_token", "payment_id", b"payment_id", "preview_refund", b"preview_refund", "reference", b"reference", "search", b"search", "since", b"since", "status", b"status", "until", b"until", "user", b"user"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -17526,12 +17669,13 @@ class PaymentTotalsResponse(_message.Message):
     COLLECTED_FIELD_NUMBER: _builtins.int
     TEST_SALES_FIELD_NUMBER: _builtins.int
     TEST_DAYS_FIELD_NUMBER: _builtins.int
+    SALES_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     unclear: _builtins.int
     attention: _builtins.int
     """number of payments that need an admin's attention"""
     revenue_xaf: _builtins.int
-    """from completed payments"""
+    """sales minus refunds; a sale counts on the day it was paid, and a refund on the day it was made"""
     refunded_xaf: _builtins.int
     bytes_sold: _builtins.int
     """from completed payments"""
@@ -17557,13 +17701,15 @@ class PaymentTotalsResponse(_message.Message):
     collected: _builtins.float
     test_sales: _builtins.int
     """Test sales: completed payments in the gateway's current mode, if that's "sandbox" or "demo". They're never revenue."""
+    sales: _builtins.int
+    """the amount paid, before refunds"""
     @_builtins.property
     def payments(self) -> _containers.ScalarMap[_builtins.str, _builtins.int]:
         """counts by status"""
 
     @_builtins.property
     def days(self) -> _containers.RepeatedCompositeFieldContainer[Global___RevenueDay]:
-        """days (UTC) with completed payments, oldest first"""
+        """days (UTC) with sales or refunds, oldest first"""
 
     @_builtins.property
     def other_currencies(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
@@ -17597,10 +17743,11 @@ class PaymentTotalsResponse(_message.Message):
         collected: _builtins.float = ...,
         test_sales: _builtins.int = ...,
         test_days: _abc.Iterable[Global___RevenueDay] | None = ...,
+        sales: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_balance", b"_balance", "_balance_xaf", b"_balance_xaf", "balance", b"balance", "balance_xaf", b"balance_xaf"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_balance", b"_balance", "_balance_xaf", b"_balance_xaf", "attention", b"attention", "balance", b"balance", "balance_xaf", b"balance_xaf", "bytes_sold", b"bytes_sold", "collected", b"collected", "collected_xaf", b"collected_xaf", "currency", b"currency", "days", b"days", "fees", b"fees", "fees_xaf", b"fees_xaf", "has_places", b"has_places", "mode", b"mode", "other_currencies", b"other_currencies", "payments", b"payments", "refunded", b"refunded", "refunded_xaf", b"refunded_xaf", "revenue", b"revenue", "revenue_xaf", b"revenue_xaf", "success", b"success", "success_rate", b"success_rate", "test_days", b"test_days", "test_sales", b"test_sales", "unclear", b"unclear"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_balance", b"_balance", "_balance_xaf", b"_balance_xaf", "attention", b"attention", "balance", b"balance", "balance_xaf", b"balance_xaf", "bytes_sold", b"bytes_sold", "collected", b"collected", "collected_xaf", b"collected_xaf", "currency", b"currency", "days", b"days", "fees", b"fees", "fees_xaf", b"fees_xaf", "has_places", b"has_places", "mode", b"mode", "other_currencies", b"other_currencies", "payments", b"payments", "refunded", b"refunded", "refunded_xaf", b"refunded_xaf", "revenue", b"revenue", "revenue_xaf", b"revenue_xaf", "sales", b"sales", "success", b"success", "success_rate", b"success_rate", "test_days", b"test_days", "test_sales", b"test_sales", "unclear", b"unclear"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__balance: _TypeAlias = _typing.Literal["balance"]  # noqa: Y015
     _WhichOneofArgType__balance: _TypeAlias = _typing.Literal["_balance", b"_balance"]  # noqa: Y015
@@ -17621,12 +17768,16 @@ class RevenueDay(_message.Message):
     AMOUNT_XAF_FIELD_NUMBER: _builtins.int
     PAYMENTS_FIELD_NUMBER: _builtins.int
     AMOUNT_FIELD_NUMBER: _builtins.int
+    SALES_FIELD_NUMBER: _builtins.int
     day: _builtins.str
     """2026-11-23"""
     amount_xaf: _builtins.int
+    """sales minus refunds, which can be negative"""
     payments: _builtins.int
     amount: _builtins.int
     """same as amount_xaf"""
+    sales: _builtins.int
+    """the amount paid, before refunds"""
     def __init__(
         self,
         *,
@@ -17634,10 +17785,11 @@ class RevenueDay(_message.Message):
         amount_xaf: _builtins.int = ...,
         payments: _builtins.int = ...,
         amount: _builtins.int = ...,
+        sales: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["amount", b"amount", "amount_xaf", b"amount_xaf", "day", b"day", "payments", b"payments"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["amount", b"amount", "amount_xaf", b"amount_xaf", "day", b"day", "payments", b"payments", "sales", b"sales"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -18912,6 +19064,55 @@ class ClosePaymentRequest(_message.Message):
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___ClosePaymentRequest: _TypeAlias = ClosePaymentRequest  # noqa: Y015
+
+@_typing.final
+class MarkMoneyReturnedRequest(_message.Message):
+    """Repeating the request has no effect."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ADMIN_KEY_FIELD_NUMBER: _builtins.int
+    PAYMENT_ID_FIELD_NUMBER: _builtins.int
+    admin_key: _builtins.str
+    payment_id: _builtins.str
+    def __init__(
+        self,
+        *,
+        admin_key: _builtins.str = ...,
+        payment_id: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "payment_id", b"payment_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___MarkMoneyReturnedRequest: _TypeAlias = MarkMoneyReturnedRequest  # noqa: Y015
+
+@_typing.final
+class MarkMoneyReturnedResponse(_message.Message):
+    """The payment, with nothing owed."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    PAYMENT_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    @_builtins.property
+    def payment(self) -> Global___PaymentRecord: ...
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        payment: Global___PaymentRecord | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["payment", b"payment"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["payment", b"payment", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___MarkMoneyReturnedResponse: _TypeAlias = MarkMoneyReturnedResponse  # noqa: Y015
 
 @_typing.final
 class ClosePaymentResponse(_message.Message):

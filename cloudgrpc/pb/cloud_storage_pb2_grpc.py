@@ -7083,6 +7083,11 @@ class AdminServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ClosePaymentRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ClosePaymentResponse.FromString,
                 _registered_method=True)
+        self.MarkMoneyReturned = channel.unary_unary(
+                '/cloudstorage.AdminService/MarkMoneyReturned',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.MarkMoneyReturnedRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.MarkMoneyReturnedResponse.FromString,
+                _registered_method=True)
         self.ListClaims = channel.unary_unary(
                 '/cloudstorage.AdminService/ListClaims',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListClaimsRequest.SerializeToString,
@@ -7534,6 +7539,13 @@ class AdminServiceServicer:
 
     def ClosePayment(self, request, context):
         """Close a payment that isn't expected to complete. If the money arrives later, it will still be credited.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def MarkMoneyReturned(self, request, context):
+        """Record that a payment's owed_amount has been sent back to the customer. This doesn't transfer any money.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -8136,6 +8148,11 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     servicer.ClosePayment,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ClosePaymentRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ClosePaymentResponse.SerializeToString,
+            ),
+            'MarkMoneyReturned': grpc.unary_unary_rpc_method_handler(
+                    servicer.MarkMoneyReturned,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.MarkMoneyReturnedRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.MarkMoneyReturnedResponse.SerializeToString,
             ),
             'ListClaims': grpc.unary_unary_rpc_method_handler(
                     servicer.ListClaims,
@@ -8846,6 +8863,33 @@ class AdminService:
             '/cloudstorage.AdminService/ClosePayment',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ClosePaymentRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ClosePaymentResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def MarkMoneyReturned(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/MarkMoneyReturned',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.MarkMoneyReturnedRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.MarkMoneyReturnedResponse.FromString,
             options,
             channel_credentials,
             insecure,

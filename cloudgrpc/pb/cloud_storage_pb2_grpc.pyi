@@ -2451,6 +2451,8 @@ class AdminServiceStub:
     """
     ClosePayment: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ClosePaymentRequest, _cloud_storage_pb2.ClosePaymentResponse]
     """Close a payment that isn't expected to complete. If the money arrives later, it will still be credited."""
+    MarkMoneyReturned: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.MarkMoneyReturnedRequest, _cloud_storage_pb2.MarkMoneyReturnedResponse]
+    """Record that a payment's owed_amount has been sent back to the customer. This doesn't transfer any money."""
     ListClaims: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListClaimsRequest, _cloud_storage_pb2.ListClaimsResponse]
     """List the transfers that customers have claimed and that are waiting for a decision."""
     ConfirmPayment: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ConfirmPaymentRequest, _cloud_storage_pb2.ConfirmPaymentResponse]
@@ -2686,6 +2688,8 @@ class AdminServiceAsyncStub(AdminServiceStub):
     """
     ClosePayment: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ClosePaymentRequest, _cloud_storage_pb2.ClosePaymentResponse]  # type: ignore[assignment]
     """Close a payment that isn't expected to complete. If the money arrives later, it will still be credited."""
+    MarkMoneyReturned: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.MarkMoneyReturnedRequest, _cloud_storage_pb2.MarkMoneyReturnedResponse]  # type: ignore[assignment]
+    """Record that a payment's owed_amount has been sent back to the customer. This doesn't transfer any money."""
     ListClaims: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListClaimsRequest, _cloud_storage_pb2.ListClaimsResponse]  # type: ignore[assignment]
     """List the transfers that customers have claimed and that are waiting for a decision."""
     ConfirmPayment: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ConfirmPaymentRequest, _cloud_storage_pb2.ConfirmPaymentResponse]  # type: ignore[assignment]
@@ -2996,6 +3000,14 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ClosePaymentResponse, _abc.Awaitable[_cloud_storage_pb2.ClosePaymentResponse]]:
         """Close a payment that isn't expected to complete. If the money arrives later, it will still be credited."""
+
+    @_abc_1.abstractmethod
+    def MarkMoneyReturned(
+        self,
+        request: _cloud_storage_pb2.MarkMoneyReturnedRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.MarkMoneyReturnedResponse, _abc.Awaitable[_cloud_storage_pb2.MarkMoneyReturnedResponse]]:
+        """Record that a payment's owed_amount has been sent back to the customer. This doesn't transfer any money."""
 
     @_abc_1.abstractmethod
     def ListClaims(
