@@ -148,7 +148,7 @@ def test_owner_offers_folder_and_editor_accepts_after_seeing_its_access(visit, p
     mbarga = awa.mkdir("Mbarga", clients)
     awa.upload("bail.txt", b"signed", folder=mbarga)
     ben, carl = add_member(awa, "Ben Etoa", clients), add_member(awa, "Carl Fouda", clients)
-    add_member(awa, "Dora Ngo", office, permission="read")
+    dora = add_member(awa, "Dora Ngo", office, permission="read")
     awa.link(mbarga, password="ndop")
     awa.link(clients, access="join_read")
     awa.album("Chantier", mbarga)
@@ -158,7 +158,6 @@ def test_owner_offers_folder_and_editor_accepts_after_seeing_its_access(visit, p
     for name in ("Carl Fouda", "Ben Etoa"):
         choose_for(owner, name, "Make owner…")
         owner.sees("{who} will become the owner", who=name)
-        owner.expand("Details")
         expect(effects(owner, "Access that will end")).to_contain_text("Chantier")
         review(owner, "offer")
         confirm(owner, "Send offer")
@@ -175,7 +174,7 @@ def test_owner_offers_folder_and_editor_accepts_after_seeing_its_access(visit, p
     kept, ended = effects(tab, "Access that will carry over"), effects(tab, "Access that will end")
     expect(kept).to_contain_text(f"Clients/Mbarga · {tab.say('password-protected')}")
     expect(ended).to_contain_text(tab.say("Invitation link"))
-    expect(ended).to_contain_text(tab.say("from a parent folder"))
+    expect(kept).to_contain_text(tab.say("from a parent folder"))
     review(tab, "answer")
     kept.scroll_into_view_if_needed()
     review(tab, "answer-access")
@@ -185,7 +184,7 @@ def test_owner_offers_folder_and_editor_accepts_after_seeing_its_access(visit, p
     expect(kept).to_contain_text(eve.email)
     confirm(tab, "Accept")
     tab.lists("Mbarga")
-    assert {share.shared_with_email for share in ben.shares()} == {awa.email, carl.email, eve.email}
+    assert {share.shared_with_email for share in ben.shares()} == {awa.email, carl.email, dora.email, eve.email}
 
 
 def test_closing_account_shows_dependent_folders_and_editor_without_space_declines(visit, production, review, how):
