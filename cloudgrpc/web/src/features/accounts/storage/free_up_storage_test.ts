@@ -1,6 +1,6 @@
 import { deepStrictEqual as equal } from "node:assert";
 import { browserTest } from "../../../lib/testing/browser.ts";
-import { answerDialogs } from "../../../lib/testing/dialogs.ts";
+import { answerDialogs } from "../../../ui/testing/dialogs.ts";
 import { deletePreviousVersions } from "./free_up_storage.tsx";
 
 browserTest("deleting previous versions needs confirmation, and only covers those counted", async ({ gateway }) => {

@@ -2,7 +2,7 @@ import { deepStrictEqual as equal } from "node:assert";
 import type { FileEntry, FolderEntry, Requests } from "../../../lib/rpc_types.ts";
 import { call } from "../../../lib/api.ts";
 import { browserTest } from "../../../lib/testing/browser.ts";
-import { answerDialogs } from "../../../lib/testing/dialogs.ts";
+import { answerDialogs } from "../../../ui/testing/dialogs.ts";
 import { errorResponse, type FakeGateway } from "../../../lib/testing/fake_gateway.ts";
 import { OWN_ROOT, toEntry } from "../entries.ts";
 import { type PutEntry, putInFolder } from "./file_placement.ts";

@@ -1,6 +1,6 @@
 import { deepStrictEqual as equal } from "node:assert";
 import { browserTest } from "../../../lib/testing/browser.ts";
-import { answerDialogs } from "../../../lib/testing/dialogs.ts";
+import { answerDialogs } from "../../../ui/testing/dialogs.ts";
 import { errorResponse } from "../../../lib/testing/fake_gateway.ts";
 import { confirmAccessChange } from "./access_change.tsx";
 

@@ -1,6 +1,6 @@
 import { deepStrictEqual as equal } from "node:assert";
 import { browserTest, replaceGlobals, settle } from "../../../lib/testing/browser.ts";
-import { getToastText } from "../../../lib/testing/dialogs.ts";
+import { getToastText } from "../../../ui/testing/dialogs.ts";
 import { errorResponse, type FakeGateway } from "../../../lib/testing/fake_gateway.ts";
 import { startRouter } from "../../../lib/router.ts";
 import { planZips } from "../actions/download.ts";

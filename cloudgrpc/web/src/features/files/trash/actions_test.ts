@@ -1,6 +1,6 @@
 import { deepStrictEqual as equal } from "node:assert";
 import { browserTest, settle } from "../../../lib/testing/browser.ts";
-import { answerDialogs, getToastText, pressUndo } from "../../../lib/testing/dialogs.ts";
+import { answerDialogs, getToastText, pressUndo } from "../../../ui/testing/dialogs.ts";
 import type { FakeGateway } from "../../../lib/testing/fake_gateway.ts";
 import { reportTrashed } from "../actions/changes.ts";
 import { OWN_ROOT, toEntry } from "../entries.ts";

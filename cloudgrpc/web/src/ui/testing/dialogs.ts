@@ -1,6 +1,6 @@
 /** Answer the web app's dialogs in a test, and read its toast. */
-import { Dialogs, Toasts } from "../../ui/dialogs.tsx";
-import { settle } from "./browser.ts";
+import { Dialogs, Toasts } from "../dialogs.tsx";
+import { settle } from "../../lib/testing/browser.ts";
 
 /** Wait for `action`, closing its dialogs with `answers` in order. Any further ones are cancelled. */
 export async function answerDialogs<T>(action: Promise<T>, ...answers: unknown[]): Promise<T> {
