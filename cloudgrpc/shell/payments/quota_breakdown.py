@@ -65,6 +65,17 @@ def _format_row(source: pb.StorageSource) -> list[str]:
     return [format_size(source.storage_bytes), name, period if source.valid_until else "forever"]
 
 
+def _describe_expiry(offer: pb.GetStorageTiersResponse) -> str:
+    plan = offer.plan
+    is_renewable = not (offer.has_no_shop or plan.is_renewal_paid)
+    advice = f" To renew {render.printable(plan.tier_name) or 'it'}, run: pay renew" if is_renewable else ""
+    if plan.ended_at:
+        return f"Your paid storage expired on {render.local_time(plan.ended_at)}.{advice}"
+    if plan.is_renewal_paid:
+        advice = f" Your storage will then drop to {format_size(plan.next_quota_bytes)}."
+    return f"Your {format_size(plan.storage_bytes)} plan expires on {render.local_time(plan.until)}.{advice}"
+
+
 def _build_advice(offer: pb.GetStorageTiersResponse) -> list[str]:
     """Return advice on renewing expiring or expired storage, and on getting enough storage.
 
@@ -72,21 +83,13 @@ def _build_advice(offer: pb.GetStorageTiersResponse) -> list[str]:
     unnecessary.
     """
     notes = []
-    plan = offer.plan
     if offer.quota_bytes < offer.paid_bytes:
         notes.append(
             f"The admin has limited your storage to {format_size(offer.quota_bytes)}, although you paid for "
             f"{format_size(offer.paid_bytes)}."
         )
-    is_renewable = not (offer.has_no_shop or plan.is_renewal_paid)
-    advice = f" To renew {render.printable(plan.tier_name) or 'it'}, run: pay renew" if is_renewable else ""
-    if plan.ended_at:
-        notes.append(f"Your paid storage expired on {render.local_time(plan.ended_at)}.{advice}")
-    elif plan.is_ending:
-        size = format_size(plan.storage_bytes)
-        if plan.is_renewal_paid:
-            advice = f" Your storage will then drop to {format_size(plan.next_quota_bytes)}."
-        notes.append(f"Your {size} plan expires on {render.local_time(plan.until)}.{advice}")
+    if offer.plan.ended_at or offer.plan.is_ending:
+        notes.append(_describe_expiry(offer))
     if (excess := offer.used_bytes - offer.quota_bytes) > 0:
         notes.append(
             f"You're {format_size(excess)} over your storage limit. You can view and delete files, but you can't add "
