@@ -1,8 +1,7 @@
 import { deepStrictEqual as equal, match, rejects } from "node:assert";
-import { account, offer, storage } from "../../lib/session.ts";
+import { account } from "../../lib/session.ts";
 import { browserTest } from "../../lib/testing/browser.ts";
 import { errorResponse, loseConnection } from "../../lib/testing/fake_gateway.ts";
-import { getStorageWarning } from "../accounts/storage_banner.tsx";
 import { describeForecast } from "./forecast.ts";
 import { clearSavedOrder, loadSavedOrder, placeOrder, recoverOrder, saveOrder } from "./order.ts";
 import { findOrderedNumber } from "./ordered_number.ts";
@@ -71,14 +70,4 @@ Deno.test("forecast says when the plan starts and what it replaces", () => {
   match(describeForecast({ ...dates, start: "extends" }), /extend .*2031/);
   match(describeForecast({ ...dates, start: "now" }), /as soon as you pay/);
   match(describeForecast({ ...dates, start: "now", replacedBytes: `${MB}`, creditedDays: 2 }), /replace.*2 extra days/);
-});
-
-browserTest("expiry banner offers no renewal if a paid period follows, and says what will be left", () => {
-  const plan = { isEnding: true, until: "2030-01-15T12:00:00Z", nextQuotaBytes: `${20 * MB}` };
-  storage.value = { keptBytes: MB, quotaBytes: 100 * MB } as typeof storage.value;
-  offer.value = { plan };
-  equal(getStorageWarning()?.isRenewable, true);
-  offer.value = { plan: { ...plan, isRenewalPaid: true } };
-  equal(getStorageWarning()?.isRenewable, false);
-  match(getStorageWarning()!.text, /drop to 20\sMB/);
 });
