@@ -147,7 +147,8 @@ def find_full_scans(sql: str, values: list[object]) -> set[str]:
     scanned_names = {match for step in explain_sqlite(sql, values) for match in SCAN.findall(step)} - set(
         CTE.findall(sql)
     )
-    return {names.get(name, name) for name in scanned_names} - SCAN_ALLOWED
+    # `json_each` reads a list that was passed as a parameter.
+    return {names.get(name, name) for name in scanned_names} - SCAN_ALLOWED - {"json_each"}
 
 
 def is_sorting(sql: str, values: list[object]) -> bool:
