@@ -74,10 +74,15 @@ def test_current_release_recovers_every_column_of_every_sale(database, alice, re
 
 def test_both_sections_of_an_earlier_journal_are_read(database, alice):
     make_basic_sales(database, alice)
+
+    def make_section(name, table, condition):
+        fields = [field for field in get_fields(table) if field.name not in {"is_money_returned", "batch_id"}]
+        return backup.BackupSection(name, fields, table.select(*fields).where(condition))
+
     sections = [
-        backup.BackupSection("payment_0020", get_fields(Payment), Payment.select()),
-        backup.BackupSection("voucher", get_fields(Voucher), Voucher.select().where(Voucher.payment_id == "")),
-        backup.BackupSection("voucher_0020", get_fields(Voucher), Voucher.select().where(Voucher.payment_id != "")),
+        make_section("payment_0020", Payment, Payment.payment_id != ""),
+        make_section("voucher", Voucher, Voucher.payment_id == ""),
+        make_section("voucher_0020", Voucher, Voucher.payment_id != ""),
     ]
     database.read(backup.write_rows, file := io.BytesIO(), "0.9.0", sections, ["0001_first"])
     records = read_records(file, is_journal=True)

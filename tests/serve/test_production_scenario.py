@@ -17,7 +17,7 @@ def test_served_files_survive_loss_of_data_folder(tmp_path):
         server.start(confirms_code=False)
         key = server.sign_in(server.wait_for(r"http://\S+/signin#\S+(?=\n)"))
 
-        assert "admin site set --join open" in server.output
+        assert "site set --join open" in server.output
         listeners = [each for child in server.children() for each in child.net_connections() if each.status == "LISTEN"]
         assert {each.laddr.ip.removeprefix("::ffff:") for each in listeners} == {"127.0.0.1"}
 
