@@ -32,7 +32,7 @@ export const statuses = signal<Record<string, SyncStatus | undefined>>({});
 
 export function describeFailure(error: unknown): string {
   if (error instanceof VideoNotReadyError) {
-    return t("We're preparing a version of a video that plays on this device. Try again in a few minutes.");
+    return t("We're preparing a video so it can play on this device. Try again in a few minutes.");
   }
   return isDeviceFull(error) ? t("This device is full. Free up some space and try again.") : errorText(error);
 }

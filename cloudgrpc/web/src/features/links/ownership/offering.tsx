@@ -169,7 +169,7 @@ function OfferSummary(
       {preview.requestFolders?.map(({ fileId = "", filename: name = "" }) => (
         <label key={fileId} class="check">
           <input type="checkbox" checked={!keptIds.includes(fileId)} onChange={() => toggle(fileId)} />
-          {t("Also offer “{name}” and its file request. Other members won't see it.", { name })}
+          {t("Also offer “{name}” and its file request. Other members won't see this folder.", { name })}
         </label>
       ))}
       <EndedAccess preview={preview} />
