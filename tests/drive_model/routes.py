@@ -58,7 +58,9 @@ def visit_all(drive: Drive, grant: ModelGrant, *, is_folder: bool) -> list[bytes
     if not is_folder:
         return [body]
     with zipfile.ZipFile(io.BytesIO(body)) as archive:
-        return [archive.read(member) for member in archive.infolist() if not member.is_dir()]
+        contents = [archive.read(member) for member in archive.infolist() if not member.is_dir()]
+    # A note takes the place of a member's sidecar file, whose location can't be removed.
+    return [content for content in contents if not content.startswith(b"This file wasn't included because")]
 
 
 def file_url(model: ClusterModel, link: ModelGrant, file: Entry) -> str:

@@ -26,7 +26,9 @@ def link_in_script(history: ModelHistory) -> None:
     entry = history.pick_entry_to_share(history.owner())
     history.skip_unless(can_invite_to(history, entry))
     history.say(f"{entry.owner}'s script links {history.model.path(entry)}")
-    link = json.loads(shell_scripts.run(history, entry.owner, "link", entry.entry_id, "--until", "never", "--json"))
+    output = shell_scripts.run(history, entry.owner, "link", entry.entry_id, "--until", "never", "--json")
+    # The output includes stderr, where a note about withheld files may follow the JSON.
+    link, _ = json.JSONDecoder().raw_decode(output)
     grant = history.add_grant(GrantKind.LINK, entry, urlsplit(link["url"]).path, handle=link["link_id"])
     grant.hides_position = True
     history.check()
