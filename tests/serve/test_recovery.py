@@ -229,6 +229,10 @@ def read_kit_ids(server):
     return [parse_label(kit).kit_id for kit in read_kits(server)]
 
 
+def list_secrets(server):
+    return json.loads(server.run("secrets", "list", "--json").stdout)
+
+
 def start_and_wait_for_kits(server, *words):
     """Start the server with changed settings or disks, and wait until every disk has the new kit."""
     old_ids = read_kit_ids(server)
@@ -258,6 +262,8 @@ def lose_settings_and_state(home):
 
 def put_back_image_from_before_new_settings_key_and_disks(home):
     server = home.server
+    # A key that was never in a kit can only be dated by its file's time, which this scenario resets.
+    wait_until(lambda: all(secret["is_saved"] for secret in list_secrets(server)), "the saved keys", PATIENCE_S)
     image = home.copy_data_folder("image")
     old_settings = (image / "config.toml").read_text()
     server.disks.append(home.spare_disk)
@@ -272,9 +278,7 @@ def put_back_image_from_before_new_settings_key_and_disks(home):
     admin_key = server.data / "secrets/admin.key"
     leaked_key = admin_key.read_text()
     admin_key.unlink()
-    (master,) = (
-        secret for secret in json.loads(server.run("secrets", "list", "--json").stdout) if secret["name"] == "master"
-    )
+    (master,) = (secret for secret in list_secrets(server) if secret["name"] == "master")
     start_and_wait_for_kits(server)
     server.run("secrets", "use", "master", master["fingerprints"][1])
     home.upload("new key")

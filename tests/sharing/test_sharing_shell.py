@@ -292,7 +292,7 @@ def test_shell_names_members_left_unchanged_and_shared_items_in_trash(alice: She
     output = alice.run_in_process("share", "a@example.org, b@example.org", "class")
     assert "haven't changed: a@example.org" in output
     assert "with a@example.org" not in output
-    alice.run_in_process("delete", "--recursive", "--yes", "class")
+    alice.run_in_process("delete", "--yes", "class")
     assert "class/ (in the trash)" in alice.run_in_process("shares")
 
 
