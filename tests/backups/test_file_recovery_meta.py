@@ -19,6 +19,7 @@ from cloudgrpc.meta.files import changes
 from cloudgrpc.meta.links import takedowns
 from cloudgrpc.meta.photos import hidden_filter, hidden_photos
 from cloudgrpc.meta.transfers import upload_commit
+from cloudgrpc.meta.transfers.uploads import StoredUpload
 from support.metadata.backups import back_up
 from support.metadata.meta_database import KEEP, LIMITS, visitor
 
@@ -32,7 +33,7 @@ OTHER_DIGEST = "blake3:02"
 def send(database, person, name, digest=DIGEST, claimed_by=""):
     upload_id = database.begin(person, name, SIZE)
     database.send(upload_id, 0, SIZE)
-    return upload_commit.StoredUpload(upload_id, [], digest, 1, claimed_by=claimed_by)
+    return StoredUpload(upload_id, [], digest, 1, claimed_by=claimed_by)
 
 
 def store(database, person, name, **options):

@@ -60,8 +60,7 @@ from cloudgrpc.meta.replication.spread import SurplusCopy
 from cloudgrpc.meta.sharing import access_reports, sharing
 from cloudgrpc.meta.sharing.sharing import Terms
 from cloudgrpc.meta.transfers import small_downloads, upload_commit, upload_start, uploads
-from cloudgrpc.meta.transfers.upload_commit import StoredUpload
-from cloudgrpc.meta.transfers.uploads import PlannedChunk, StoredChunk
+from cloudgrpc.meta.transfers.uploads import PlannedChunk, StoredChunk, StoredUpload
 from cloudgrpc.meta.webdav import read_operations
 from cloudgrpc.meta.webdav.path_lookup import DavRequest
 from support.metadata import meta_database

@@ -23,6 +23,7 @@ from cloudgrpc.meta.files.descriptions import File
 from cloudgrpc.meta.models import DATABASE, new_id
 from cloudgrpc.meta.sharing import contacts, sharing
 from cloudgrpc.meta.transfers import upload_commit, upload_start, uploads
+from cloudgrpc.meta.transfers.uploads import StoredUpload
 from cloudgrpc.meta.webdav import read_operations, write_operations
 from cloudgrpc.meta.webdav.path_lookup import DavRequest
 from support.metadata.backups import another_database, back_up, find_faults, restore
@@ -84,11 +85,7 @@ def upload_batch(person: Caller, folder_id: str, sizes: dict[str, int]) -> None:
     for name, size in sizes.items():
         upload_id, chunk = new_id(), uploads.PlannedChunk(0, new_id())
         upload_start.begin(upload_id, upload_request(person, name, size, parent_id=folder_id), [chunk], HOUR, LIMITS)
-        sent.append(
-            upload_commit.StoredUpload(
-                upload_id, [uploads.StoredChunk(chunk.chunk_id, size, "s", ("pool",))], new_id(), 1
-            )
-        )
+        sent.append(StoredUpload(upload_id, [uploads.StoredChunk(chunk.chunk_id, size, "s", ("pool",))], new_id(), 1))
     upload_commit.commit_all(sent, 2)
 
 

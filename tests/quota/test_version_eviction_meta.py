@@ -15,6 +15,7 @@ from cloudgrpc.errors import QuotaExceeded
 from cloudgrpc.meta.files import auto_free, changes, copying, storage_use, trash, versions
 from cloudgrpc.meta.sharing import sharing
 from cloudgrpc.meta.transfers import upload_commit, uploads
+from cloudgrpc.meta.transfers.uploads import StoredUpload
 from support.metadata.backup_keys import add_backup_key, version_sizes
 from support.metadata.meta_database import KEEP, LIMITS, Meta
 
@@ -141,9 +142,7 @@ def test_files_in_full_drive_can_be_replaced_in_one_batch(database: Meta) -> Non
     begun = [database.begin(ada, name, 50) for name in "ab"]
     for upload_id in begun:
         database.send(upload_id, 0, 50)
-    results = database.run(
-        upload_commit.commit_all, [upload_commit.StoredUpload(item, [], "d" * 64, 1) for item in begun], KEEP
-    )
+    results = database.run(upload_commit.commit_all, [StoredUpload(item, [], "d" * 64, 1) for item in begun], KEEP)
     assert ([item.version for item in results], database.used(ada.account_id)) == ([2, 2], (100, 0))
 
 

@@ -2,13 +2,17 @@
 
 import base64
 import hashlib
+import time
 import zlib
+from contextlib import closing
 from datetime import timedelta
+from http.client import HTTPConnection
 
 import pytest
 
+from cloudgrpc.actions.transfers.path_writer import LOCK_RECHECK_AFTER_S
 from support.clients.dav_client import TRICKY_NAMES, DavClient
-from support.clients.grpc_user import small_file
+from support.clients.grpc_user import CALL_S, small_file
 from support.clients.s3_client import S3Client, encode_frames, rejected
 from support.processes.program import free_port
 
@@ -226,6 +230,20 @@ def test_webdav_lock_protects_an_object(s3):
         with rejected(409, "OperationAborted"):
             call()
     assert s3.read("a") == b"first"
+
+
+@pytest.mark.parametrize("key", ["existing", "new"])
+def test_webdav_lock_taken_during_an_upload_rejects_it(s3, key):
+    s3.put("existing", b"first")
+    headers = s3.sign("PUT", f"/data/{key}", {"Content-Length": "4"}) | {"Expect": "100-continue"}
+    with closing(HTTPConnection(s3.origin.removeprefix("http://"), timeout=CALL_S)) as connection:
+        connection.request("PUT", f"/data/{key}", headers=headers)
+        assert b" 100 " in connection.sock.recv(1000)
+        DavClient(s3.user).lock("/data")
+        time.sleep(LOCK_RECHECK_AFTER_S)
+        connection.send(b"late")
+        assert connection.getresponse().status == 409
+    assert (s3.list_keys(), s3.read("existing")) == (["existing"], b"first")
 
 
 def test_webdav_lock_protects_an_empty_bucket(s3):

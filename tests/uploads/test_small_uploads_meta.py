@@ -17,9 +17,8 @@ from cloudgrpc.meta.sharing import sharing
 from cloudgrpc.meta.sharing.sharing import Terms
 from cloudgrpc.meta.transfers import upload_commit, upload_start, uploads
 from cloudgrpc.meta.transfers.models import Receipt, Upload, UploadChunk
-from cloudgrpc.meta.transfers.upload_commit import StoredUpload
 from cloudgrpc.meta.transfers.upload_start import PlannedUpload, StartedUpload
-from cloudgrpc.meta.transfers.uploads import PlannedChunk, StoredChunk, UploadRequest, UploadResult
+from cloudgrpc.meta.transfers.uploads import PlannedChunk, StoredChunk, StoredUpload, UploadRequest, UploadResult
 from support.metadata.meta_database import HOUR, KEEP, LIMITS, MIME, Meta
 
 if TYPE_CHECKING:

@@ -9,8 +9,10 @@ import pytest
 
 from cloudgrpc import config
 from cloudgrpc.actions.transfers.budget import MemoryBudget
-from cloudgrpc.actions.webdav.path_uploads import IncomingFile, PathUploads
+from cloudgrpc.actions.transfers.path_writer import IncomingFile, PathWriter
+from cloudgrpc.actions.webdav.path_uploads import PathUploads
 from cloudgrpc.core.files.attributes import FileAttributes
+from cloudgrpc.meta.transfers.path_writes import FileDetails
 from cloudgrpc.meta.webdav.path_lookup import DavRequest
 from support.metadata.transfers import reader
 
@@ -40,8 +42,9 @@ def test_grouped_file_counts_against_memory_budget(database, alice, tmp_path, si
 
     groups = SimpleNamespace(upload=upload_in_group, wait_for_earlier=do_nothing)
     streams = SimpleNamespace(upload=do_nothing)
-    uploads = PathUploads(database.database, streams, groups, budget, settings=config.Drive(), folder=tmp_path)
-    file = IncomingFile(size_bytes, "", FileAttributes(), reader([memoryview(bytes(size_bytes))]))
+    writer = PathWriter(streams, groups, budget, silence_s=60)
+    uploads = PathUploads(database.database, writer, settings=config.Drive(), folder=tmp_path)
+    file = IncomingFile(size_bytes, reader([memoryview(bytes(size_bytes))]), FileDetails("", FileAttributes()))
     counted_bytes, _ = asyncio.run(uploads.put(DavRequest(alice, ("a",), is_by_android=condition == "Android"), file))
     assert counted_bytes == (size_bytes if is_grouped else None)
     assert budget.arriving.taken == others_bytes

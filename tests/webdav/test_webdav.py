@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.actions.webdav.path_uploads import LOCK_RECHECK_AFTER_S
+from cloudgrpc.actions.transfers.path_writer import LOCK_RECHECK_AFTER_S
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.webdav.read_operations import ENTRIES_PER_PAGE
 from cloudgrpc.pb import cloud_storage_pb2 as pb

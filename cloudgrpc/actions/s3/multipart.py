@@ -143,7 +143,7 @@ class S3MultipartUploads:
         parts = [part for part in found.upload.parts if part.number in numbers]
         # Don't start on the slow step if the result would be rejected.
         target = await self._db.run(targets.prepare, request, self._limits)
-        upload_request = multipart.make_upload_request(request, target, described)
+        upload_request = multipart.make_upload_request(target, described)
         content = await self._uploads.assemble(found.upload, parts, upload_request, checksums=None)
         run_commit = partial(multipart.finish, request, name, described, self._limits)
         await self._uploads.finish(found.upload, parts, content, run_commit)

@@ -2,25 +2,24 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
 from cloudgrpc.actions.transfers.downloads import OpenDownload
-from cloudgrpc.actions.webdav.path_uploads import IncomingFile
-from cloudgrpc.core.files.attributes import FileAttributes
-from cloudgrpc.core.files.mime_types import guess_type
-from cloudgrpc.core.s3 import metadata
+from cloudgrpc.actions.transfers.path_writer import IncomingFile
 from cloudgrpc.errors import UploadEnded
 from cloudgrpc.meta.s3 import listing, lookup, targets, write_operations
+from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from cloudgrpc.actions.backups.listing_guard import ListingGuard
     from cloudgrpc.actions.s3.content import IncomingContent
+    from cloudgrpc.actions.transfers.path_writer import PathWriter
     from cloudgrpc.actions.visitors.access_check import DownloadAccessCheck
-    from cloudgrpc.actions.webdav.path_uploads import PathUploads
     from cloudgrpc.core.s3.listing import ListingPage, ListingQuery
     from cloudgrpc.core.s3.metadata import ObjectMetadata
     from cloudgrpc.errors import CloudError
@@ -37,13 +36,13 @@ class S3Objects:
     def __init__(
         self,
         database: Database,
-        uploads: PathUploads,
+        writer: PathWriter,
         access_check: DownloadAccessCheck,
         listing_guard: ListingGuard,
         limits: DriveLimits,
     ) -> None:
         self._db = database
-        self._uploads = uploads
+        self._writer = writer
         self._access_check = access_check
         self._listing_guard = listing_guard
         self._limits = limits
@@ -79,7 +78,7 @@ class S3Objects:
         return found, OpenDownload(request.caller, found.file, 0, found.file.size_bytes, payer, found.first_chunk)
 
     async def put(self, request: ObjectRequest, content: IncomingContent, headers: Mapping[str, str]) -> ObjectMetadata:
-        """Store an object and its headers together. Raises: also anything `PathUploads.store` raises."""
+        """Store an object and its headers together. Raises: also anything `PathWriter.write` raises."""
 
         def describe() -> ObjectMetadata:
             return replace(content.hashes.describe(), headers=dict(headers))
@@ -93,14 +92,11 @@ class S3Objects:
         if target is None:
             target = await self._db.run(targets.prepare, request, self._limits)
         file = IncomingFile(
-            content.size_bytes,
-            guess_type(target.name),
-            FileAttributes(metadata.parse_modified_ns(headers)),
-            content.read,
-            get_s3_metadata=lambda: describe().encode(),
+            content.size_bytes, content.read, target.describe_file(headers, lambda: describe().encode())
         )
+        check_unlocked = partial(self._db.quick_read, targets.check_still_unlocked, request, target)
         try:
-            await self._uploads.store(target.dav_request, target.upload_target, file)
+            await self._writer.write(target.write, file, check_unlocked, clock.monotonic())
         except UploadEnded:
             # Give the reason if the bucket has been deleted, or a condition no longer holds.
             await self._db.read(targets.find, request)

@@ -27,9 +27,8 @@ from cloudgrpc.core.transfers.content import ContentDigest
 from cloudgrpc.errors import CloudError, TooManyCalls, UploadEnded
 from cloudgrpc.meta.models import new_id, new_id_prefix
 from cloudgrpc.meta.transfers import upload_commit, upload_start
-from cloudgrpc.meta.transfers.upload_commit import StoredUpload
 from cloudgrpc.meta.transfers.upload_start import PlannedUpload
-from cloudgrpc.meta.transfers.uploads import PlannedChunk, StoredChunk, UploadResult, abort_all
+from cloudgrpc.meta.transfers.uploads import PlannedChunk, StoredChunk, StoredUpload, UploadResult, abort_all
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -245,6 +244,7 @@ class SmallUploads:
                 upload.quorum,
                 checksums=upload.checksums,
                 s3_metadata=upload.file.request.get_s3_metadata(),
+                rules=upload.file.request.rules,
             )
             for upload in uploads
         ]

@@ -25,7 +25,7 @@ from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, count_chunks
 from cloudgrpc.core.transfers.content import ContentDigest
 from cloudgrpc.errors import UploadEnded, UploadSizeWrong
 from cloudgrpc.meta.transfers import revoked_uploads, upload_commit, upload_start, uploads
-from cloudgrpc.meta.transfers.uploads import UploadResult
+from cloudgrpc.meta.transfers.uploads import StoredUpload, UploadResult
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -49,7 +49,7 @@ class Uploads:
         self,
         request: UploadRequest,
         read: Read,
-        commit: Callable[[upload_commit.StoredUpload, int], UploadResult] = upload_commit.commit_one,
+        commit: Callable[[StoredUpload, int], UploadResult] = upload_commit.commit_one,
     ) -> UploadResult:
         """Store the bytes returned by `read` as the latest version of the requested file.
 
@@ -87,13 +87,14 @@ class Uploads:
             receiver = UploadReceiver(self._context, chunk_range, planned, read, cipher=begun.seal, content=content)
             await receiver.run()
             content.verify_checksums(request.name)
-            stored_upload = upload_commit.StoredUpload(
+            stored_upload = StoredUpload(
                 upload_id,
                 receiver.pending_acks,
                 content.digest,
                 receiver.quorum,
                 checksums=content.checksums,
                 s3_metadata=request.get_s3_metadata(),
+                rules=request.rules,
             )
             return await run(commit, stored_upload, self.limits.keep_versions)
         except BaseException as error:

@@ -6,7 +6,6 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.webdav.path_uploads import make_upload_request
 from cloudgrpc.core.transfers.checksums import Checksums
 from cloudgrpc.core.transfers.multipart import is_complete
 from cloudgrpc.core.webdav.conditions import NO_CONDITIONS
@@ -15,7 +14,8 @@ from cloudgrpc.meta.transfers.uploads import UploadRequest
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.transfers.multipart import MultipartUploads
-    from cloudgrpc.actions.webdav.path_uploads import IncomingFile, PathUploads
+    from cloudgrpc.actions.transfers.path_writer import IncomingFile
+    from cloudgrpc.actions.webdav.path_uploads import PathUploads
     from cloudgrpc.meta.transfers.uploads import UploadResult
     from cloudgrpc.meta.webdav.path_lookup import DavRequest
 
@@ -60,12 +60,13 @@ class PartUploads:
         size_bytes = (upload.announced_bytes or None) if file.size_bytes is None else file.size_bytes
         if not is_complete(upload.parts, size_bytes):
             raise PartsMissing(name=request.names[-1])
-        final_request = make_upload_request(request, await self._paths.resolve_target(request), file)
+        target = await self._paths.resolve_target(request)
+        final_request = target.to_request(file.size_bytes or 0, file.details)
         checksums = Checksums(final_request.stated_checksums or (), defer_md5=final_request.defer_md5)
         content = await self.multipart_uploads.assemble(upload, upload.parts, final_request, checksums)
         # Look up the target again, because assembly can take a long time.
         target = await self._paths.resolve_target(request)
-        final_request = make_upload_request(request, target, file)
+        final_request = target.to_request(file.size_bytes or 0, file.details)
         result = await self.multipart_uploads.finish(
             upload, upload.parts, content, lambda commit: commit(final_request)
         )

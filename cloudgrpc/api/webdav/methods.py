@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 
 from starlette.responses import Response
 
+from cloudgrpc.actions.transfers.path_writer import IncomingFile
 from cloudgrpc.actions.visitors.access_check import ACCESS_ERRORS
-from cloudgrpc.actions.webdav.path_uploads import IncomingFile
 from cloudgrpc.api.http import conditional
 from cloudgrpc.api.http.checksum_headers import parse_declared_checksums
 from cloudgrpc.api.http.compression import CompressedResponse
@@ -27,6 +27,7 @@ from cloudgrpc.core.transfers.checksums import make_placeholder_checksums
 from cloudgrpc.core.webdav.conditions import make_etag
 from cloudgrpc.errors import DepthInfinite, InvalidField, Missing, PropertiesTooLarge
 from cloudgrpc.meta.files.descriptions import File
+from cloudgrpc.meta.transfers.path_writes import FileDetails
 from cloudgrpc.meta.webdav.app_queries import WrittenEntry, get_entry_id
 from cloudgrpc.meta.webdav.checks import get_etags, get_modified_s
 
@@ -121,7 +122,7 @@ class DavMethods:
         if file.size_bytes == 0 and _is_finder(request) and not dav.conditions.tokens:
             # This is Finder reserving a file name. When it really writes a file, even an empty one, it always holds a
             # lock.
-            etag, is_new = await self._resources.reserve(dav, file.mime_type)
+            etag, is_new = await self._resources.reserve(dav, file.details.mime_type)
             return Response(status_code=201 if is_new else 204, headers={"ETag": etag})
         return await self.build_upload_response(dav, file, *await self._uploads.put(dav, file))
 
@@ -129,14 +130,14 @@ class DavMethods:
         self, dav: DavRequest, file: IncomingFile, result: UploadResult, is_new: bool
     ) -> Response:
         """Return the response for a completed upload, whether the file was sent whole or in parts."""
-        accepted = {} if file.attributes.modified_ns is None else {"X-OC-Mtime": "accepted"}
+        accepted = {} if file.details.attributes.modified_ns is None else {"X-OC-Mtime": "accepted"}
         if result.dropped_versions:
             accepted["X-Dropped-Versions"] = str(result.dropped_versions)
         etag = make_etag(result.digest)
         if dav.has_app_prefix:
             written = await self._resources.describe_written(dav.caller, result.file_id)
             accepted |= {"OC-ETag": etag, **_build_id_header(dav, written)}
-            accepted |= {} if file.attributes.creation_s is None else {"X-OC-CTime": "accepted"}
+            accepted |= {} if file.details.attributes.creation_s is None else {"X-OC-CTime": "accepted"}
         return Response(status_code=201 if is_new else 204, headers={"ETag": etag, **accepted})
 
     async def mkcol(self, request: Request, dav: DavRequest) -> Response:
@@ -337,9 +338,8 @@ class DavMethods:
 def build_incoming_file(request: Request, dav: DavRequest, size_bytes: int | None) -> IncomingFile:
     """Describe the file that this request uploads, either whole or by joining its parts."""
     read = RequestBody(request).read_strict
-    return IncomingFile(
-        size_bytes, _guess_mime_type(dav), headers.parse_attributes(request), read, parse_declared_checksums(request)
-    )
+    details = FileDetails(_guess_mime_type(dav), headers.parse_attributes(request), parse_declared_checksums(request))
+    return IncomingFile(size_bytes, read, details)
 
 
 def _build_id_header(dav: DavRequest, written: WrittenEntry) -> dict[str, str]:

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.export.timeline_files import PathPart, TimelineFile, VersionOrigin
     from cloudgrpc.meta.files.actors import Actor
     from cloudgrpc.meta.files.tree import DriveLimits
-    from cloudgrpc.meta.transfers.uploads import UploadResult
+    from cloudgrpc.meta.transfers.uploads import StoredUpload, UploadResult
 
 FOLDER_NAME = "Recovered"
 
@@ -60,7 +60,7 @@ class FileDestination:
         existing_ids = (self.existing_ids.get(original_id) for original_id in reversed(original_ids))
         return next(filter(None, existing_ids), self.owner.root_id)
 
-    def commit(self, stored_upload: upload_commit.StoredUpload, keep: int) -> UploadResult:
+    def commit(self, stored_upload: StoredUpload, keep: int) -> UploadResult:
         """Create the missing folders, move the upload there and commit it."""
         *folders, original = self.path
         root_id = self.file.owner.root_id
@@ -124,7 +124,7 @@ def create_folder(owner: Actor, parent_id: str, original: PathPart, limits: Driv
 
 
 def commit(
-    file: TimelineFile, original: PathPart, origin: VersionOrigin, stored_upload: upload_commit.StoredUpload, keep: int
+    file: TimelineFile, original: PathPart, origin: VersionOrigin, stored_upload: StoredUpload, keep: int
 ) -> UploadResult:
     """Commit a recovered file together with its marks, so that a hidden photo is never shown."""
     version_id = file.recovered_version_id

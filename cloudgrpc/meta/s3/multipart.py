@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.files.attributes import FileAttributes
-from cloudgrpc.core.files.mime_types import guess_type
 from cloudgrpc.core.s3 import metadata
 from cloudgrpc.core.s3.completion import StoredPart
 from cloudgrpc.core.s3.listing import ListedUpload
@@ -83,23 +81,16 @@ def finish(
     commit: Callable[[UploadRequest], UploadResult],
 ) -> UploadResult:
     """Call `commit` with the file that has the upload's key now. Raises: see `targets.prepare` and `commit`."""
-    result = commit(make_upload_request(request, targets.prepare(request, limits), described))
+    result = commit(make_upload_request(targets.prepare(request, limits), described))
     # Committing replaces the upload's row, which deletes ours too.
     _record(request, name, described)
     return result
 
 
-def make_upload_request(request: ObjectRequest, target: ObjectTarget, described: ObjectMetadata) -> UploadRequest:
-    return UploadRequest(
-        principal=request.caller,
-        parent_id=target.folder.entry_id,
-        name=target.name,
-        size_bytes=0,
-        mime_type=guess_type(target.name),
-        request_id="",
-        attributes=FileAttributes(metadata.parse_modified_ns(described.headers)),
-        get_s3_metadata=described.encode,
-    )
+def make_upload_request(target: ObjectTarget, described: ObjectMetadata) -> UploadRequest:
+    """Return the request for the joined parts. It's bound to the key, because `finish` checks the conditions itself."""
+    write = replace(target.write, parent_id=target.folder.entry_id, expected_version=None)
+    return write.to_request(0, target.describe_file(described.headers, described.encode))
 
 
 def _record(request: ObjectRequest, name: str, described: ObjectMetadata) -> None:

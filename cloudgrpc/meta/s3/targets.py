@@ -5,19 +5,21 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.s3 import keys
+from cloudgrpc.core.files.attributes import FileAttributes
+from cloudgrpc.core.files.mime_types import guess_type
+from cloudgrpc.core.s3 import keys, metadata
 from cloudgrpc.core.transfers.preconditions import NO_PRECONDITIONS, Validators
-from cloudgrpc.errors import ConditionFailed, S3Conflict, S3RequestInvalid
+from cloudgrpc.core.transfers.write_rules import OBJECT_RULES
+from cloudgrpc.errors import ConditionFailed, Missing, S3Conflict, S3RequestInvalid
 from cloudgrpc.meta.accounts import access_key_auth
 from cloudgrpc.meta.files import changes, tree, versions
 from cloudgrpc.meta.s3 import lookup
-from cloudgrpc.meta.sharing.share_names import DEFAULT_FOLDER_NAME
-from cloudgrpc.meta.webdav import checks, path_lookup
-from cloudgrpc.meta.webdav.path_lookup import DavRequest, ResolvedDavPath
-from cloudgrpc.meta.webdav.read_operations import DavUploadTarget
+from cloudgrpc.meta.transfers.path_writes import FileDetails, PathWrite
+from cloudgrpc.meta.webdav import locks
+from cloudgrpc.meta.webdav.path_lookup import ResolvedDavPath
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.files.tree import AccessibleEntry, DriveLimits
@@ -29,13 +31,15 @@ class ObjectTarget:
     folder: AccessibleEntry
     # The file that the object replaces, if any.
     file: AccessibleEntry | None
-    # The same destination, as the code for uploads by path describes it.
-    dav_request: DavRequest
-    upload_target: DavUploadTarget
+    write: PathWrite
 
     @property
     def name(self) -> str:
-        return self.dav_request.names[-1]
+        return self.write.name
+
+    def describe_file(self, headers: Mapping[str, str], get_s3_metadata: Callable[[], str]) -> FileDetails:
+        attributes = FileAttributes(metadata.parse_modified_ns(headers))
+        return FileDetails(guess_type(self.name), attributes, get_s3_metadata=get_s3_metadata)
 
 
 def find(request: ObjectRequest) -> ObjectTarget | None:
@@ -88,7 +92,18 @@ def check_unlocked(
     """Check that no WebDAV client has locked an entry, or a new name in a folder. Raises: PathLocked."""
     names = nearest.owner_names[nearest.hidden :]
     resolved = ResolvedDavPath((*names, new_name), folder=nearest) if new_name else ResolvedDavPath(names, nearest)
-    checks.check_unlocked(DavRequest(request.caller, resolved.names), resolved, removes=removes)
+    locks.check_unlocked(resolved, request.caller.account_id, tokens=(), removes=removes)
+
+
+def check_still_unlocked(request: ObjectRequest, target: ObjectTarget) -> None:
+    """Check that no one has locked an object while its content was arriving. Raises: PathLocked."""
+    try:
+        folder = tree.resolve_folder(request.caller, target.folder.entry_id)
+    except Missing:
+        # The commit reports this.
+        return
+    file = tree.resolve_own_child(folder, target.name)
+    check_unlocked(request, file or folder, "" if file else target.name)
 
 
 def _split_file_key(key: str) -> tuple[list[str], str]:
@@ -113,13 +128,16 @@ def _check_target(request: ObjectRequest, folder: AccessibleEntry, name: str) ->
     if request.conditions != NO_PRECONDITIONS:
         expected_version = versions.get_newest_number(file.entry_id) if file else 0
         parent_id = (file or folder).entry_id
-    upload_target = DavUploadTarget(parent_id, folder.owner_id, file is None, expected_version)
-
-    folder_names = folder.owner_names[folder.hidden :]
-    if request.bucket.startswith(DEFAULT_FOLDER_NAME):
-        # WebDAV uses an alias for a folder that has the same name as its virtual folder of shares.
-        folder_names = path_lookup.locate_entry(request.caller, folder).names
-    return ObjectTarget(folder, file, DavRequest(request.caller, (*folder_names, name)), upload_target)
+    write = PathWrite(
+        request.caller,
+        parent_id,
+        name,
+        folder.owner_id,
+        is_new=file is None,
+        rules=OBJECT_RULES,
+        expected_version=expected_version,
+    )
+    return ObjectTarget(folder, file, write)
 
 
 def _find_same_kind(folder: AccessibleEntry, name: str, kind: str) -> AccessibleEntry | None:

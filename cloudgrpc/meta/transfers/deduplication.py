@@ -17,7 +17,7 @@ from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.prepared import update_row
 from cloudgrpc.meta.transfers import upload_commit, upload_start
 from cloudgrpc.meta.transfers.models import Upload
-from cloudgrpc.meta.transfers.uploads import StoredChunk, UploadResult, unwrap_single
+from cloudgrpc.meta.transfers.uploads import StoredChunk, StoredUpload, UploadResult, unwrap_single
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -83,7 +83,7 @@ def commit(
     update_row(Upload.upload_id, upload_id, wrapped_key=source.wrapped_key)
     # No chunks were sent, so no acknowledgements are needed. If the source's digest was only reported by a client, the
     # copy's is marked that way too.
-    stored_upload = upload_commit.StoredUpload(
+    stored_upload = StoredUpload(
         upload_id,
         stored=[],
         digest=digest,

@@ -308,6 +308,7 @@ def finish(
         limits.keep_versions,
         checksums=content.checksums,
         s3_metadata=request.get_s3_metadata(),
+        rules=request.rules,
     )
 
 

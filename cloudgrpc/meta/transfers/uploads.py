@@ -14,6 +14,7 @@ from dataclasses import dataclass, fields
 from typing import TYPE_CHECKING, ParamSpec, TypeVar
 
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
+from cloudgrpc.core.transfers.write_rules import FILE_RULES, WriteRules
 from cloudgrpc.errors import CloudError, UploadEnded
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import quota
@@ -67,6 +68,7 @@ class UploadRequest:
     is_moved_on_commit: bool = False
     # Returns the text for `Version.s3_metadata`. Its checksums are only known once the content has arrived.
     get_s3_metadata: Callable[[], str] = str
+    rules: WriteRules = FILE_RULES
 
     @property
     def stored_request_id(self) -> str:
@@ -143,6 +145,35 @@ class StoredChunk:
     node_ids: tuple[str, ...]
     # The number of bytes saved by compression.
     saved_bytes: int = 0
+
+
+@dataclass(frozen=True)
+class StoredUpload:
+    """An upload whose chunks have all been stored on nodes."""
+
+    upload_id: str
+    # The final chunks, whose acknowledgements haven't been recorded yet. Most files have only one.
+    stored: Sequence[StoredChunk]
+    digest: str
+    # The number of acknowledgements that each chunk needs.
+    quorum: int
+    # If not None, overrides the value given when the upload began.
+    expected_version: int | None = None
+    # See `saves.VersionWrite`.
+    is_placeholder: bool = False
+    # "" if the gateway hasn't computed the checksums.
+    checksums: str = ""
+    # See `Version.s3_metadata`.
+    s3_metadata: str = ""
+    rules: WriteRules = FILE_RULES
+    # Who reported the digest, if the gateway didn't compute it.
+    claimed_by: str = ""
+    # The chunks of an existing version, if no data was sent. See `deduplication`.
+    shared: Sequence[StoredChunk] = ()
+    # "" for a random ID.
+    version_id: str = ""
+    # Set when an admin brings back an account's own files.
+    allows_disabled_account: bool = False
 
 
 def select_rows() -> ModelSelect[Upload]:

@@ -7,8 +7,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.transfers.preconditions import NO_HISTORY, Validators, make_file_etags
 from cloudgrpc.core.webdav.conditions import ETAG_DIGITS, NO_CONDITIONS, DavResourceState
-from cloudgrpc.core.webdav.locks import can_add_or_remove, can_write
-from cloudgrpc.errors import ConditionFailed, DavRefused, PathLocked
+from cloudgrpc.errors import ConditionFailed, DavRefused
 from cloudgrpc.meta.files import dates, files
 from cloudgrpc.meta.files.descriptions import File
 from cloudgrpc.meta.webdav import locks
@@ -52,10 +51,7 @@ def check_unlocked(request: DavRequest, resolved: ResolvedDavPath, *, removes: b
 
     Raises: PathLocked.
     """
-    nearby = locks.find_nearby(resolved)
-    rule = can_add_or_remove if removes or not resolved.exists else can_write
-    if nearby and not rule(nearby, resolved.lock_path, {lock.token for lock in filter_held_locks(request, nearby)}):
-        raise PathLocked(path=resolved.path)
+    locks.check_unlocked(resolved, request.caller.account_id, request.conditions.tokens, removes=removes)
 
 
 def check_still_unlocked(request: DavRequest) -> None:
@@ -64,12 +60,7 @@ def check_still_unlocked(request: DavRequest) -> None:
 
 
 def filter_held_locks(request: DavRequest, candidates: Iterable[PathLock]) -> list[PathLock]:
-    """Return the locks whose tokens are in the request and that belong to the caller's account.
-
-    The account is checked because lock tokens aren't secret.
-    """
-    tokens = request.conditions.tokens
-    return [lock for lock in candidates if lock.token in tokens and lock.holder_id == request.caller.account_id]
+    return locks.filter_held(candidates, request.caller.account_id, request.conditions.tokens)
 
 
 def check_name_encoding(request: DavRequest, resolved: ResolvedDavPath) -> None:

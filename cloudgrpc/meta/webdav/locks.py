@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from peewee import ModelDelete, ModelSelect, fn
 
 from cloudgrpc.core.accounts import item_limits
-from cloudgrpc.core.webdav.locks import LockOptions, PathLock
+from cloudgrpc.core.webdav.locks import LockOptions, PathLock, can_add_or_remove, can_write
 from cloudgrpc.errors import PathLocked, TooManyLocks
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import quota
@@ -16,6 +16,8 @@ from cloudgrpc.meta.db import now
 from cloudgrpc.meta.webdav.models import DavLock
 
 if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable
+
     from cloudgrpc.meta.webdav.path_lookup import ResolvedDavPath
 
 # Maximum number of shared locks on one path. Limited because a folder listing repeats them for every entry.
@@ -34,6 +36,21 @@ def find_nearby(resolved: ResolvedDavPath, *, below: bool = True) -> list[PathLo
         )
         for token, holder_id, path, is_exclusive, is_deep, owner, until_at in lock_rows
     ]
+
+
+def check_unlocked(resolved: ResolvedDavPath, account_id: str, tokens: Collection[str], *, removes: bool) -> None:
+    """Check that an account has sent the tokens needed to write, create or remove an entry. Raises: PathLocked."""
+    nearby = find_nearby(resolved)
+    rule = can_add_or_remove if removes or not resolved.exists else can_write
+    if nearby and not rule(
+        nearby, resolved.lock_path, {lock.token for lock in filter_held(nearby, account_id, tokens)}
+    ):
+        raise PathLocked(path=resolved.path)
+
+
+def filter_held(candidates: Iterable[PathLock], account_id: str, tokens: Collection[str]) -> list[PathLock]:
+    """Return the account's locks that have one of these tokens. The account matters because tokens aren't secret."""
+    return [lock for lock in candidates if lock.token in tokens and lock.holder_id == account_id]
 
 
 def add(resolved: ResolvedDavPath, holder_id: str, options: LockOptions) -> PathLock:

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE
 from cloudgrpc.core.files.paths import name_key
+from cloudgrpc.core.transfers.write_rules import FILE_RULES
 from cloudgrpc.errors import Missing, NameTaken
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.files import (
@@ -23,6 +24,7 @@ from cloudgrpc.meta.files import (
     versions,
 )
 from cloudgrpc.meta.files.descriptions import File, Folder
+from cloudgrpc.meta.transfers.path_writes import PathWrite
 from cloudgrpc.meta.webdav import locks, path_lookup, properties, shared_files
 from cloudgrpc.meta.webdav.checks import check_conditions, check_name_encoding, check_unlocked
 from cloudgrpc.meta.webdav.path_lookup import ResolvedDavPath, VirtualFolderShares, locate
@@ -92,15 +94,6 @@ class DavListing:
             yield pickle.loads(zlib.decompress(page))  # noqa: S301 - it never left this process
 
 
-@dataclass(frozen=True)
-class DavUploadTarget:
-    # The ID of the parent folder, or of the file to replace.
-    parent_id: str
-    drive_id: str
-    is_new: bool
-    expected_version: int | None
-
-
 def find(request: DavRequest, *, with_usage: bool, with_checksums: bool = False) -> tuple[ResolvedDavPath, DavResource]:
     """Return the resource at the request's path, with checksums only if they're already known.
 
@@ -144,7 +137,7 @@ def read_content(request: DavRequest) -> tuple[File, list[VersionChunk]] | None:
     return file, chunk_lists.list_chunks(file.version_id, -1, 1, file.seal)
 
 
-def find_upload_target(request: DavRequest) -> DavUploadTarget | None:
+def find_upload_target(request: DavRequest) -> PathWrite | None:
     """Return the target of a PUT, or None if `write_operations.prepare_upload_target` must run first.
 
     Raises: see `check_upload_target`.
@@ -158,7 +151,7 @@ def find_upload_target(request: DavRequest) -> DavUploadTarget | None:
     return None if needs_preparation else check_upload_target(request, resolved)
 
 
-def check_upload_target(request: DavRequest, resolved: ResolvedDavPath) -> DavUploadTarget:
+def check_upload_target(request: DavRequest, resolved: ResolvedDavPath) -> PathWrite:
     """Return the target of a PUT.
 
     If the conditions expect specific content (`pins_content`), the result includes the file's current version number,
@@ -177,10 +170,21 @@ def check_upload_target(request: DavRequest, resolved: ResolvedDavPath) -> DavUp
     expected = None
     if request.conditions.pins_content:
         expected = versions.get_newest_number(resolved.entry.entry_id) if resolved.entry else 0
-    return DavUploadTarget(parent.entry_id, resolved.drive_id, not resolved.exists, expected)
+    return PathWrite(
+        request.caller,
+        parent.entry_id,
+        resolved.name,
+        resolved.drive_id,
+        is_new=not resolved.exists,
+        rules=FILE_RULES,
+        expected_version=expected,
+        defer_md5=request.is_by_app,
+        # Android keeps retrying when the drive is full, and sends one file at a time anyway.
+        needs_early_rejection=request.is_by_android,
+    )
 
 
-def get_upload_limit(caller: Caller, target: DavUploadTarget, keep: int) -> int:
+def get_upload_limit(caller: Caller, target: PathWrite, keep: int) -> int:
     """Return the maximum upload size in bytes, given that each file keeps `keep` versions.
 
     Anyone can use the free quota, plus the space freed by versions that the upload displaces. The owner can also use

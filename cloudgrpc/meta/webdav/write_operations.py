@@ -29,6 +29,7 @@ from cloudgrpc.meta.links import access_check
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.sharing import past_transfers, share_names, share_tombstones
 from cloudgrpc.meta.transfers import upload_commit, upload_start, uploads
+from cloudgrpc.meta.transfers.uploads import StoredUpload
 from cloudgrpc.meta.webdav import failed_uploads, locks, properties, shared_files
 from cloudgrpc.meta.webdav.app_queries import WrittenEntry, describe_written
 from cloudgrpc.meta.webdav.checks import (
@@ -48,8 +49,9 @@ if TYPE_CHECKING:
     from cloudgrpc.core.webdav.locks import LockOptions
     from cloudgrpc.meta.files.folder_copies import Draft
     from cloudgrpc.meta.files.tree import AccessibleEntry, DriveLimits
+    from cloudgrpc.meta.transfers.path_writes import PathWrite
     from cloudgrpc.meta.webdav.path_lookup import DavRequest, ResolvedDavPath
-    from cloudgrpc.meta.webdav.read_operations import DavUploadTarget, ShownLock
+    from cloudgrpc.meta.webdav.read_operations import ShownLock
 
 # The lease for an upload that starts and finishes in a single transaction.
 PLACEHOLDER_LEASE_US = 60_000_000
@@ -80,7 +82,7 @@ def make_folder(request: DavRequest, attributes: FileAttributes, limits: DriveLi
     return describe_written(request.caller, folder.folder_id)
 
 
-def prepare_upload_target(request: DavRequest, limits: DriveLimits) -> DavUploadTarget:
+def prepare_upload_target(request: DavRequest, limits: DriveLimits) -> PathWrite:
     """Create any folders that a PUT still needs, and return its target, like `read_operations.find_upload_target`.
 
     These are either the missing parents, if the request asks for them, or the folder for an editor's temporary files.
@@ -316,7 +318,7 @@ def _create_placeholder(request: DavRequest, resolved: ResolvedDavPath, mime_typ
     upload_id = new_id()
     empty = uploads.UploadRequest(request.caller, nearest.entry_id, resolved.name, 0, mime_type, "")
     upload_start.begin(upload_id, empty, [], PLACEHOLDER_LEASE_US, limits)
-    stored_upload = upload_commit.StoredUpload(upload_id, [], ContentDigest().digest, 1, is_placeholder=True)
+    stored_upload = StoredUpload(upload_id, [], ContentDigest().digest, 1, is_placeholder=True)
     uploads.unwrap_single(upload_commit.commit_all([stored_upload], limits.keep_versions))
 
 

@@ -30,7 +30,7 @@ from cloudgrpc.chunks.replicated import ReplicatedStore
 from cloudgrpc.integrations.campay.client import CampayClient
 from cloudgrpc.meta.backups import node_backups, restoring
 from cloudgrpc.meta.db import Database
-from cloudgrpc.meta.transfers import upload_commit
+from cloudgrpc.meta.transfers import commit_versions
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -89,8 +89,8 @@ Database.run = with_async_crash_points(Database.run, transaction_name)  # type: 
 ReplicatedStore.put = with_async_crash_points(ReplicatedStore.put, lambda *args: "put")  # type: ignore[method-assign]
 RemoteStore.put = with_async_crash_points(RemoteStore.put, lambda *args: "put_one")  # type: ignore[method-assign]
 CampayClient.collect = with_async_crash_points(CampayClient.collect, lambda *args: "collect")  # type: ignore[method-assign]
-upload_commit._add_version = with_crash_points("_add_version", upload_commit._add_version)
-upload_commit._write_versions = with_crash_points("_write", upload_commit._write_versions)
+commit_versions._add_version = with_crash_points("_add_version", commit_versions._add_version)
+commit_versions.write_versions = with_crash_points("_write", commit_versions.write_versions)
 restoring._insert_part = with_crash_points("_put", restoring._insert_part)
 restoring._reset_stale_state = with_crash_points("_begin_anew", restoring._reset_stale_state)
 

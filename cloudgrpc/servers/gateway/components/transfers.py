@@ -29,6 +29,7 @@ from cloudgrpc.actions.transfers.direct_uploads import DirectUploads
 from cloudgrpc.actions.transfers.downloads import Downloads
 from cloudgrpc.actions.transfers.multipart import MultipartUploads
 from cloudgrpc.actions.transfers.ordered_uploads import OrderedUploads
+from cloudgrpc.actions.transfers.path_writer import PathWriter
 from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
 from cloudgrpc.actions.transfers.small_uploads import SmallUploads
 from cloudgrpc.actions.transfers.upload_expiry import UploadExpiry
@@ -137,15 +138,12 @@ class TransferComponents:
         self.ordered_uploads = OrderedUploads(context, self.sessions)
         # Stores small files from separate requests together. Each request reports its own rejection.
         groups = UploadGroups(SmallUploads(context, drive, refused=lambda _: None))
-        self.path_uploads = PathUploads(
-            database, self.uploads, groups, context.budget, settings=drive, folder=config.data_folder
-        )
+        writer = PathWriter(self.uploads, groups, context.budget, silence_s=drive.silence_s)
+        self.path_uploads = PathUploads(database, writer, settings=drive, folder=config.data_folder)
         multipart_uploads = MultipartUploads(context, self.sessions, self.downloads, drive)
         self.part_uploads = PartUploads(multipart_uploads, self.path_uploads)
         limits = self.uploads.limits
-        self.s3_objects = S3Objects(
-            database, self.path_uploads, shared.access_check, database_components.listing_guard, limits
-        )
+        self.s3_objects = S3Objects(database, writer, shared.access_check, database_components.listing_guard, limits)
         self.s3_uploads = S3MultipartUploads(database, multipart_uploads, self.s3_objects, self.downloads, limits)
         registry.add(close=self.s3_uploads.close)
         self.direct_nodes = DirectNodes(nodes)
