@@ -93,7 +93,7 @@ def create(proposal: ProposedTransfer, *, operator: str = "") -> ProposedTransfe
         return proposal
     folder.check_not_transferring()
     for earlier in list(FolderOffer.select().where(FolderOffer.entry == folder.entry_id)):
-        _end(earlier, kinds.FolderOfferWithdrawn, operator=operator)
+        _withdraw_with_requests(earlier, operator)
     offer = FolderOffer.create(
         offer_id=new_id(),
         entry=folder.entry_id,
@@ -150,7 +150,7 @@ def withdraw(owner_id: str, offer_id: str, *, operator: str = "") -> None:
     """Withdraw an offer, which also stops its transfer if that is running. Raises: FolderOfferUnknown."""
     offer = _lock(offer_id, FolderOffer.account == owner_id)
     check_pending(offer)
-    _end(offer, kinds.FolderOfferWithdrawn, operator=operator)
+    _withdraw_with_requests(offer, operator)
 
 
 def end_lapsed_for(owner_id: str, recipient_email: str) -> None:
@@ -235,6 +235,15 @@ def _can_edit(account: Account, folder_id: str) -> bool:
 
 def _is_over(offer: FolderOffer) -> bool:
     return offer.until_at <= now() if offer.new_entry_id else _resolve(offer) is None
+
+
+def _withdraw_with_requests(offer: FolderOffer, operator: str) -> None:
+    """Withdraw an offer, and the offers of its folder's private file requests to the same person."""
+    requests = Link.select(Link.entry).where(Link.account == offer.account_id, Link.for_folder_id == offer.entry_id)
+    is_between_same_people = (FolderOffer.account == offer.account_id) & (FolderOffer.recipient == offer.recipient_id)
+    is_included = (FolderOffer.offer_id == offer.offer_id) | (FolderOffer.entry.in_(requests) & _IS_PENDING)
+    for included in list(FolderOffer.select().where(is_between_same_people, is_included)):
+        _end(included, kinds.FolderOfferWithdrawn, operator=operator)
 
 
 def _end(offer: FolderOffer, kind: type[kinds.FolderOfferEvent], **cause: Unpack[events.EventCause]) -> None:

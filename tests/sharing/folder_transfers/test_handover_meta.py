@@ -13,7 +13,7 @@ from cloudgrpc.meta.backups import revocation_replay
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.links import invitation_links, links
-from cloudgrpc.meta.sharing import dependent_folders, sharing
+from cloudgrpc.meta.sharing import dependent_folders, folder_offers, sharing
 from support.metadata.backups import another_database, back_up, journal_records, restore
 from support.metadata.meta_database import HOUR
 from support.metadata.office import LINK_KEY
@@ -133,3 +133,18 @@ def test_private_file_request_is_transferred_separately_and_stays_private(office
     assert (link.link_id, link.state, link.path) == (request, "active", "/Received")
     with pytest.raises(Missing):
         database.read(tree.resolve_entry, office.viewer, office.find(editor, "Received/homework.txt").entry_id)
+
+
+@pytest.mark.parametrize("is_replaced", [False, True])
+def test_withdrawn_offer_takes_its_file_requests_offer_with_it(office, database, is_replaced):
+    private, unrelated = (database.mkdir(office.owner, name) for name in ("Received", "Plans"))
+    office.link(private, for_folder_id=office.clients, access="drop")
+    office.share(unrelated, office.editor, "write")
+    offer_id, *_ = (office.offer(folder_id) for folder_id in (office.clients, private, unrelated))
+
+    if is_replaced:
+        office.offer(recipient=office.add_member(office.clients, "write"))
+    else:
+        database.run(folder_offers.withdraw, office.owner.account_id, offer_id)
+
+    assert [offer.folder.name for offer in database.read(folder_offers.list_pending, office.editor)] == ["Plans"]
