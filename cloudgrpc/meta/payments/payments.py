@@ -581,15 +581,17 @@ def _find_retried(caller: Caller, order: PaymentOrder) -> Payment | None:
 
 
 def _find_open(caller: Caller, order: PaymentOrder) -> Payment | None:
-    """Return the caller's open payment for this tier and mode.
+    """Return the caller's open payment for this tier, whether it's paid through Campay or by transfer.
 
-    Payments in other modes can't be continued here. One that a crash left unsent is marked as failed and not returned.
+    Campay can't continue a payment from another of its modes. One that a crash left unsent is marked as failed and not
+    returned.
     """
     is_own = Payment.account_id == caller.account_id
     matches_product = is_same_product(order.offer.tier_id, is_gift=order.offer.is_gift)
-    is_open = (Payment.mode == order.mode) & Payment.state.in_(states.OPEN)
-    payment: Payment | None = Payment.get_or_none(is_own & matches_product & is_open)
-    return None if payment and fail_if_unsent(payment.payment_id) else payment
+    query = Payment.select().where(is_own, matches_product, Payment.state.in_(states.OPEN))
+    if order.mode != TRANSFER:
+        query = query.where(Payment.mode.in_([order.mode, TRANSFER]))
+    return next((payment for payment in list(query) if not fail_if_unsent(payment.payment_id)), None)
 
 
 def is_same_product(tier_id: str, *, is_gift: bool) -> Expression:

@@ -78,6 +78,14 @@ def test_order_is_rejected_while_one_with_other_terms_is_open(database, alice, o
     assert order(database, alice, replace(MONTH, name="Renamed")) == payment_id
 
 
+@pytest.mark.parametrize(("first", "second"), [(begin, order_transfer), (order_transfer, begin)])
+def test_order_by_another_payment_method_returns_the_open_one(database, alice, first, second):
+    payment_id = first(database, alice)
+    assert second(database, alice) == payment_id
+    with pytest.raises(InvalidField, match="still pending"):
+        second(database, alice, replace(MONTH, storage_bytes=2000))
+
+
 def test_same_tier_and_quantity_is_a_renewal_after_the_tier_has_grown(database):
     ann = database.enroll(100)
     buy(database, ann)
