@@ -375,3 +375,21 @@ def test_sharing_again_updates_permission(
     (share,) = json.loads(bob.run_in_process("shared", "--json"))
     assert share["permission"] == "read"
     assert share["until"]
+
+
+def test_sharing_a_file_requests_folder_needs_confirmation(
+    alice: ShellUser, alice_api: GrpcUser, bob_api: GrpcUser
+) -> None:
+    request = alice_api.link(alice_api.mkdir("homework"), access="drop")
+    for words in (
+        ("share", bob_api.email, "homework"),
+        ("share", f"{bob_api.email}, carol@example.org", "homework"),
+        ("link", "homework"),
+        ("links", "change", request.link_id, "--upload"),
+    ):
+        assert "add --yes" in alice.run_in_process(*words, exit_code=Exit.USAGE)
+    alice.script_in_process("link homework --upload-only", f"links change {request.link_id} --until 7d")
+    assert (alice_api.shares(), {link.access for link in alice_api.links()}) == ([], {"drop"})
+
+    alice.script_in_process(f"share {bob_api.email} homework --yes", f"share {bob_api.email} homework --write")
+    assert [share.permission for share in alice_api.shares()] == ["write"]

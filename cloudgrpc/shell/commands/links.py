@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.shell.files.audience import add_reveal_flag, confirm_revealing_uploads
 from cloudgrpc.shell.files.links import ShellLinks
 from cloudgrpc.terminal import dates, sizes, terminal
 from cloudgrpc.terminal.completion_hints import REMOTE
@@ -74,6 +75,7 @@ def _add_options(parser: CommandParser) -> None:
         help="hide location data in photos and videos (default: yes)",
     )
     parser.add_argument("--name", metavar="TEXT", help="a name for the link (not shown to visitors)")
+    add_reveal_flag(parser)
     parser.add_argument("--json", action="store_true", help="print as JSON")
 
 
@@ -113,11 +115,17 @@ class LinkCommands:
 
     def _create(self, args: argparse.Namespace) -> None:
         place = self._places().find(args.path)
-        self._links().create(place, self._build_options(args), is_json=args.json)
+        if args.yes or args.access == "drop" or confirm_revealing_uploads(self._session(), place):
+            self._links().create(place, self._build_options(args), is_json=args.json)
 
     def _change(self, args: argparse.Namespace) -> None:
         links = self._links()
-        links.change(links.find(args.link), self._build_options(args), is_json=args.json)
+        link = links.find(args.link)
+        is_opened = link.access == "drop" and args.access not in {None, "drop"}
+        is_renewed = link.state == "expired" and args.until is not None and (args.access or link.access) != "drop"
+        may_reveal = (is_opened or is_renewed) and link.path and not args.yes
+        if not may_reveal or confirm_revealing_uploads(self._session(), self._places().by_id(link.file_id)):
+            links.change(link, self._build_options(args), is_json=args.json)
 
     def _disable(self, args: argparse.Namespace) -> None:
         links = self._links()

@@ -6,6 +6,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import UsageWrong
+from cloudgrpc.shell.files.audience import add_reveal_flag
 from cloudgrpc.shell.files.sharing import RESPONSES, ShellShares
 from cloudgrpc.terminal import dates
 from cloudgrpc.terminal.completion_hints import REMOTE
@@ -49,6 +50,7 @@ def _build_share_parser() -> CommandParser:
         help="when the share expires: 2030-12-31, '2030-12-31 18:00', 30m, 12h, 7d, 4w (default: never)",
     )
     parser.add_argument("--notify", action="store_true", help="notify them by email")
+    add_reveal_flag(parser)
     return parser
 
 
@@ -167,7 +169,9 @@ class SharingCommands:
                 reason="- can't be used in a script; instead, run: cloudgrpc shell share - PATH < list.txt"
             )
         until = "" if args.until is None else dates.parse_expiry(args.until, self._session().now())
-        self._sharing().share(args.who, args.path, "write" if args.write else "read", until, notify=args.notify)
+        self._sharing().share(
+            args.who, args.path, "write" if args.write else "read", until, notify=args.notify, is_confirmed=args.yes
+        )
 
     def _unshare(self, args: argparse.Namespace) -> None:
         if args.all and args.path is not None:

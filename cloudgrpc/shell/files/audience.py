@@ -1,4 +1,4 @@
-"""Say who can open a file or folder, for `shares` and `stat`. The gateway decides who that is."""
+"""Say who can open a file or folder, and ask before sharing received files. The gateway decides both."""
 
 from __future__ import annotations
 
@@ -8,9 +8,12 @@ from typing import TYPE_CHECKING
 from cloudgrpc.client import sharing
 from cloudgrpc.client.shared_by_me import shared_by_me
 from cloudgrpc.core.sharing.audience import GrantKind
-from cloudgrpc.terminal import render
+from cloudgrpc.errors import UsageWrong
+from cloudgrpc.terminal import render, terminal
 
 if TYPE_CHECKING:
+    import argparse
+
     from cloudgrpc.client.places import RemotePlace
     from cloudgrpc.client.session import Session
     from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -28,6 +31,10 @@ class ItemAudience:
     links: list[pb.AccessGrant]
 
 
+def add_reveal_flag(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--yes", action="store_true", help="don't ask before sharing files from a file request")
+
+
 def find(session: Session, place: RemotePlace) -> ItemAudience:
     report = sharing.get_audience(session, place)
     grants = report.audience.grants
@@ -36,6 +43,24 @@ def find(session: Session, place: RemotePlace) -> ItemAudience:
     shares = [share for entry_id in sorted(shared_ids) for share in shared_by_me(session, entry_id)]
     shares.sort(key=lambda share: len(share.path), reverse=True)
     return ItemAudience(report, shares, [grant for grant in grants if grant.link_id])
+
+
+def confirm_revealing_uploads(session: Session, place: RemotePlace, email: str = "") -> bool:
+    """Return whether to share a folder. Ask first if it receives files through a file request, or once did.
+
+    `email` is the only recipient, if there's just one. Changing a current member's role reveals nothing new.
+
+    Raises: UsageWrong if there's no terminal to ask on.
+    """
+    if not place.is_folder or place.permission != "own":
+        return True
+    report = sharing.get_audience(session, place)
+    if not report.has_file_request or (email and any(grant.email == email.lower() for grant in report.audience.grants)):
+        return True
+    risk = f"would reveal the files that people send to {place.path} through a file request"
+    if not terminal.can_ask():
+        raise UsageWrong(reason=f"this {risk}; to share them anyway, add --yes")
+    return terminal.confirm_change(render.printable(f"This {risk}. Continue?"))
 
 
 def describe_link(link: pb.AccessGrant) -> str:

@@ -20,7 +20,7 @@ from cloudgrpc.text.collation import path_key, sort_key
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from cloudgrpc.client.places import Places
+    from cloudgrpc.client.places import Places, RemotePlace
     from cloudgrpc.client.session import Session
     from cloudgrpc.errors import CloudError
     from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -43,18 +43,22 @@ class ShellShares:
         self._session = session
         self._places = places
 
-    def share(self, who: str, path: str, permission: str, until: str, *, notify: bool = False) -> None:
+    def share(self, who: str, path: str, permission: str, until: str, *, notify: bool, is_confirmed: bool) -> None:
         """Share a file or folder with `who`: an email address, a list of them, or "-" to read a list from stdin.
 
         `permission` is "read" or "write". `until` is an RFC 3339 time in UTC, or "" for no expiry. If `notify` is set,
-        the gateway emails the recipients.
+        the gateway emails the recipients. `is_confirmed` skips the question about files from a file request.
         """
         is_list = LIST_PATTERN.search(who) and ("@" in who or _are_user_names(who, path))
-        if who == "-" or (is_list and not who.startswith((SHARED, "/"))):
-            self._share_with_list(who, path, permission, until, notify=notify)
-            return
-        _check_recipient(who, path)
+        is_single = who != "-" and (not is_list or who.startswith((SHARED, "/")))
+        if is_single:
+            _check_recipient(who, path)
         place = self._places.find(path)
+        if not (is_confirmed or audience.confirm_revealing_uploads(self._session, place, who)):
+            return
+        if not is_single:
+            self._share_with_list(who, place, permission, until, notify=notify)
+            return
         try:
             token = sharing.share(self._session, place, who, permission, until, notify=notify)
         except InvalidField as error:
@@ -69,12 +73,11 @@ class ShellShares:
             f"To stop sharing, run: unshare {terminal.shell_quote(who)} {terminal.shell_quote(place.path)}",
         )
 
-    def _share_with_list(self, who: str, path: str, permission: str, until: str, *, notify: bool) -> None:
+    def _share_with_list(self, who: str, place: RemotePlace, permission: str, until: str, *, notify: bool) -> None:
         """Share with every email address in `who`, or on stdin if it's "-". The gateway parses the list.
 
         If some entries contain no email address, InvalidField is raised, but only after sharing with the valid ones.
         """
-        place = self._places.find(path)
         text = typed_text.from_file(who, "list") if who == "-" else typed_text.from_argument(who, "list")
         report = sharing.share_with_list(self._session, place, text, permission, until, notify=notify)
         for email in report.shared_with:
