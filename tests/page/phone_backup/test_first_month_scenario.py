@@ -14,7 +14,7 @@ from playwright.sync_api import expect
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.file_transfers import new_user
-from support.clients.simulated_phone import ANDROID_USER_AGENT, SimulatedPhone
+from support.clients.simulated_phone import ANDROID_USER_AGENT, SimulatedPhone, choose_takeout
 from support.clusters.settings import IDLE
 from support.files.media_files import jpeg
 from support.processes.program import free_port
@@ -137,12 +137,10 @@ def test_takeout_import_backup_and_free_up_phone_leave_one_copy_of_each_photo(vi
 
     # Importing it again changes nothing.
     used_bytes = user.storage().used_bytes
-    phone.write(export)
-    phone.pick("Takeout")
     page.goto("/backup")
     phone.finish_backup()
     tab.press("Import from Google Photos", "link")
-    tab.press("Choose Takeout folder")
+    choose_takeout(tab, tmp_path, export)
     tab.press("Import")
     expect_text(tab, "0 élément ajouté, 2 albums.")
     assert (download_albums(user), user.storage().used_bytes) == (imported, used_bytes)

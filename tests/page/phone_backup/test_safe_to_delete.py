@@ -15,7 +15,7 @@ from playwright.sync_api import expect
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.file_transfers import limit_quota, new_user
-from support.clients.simulated_phone import ANDROID_USER_AGENT, SimulatedPhone, blank_location
+from support.clients.simulated_phone import ANDROID_USER_AGENT, SimulatedPhone, blank_location, choose_takeout
 from support.clusters.acknowledged_files import seeded_rng
 from support.clusters.settings import IDLE
 from support.faults.lost_files import lose_files
@@ -233,7 +233,7 @@ def test_old_photo_holds_back_safe_to_delete_date_until_marked_unwanted(owner):
     expect(owner.page.locator(".note")).to_contain_text("1 item on this device isn't backed up.")
 
 
-def test_import_offers_original_when_drive_has_only_smaller_copy(visit, durable_cluster):
+def test_import_offers_original_when_drive_has_only_smaller_copy(visit, durable_cluster, tmp_path):
     user = new_user(durable_cluster)
     original = jpeg(seed=1)
     smaller = jpeg(size=(64, 48), seed=1)
@@ -242,10 +242,8 @@ def test_import_offers_original_when_drive_has_only_smaller_copy(visit, durable_
     durable_cluster.uploads.RecordBackup(pb.RecordBackupRequest(session_token=user.token, files=[backed_up]))
 
     owner = PhoneOwner(visit(user, "about:blank", "phone"), user)
-    owner.phone.write({"Takeout/2019/a.jpg": original, "Takeout/Kribi/a.jpg": original})
-    owner.phone.pick("Takeout")
     owner.page.goto("/backup/takeout")
-    owner.tab.press("Choose Takeout folder")
+    choose_takeout(owner.tab, tmp_path, {"Takeout/2019/a.jpg": original, "Takeout/Kribi/a.jpg": original})
     owner.tab.press("Upload originals")
     owner.tab.sees("1 duplicate will be skipped.")
     owner.tab.press("Import")

@@ -12,7 +12,7 @@ import pytest
 from playwright.sync_api import expect
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.clients.simulated_phone import SimulatedPhone
+from support.clients.simulated_phone import SimulatedPhone, choose_takeout
 from support.files.media_files import jpeg
 
 pytestmark = pytest.mark.slow
@@ -32,16 +32,16 @@ def list_timeline(user):
     return {item.file.filename: item.file for item in items}
 
 
-def import_takeout(tab):
+def import_takeout(tab, tmp_path, export):
     tab.page.goto("/backup/takeout")
-    tab.press("Choose Takeout folder")
+    choose_takeout(tab, tmp_path, {f"Takeout/{path}": content for path, content in export.items()})
     expect(tab.page.locator(".note", has_text="2 locked photos")).to_contain_text("new secret.jpg")
     tab.assert_accessible()
     tab.press("Import")
     tab.sees("Import another folder")
 
 
-def test_reimport_repairs_earlier_import_without_duplicating_albums(visit, user):
+def test_reimport_repairs_earlier_import_without_duplicating_albums(visit, user, tmp_path):
     stored = {"secret.jpg": make_photo(1), "receipt.jpg": make_photo(2), "bride.jpg": make_photo(3)}
     stored["secret.jpg.json"] = make_sidecar(inLockedFolder=True)
     folder_id = user.mkdir("Takeout", user.mkdir("Photos"))
@@ -63,15 +63,11 @@ def test_reimport_repairs_earlier_import_without_duplicating_albums(visit, user)
         "Food/metadata.json": b'{"title": "Food"}',
         "Food/cake.jpg": make_photo(5),
     }
-    tab = visit(user, "about:blank", "phone")
-    phone = SimulatedPhone(tab)
-    phone.write({f"Takeout/{path}": content for path, content in export.items()})
-    phone.pick("Takeout")
-    tab.page.goto("/files/Photos/Takeout")
+    tab = visit(user, "/files/Photos/Takeout", "phone")
     tab.menu("receipt.jpg", "More options", "Hide from Photos")
     tab.press("Undo")
     user.cluster.wait(lambda: "receipt.jpg" in list_timeline(user), what="the undo")
-    import_takeout(tab)
+    import_takeout(tab, tmp_path, export)
     shown = list_timeline(user)
     assert sorted(shown) == ["bride.jpg", "cake.jpg"]
     assert (shown["bride.jpg"].is_favourite, shown["bride.jpg"].media.taken_at[:7]) == (True, "2019-02")
@@ -93,12 +89,12 @@ def test_reimport_repairs_earlier_import_without_duplicating_albums(visit, user)
     album_ids = {album.name: album.album_id for album in user.albums()}
     user.link_several(album_id=album_ids["Wedding"])
     user.change_album(album_ids["Food"], name="Cakes")
-    import_takeout(tab)
+    import_takeout(tab, tmp_path, export)
     assert {album.name: album.file_count for album in user.albums()} == {"Wedding": 1, "Cakes": 1}
     assert sorted(list_timeline(user)) == ["bride.jpg", "cake.jpg", "receipt.jpg"]
 
 
-def test_import_shows_edited_photo_once_and_keeps_its_original(visit, user):
+def test_import_shows_edited_photo_once_and_keeps_its_original(visit, user, tmp_path):
     export = {
         "2019/a.jpg": make_photo(1),
         "2019/a-edited.jpg": jpeg(None, size=(48, 96), seed=2),
@@ -106,12 +102,8 @@ def test_import_shows_edited_photo_once_and_keeps_its_original(visit, user):
         "Trip/metadata.json": b'{"title": "Trip"}',
         "Trip/a.jpg": make_photo(1),
     }
-    tab = visit(user, "about:blank", "phone")
-    phone = SimulatedPhone(tab)
-    phone.write({f"Takeout/{path}": content for path, content in export.items()})
-    phone.pick("Takeout")
-    tab.page.goto("/backup/takeout")
-    tab.press("Choose Takeout folder")
+    tab = visit(user, "/backup/takeout", "phone")
+    choose_takeout(tab, tmp_path, {f"Takeout/{path}": content for path, content in export.items()})
     tab.press("Import")
     tab.sees("Import another folder")
     tab.sees("1 photo has an edited version")
@@ -124,22 +116,29 @@ def test_import_shows_edited_photo_once_and_keeps_its_original(visit, user):
     assert album.file_count == 1
 
 
-def test_interrupted_import_leaves_a_reminder_until_it_is_finished(visit, user):
+def test_import_includes_names_that_chromes_folder_handles_hide(visit, user, tmp_path):
+    paths = ["2019/Pourquoi ?.jpg", "2019/~mer.jpg", "Kribi etc./plage.jpg"]
+    tab = visit(user, "/backup/takeout", "phone")
+    choose_takeout(tab, tmp_path, {f"Takeout/{path}": make_photo(seed) for seed, path in enumerate(paths)})
+    tab.press("Import")
+    tab.sees("Import another folder")
+    assert sorted(list_timeline(user)) == ["Pourquoi ?.jpg", "plage.jpg", "~mer.jpg"]
+
+
+def test_interrupted_import_leaves_a_reminder_until_it_is_finished(visit, user, tmp_path):
     tab = visit(user, "about:blank", "phone", "fr")
-    phone = SimulatedPhone(tab)
-    phone.write({"Takeout/2019/a.jpg": make_photo(1), "Takeout/2019/a.jpg.json": make_sidecar()})
-    phone.pick("Takeout")
+    export = {"Takeout/2019/a.jpg": make_photo(1), "Takeout/2019/a.jpg.json": make_sidecar()}
     reminder = "Your Google Photos import didn't finish. Choose the same folder to continue."
     tab.context.route("**/ImportPhotoMarks", lambda _: None)
     tab.page.goto("/backup/takeout")
-    tab.press("Choose Takeout folder")
+    choose_takeout(tab, tmp_path, export)
     with tab.page.expect_request("**/ImportPhotoMarks"):
         tab.press("Import")
     tab.page.goto("/")
     tab.context.unroute("**/ImportPhotoMarks")
     tab.sees(reminder)
     tab.press("Continue", "link")
-    tab.press("Choose Takeout folder")
+    choose_takeout(tab, tmp_path, export)
     tab.press("Import")
     tab.sees("Import another folder")
     tab.page.goto("/")

@@ -15,7 +15,7 @@ from playwright.sync_api import expect
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.sharing_tab import enter_people, panel_row
-from support.clients.simulated_phone import SimulatedPhone
+from support.clients.simulated_phone import choose_takeout
 from support.files.media_files import jpeg
 
 pytestmark = pytest.mark.slow
@@ -68,7 +68,7 @@ def expect_results(tab, words, *names):
     expect(tiles.get_by_role("link")).to_have_count(len(names))
 
 
-def test_household_shares_and_searches_photos(visit, production):
+def test_household_shares_and_searches_photos(visit, production, tmp_path):
     ada = production.enroll("ada@example.org")
     ben = production.enroll("ben@example.org")
     first_id, second_id, _ = store(ada, [*WEDDING, MARKET])
@@ -81,7 +81,7 @@ def test_household_shares_and_searches_photos(visit, production):
     share_and_view_photos(ben_tab, ada_tab)
     search_photos(ada_tab)
     add_shared_photo_to_album(ada_tab, ada)
-    import_hide_and_deduplicate(ben_tab, ada_tab, ben)
+    import_hide_and_deduplicate(ben_tab, ada_tab, ben, tmp_path)
     folder_id = ben.resolve("/Photos").folder.folder_id
     ben.unshare(ben.shares(folder_id)[0].share_token)
     check_only_own_copy_remains(ada_tab, folder_id)
@@ -158,7 +158,7 @@ def add_shared_photo_to_album(ada_tab, ada):
         assert ada.storage().used_bytes - used_before == len(archive.read(BEN_PHOTOS[0]))
 
 
-def import_hide_and_deduplicate(ben_tab, ada_tab, ben):
+def import_hide_and_deduplicate(ben_tab, ada_tab, ben, tmp_path):
     export = {}
     facts = {
         "beach.jpg": {"description": "Kribi"},
@@ -169,11 +169,8 @@ def import_hide_and_deduplicate(ben_tab, ada_tab, ben):
         export[f"Takeout/{name}"] = jpeg(None) + name.encode()
         export[f"Takeout/{name}.json"] = json.dumps({"photoTakenTime": {"timestamp": "1550145600"}, **fields}).encode()
     ben.share(ben.upload("team.jpg", export["Takeout/team.jpg"]).file_id, "colleague@example.org")
-    phone = SimulatedPhone(ben_tab)
-    phone.write(export)
-    phone.pick("Takeout")
     ben_tab.page.goto("/backup/takeout")
-    ben_tab.press("Choose Takeout folder")
+    choose_takeout(ben_tab, tmp_path, export)
     ben_tab.press("Import")
     ben_tab.sees("Captions and names weren't added to photos that you've already shared.")
 

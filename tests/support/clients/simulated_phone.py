@@ -19,6 +19,7 @@ from support.files.media_files import jpeg
 
 if TYPE_CHECKING:
     from datetime import date
+    from pathlib import Path
 
     from support.clients.browser_tab import BrowserTab
 
@@ -63,6 +64,16 @@ def blank_location(content: bytes) -> bytes:
         start, length = (tiff + offset, 8 * value_count) if kind == TiffTags.RATIONAL else (entry + 8, 4)
         blanked[start : start + length] = bytes(length)
     return bytes(blanked)
+
+
+def choose_takeout(tab: BrowserTab, parent: Path, files: dict[str, bytes]) -> None:
+    """Write files, whose paths start with "Takeout/", to the real disk, and choose that folder on the import page."""
+    for path, content in files.items():
+        (parent / path).parent.mkdir(parents=True, exist_ok=True)
+        (parent / path).write_bytes(content)
+    with tab.page.expect_file_chooser() as chooser:
+        tab.press("Choose Takeout folder")
+    chooser.value.set_files(parent / "Takeout")
 
 
 @dataclass(frozen=True)

@@ -18,7 +18,12 @@ export interface FolderScan {
 /** A callback that receives the number of files found so far. */
 type ProgressCallback = (count: number) => void;
 
-/** Let the user pick a folder. Return undefined if they cancel. Raises: DOMException. */
+/**
+ * Let the user pick a folder that can be scanned again later. Return undefined if they cancel. Raises: DOMException.
+ *
+ * Chrome's handles silently leave out the files and subfolders whose names it considers unsafe, such as "Why?.jpg" or
+ * "Paris etc.". A folder that is only read once should use `openFilePicker`, which lists everything.
+ */
 export async function chooseFolder(progress: ProgressCallback = () => {}): Promise<FolderScan | undefined> {
   if (browser.showDirectoryPicker) {
     const handle = await browser.showDirectoryPicker({ id: "camera", startIn: "pictures" })

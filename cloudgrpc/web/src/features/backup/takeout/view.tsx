@@ -5,10 +5,10 @@ import { canChooseFolder } from "../../../lib/folder_choice.ts";
 import { plural, t } from "../../../lib/language.ts";
 import { navigate } from "../../../lib/router.ts";
 import { LoadError } from "../../../ui/loading_states.tsx";
-import { toast } from "../../../ui/dialogs.tsx";
 import { Link } from "../../../ui/link.tsx";
 import { Estimate } from "../estimate.tsx";
-import { chooseFolder } from "../folder.ts";
+import { openFilePicker } from "../../transfers/index.ts";
+import { toItems } from "../folder.ts";
 import type { Item } from "../staged_files.ts";
 import { SkippedFiles } from "../skipped_files.tsx";
 import { FolderAudience } from "../folder_audience.tsx";
@@ -98,8 +98,8 @@ function Start(): JSX.Element {
 }
 
 async function chooseTakeout(): Promise<void> {
-  const read = await chooseFolder().catch(() => void toast(t("Couldn't read this folder. Choose it again.")));
-  if (read) await planImport(read.items);
+  const items = toItems(await openFilePicker("folder"));
+  if (items.length) await planImport(items);
 }
 
 function ReviewStep({ plan }: { plan: Plan }): JSX.Element {
