@@ -75,7 +75,10 @@ export function listChoices(neededBytes: number, offer: Offer): Choice[] {
 /** Return the last purchase if it's enough, otherwise the cheapest choice that is, otherwise the largest. */
 export function suggestChoice(neededBytes: number, offer: Offer): Choice {
   const all = listChoices(neededBytes, offer);
-  const enough = all.filter((choice) => isEnough(choice, neededBytes, offer)).sort(compareByPrice);
+  // If a smaller period has already been paid for, another small one wouldn't keep the storage that is expiring.
+  const minBytes = offer.plan?.isRenewalPaid ? Number(offer.plan.storageBytes ?? 0) : 0;
+  const enough = all.filter((choice) => choice.storageBytes >= minBytes && isEnough(choice, neededBytes, offer))
+    .sort(compareByPrice);
   return enough.find(({ tier, quantity }) => tier.tierId === offer.plan?.tierId && quantity === offer.plan?.quantity) ??
     enough[0] ?? all.sort((a, b) => b.storageBytes - a.storageBytes)[0];
 }

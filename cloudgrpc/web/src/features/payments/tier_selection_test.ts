@@ -60,3 +60,8 @@ Deno.test("total price is the tier price times the quantity, capped at the demo 
   deepStrictEqual(chargedXaf(makeChoice(MONTH, 3), { tiers: [{ ...MONTH, amountXaf: 10 }] }), 10);
   deepStrictEqual(TIMED_TIERS.map((each) => savedPercent(makeChoice(each), { tiers: TIMED_TIERS })), [0, 17, 0]);
 });
+
+Deno.test("suggestion keeps the expiring storage instead of repeating the small plan that follows it", () => {
+  const plan = { storageBytes: String(50 * GB), tierId: "year", quantity: 1, isRenewalPaid: true };
+  deepStrictEqual(describeChoice(suggestChoice(0, { tiers: TIMED_TIERS, plan })), "1 large");
+});
