@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: a7dcebcd3693a24d0a55f0fb6260b14b9bedd49ae61c7274db59c6390bd6a099
+# sha256 of the proto: 5405ece8a8ed749c5de3b5d016791504d277d33dcc885e1c2616ee2513cbc528

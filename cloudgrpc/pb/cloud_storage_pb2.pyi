@@ -3278,6 +3278,7 @@ class ShareFileRequest(_message.Message):
     PERMISSION_FIELD_NUMBER: _builtins.int
     UNTIL_FIELD_NUMBER: _builtins.int
     NOTIFY_FIELD_NUMBER: _builtins.int
+    SHARE_TOKEN_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     file_id: _builtins.str
     """a file or folder ID; a folder is shared with its contents"""
@@ -3289,6 +3290,8 @@ class ShareFileRequest(_message.Message):
     """when the share expires; "" if it never expires"""
     notify: _builtins.bool
     """email the recipient about a new share; limited to 50 emails a day"""
+    share_token: _builtins.str
+    """only change this share, and fail with share_unknown if it has ended"""
     def __init__(
         self,
         *,
@@ -3298,10 +3301,11 @@ class ShareFileRequest(_message.Message):
         permission: _builtins.str = ...,
         until: _builtins.str = ...,
         notify: _builtins.bool = ...,
+        share_token: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_id", b"file_id", "notify", b"notify", "permission", b"permission", "session_token", b"session_token", "share_with_email", b"share_with_email", "until", b"until"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_id", b"file_id", "notify", b"notify", "permission", b"permission", "session_token", b"session_token", "share_token", b"share_token", "share_with_email", b"share_with_email", "until", b"until"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

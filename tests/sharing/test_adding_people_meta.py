@@ -10,7 +10,7 @@ import pytest
 from cloudgrpc.actions.sharing.sharing import ShareManager
 from cloudgrpc.core.accounts.email_priority import YOUNG, EmailPriority
 from cloudgrpc.core.accounts.site import SiteSettings
-from cloudgrpc.errors import InvalidField, Missing, OwnerBlocked
+from cloudgrpc.errors import InvalidField, Missing, OwnerBlocked, ShareUnknown
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import changes
 from cloudgrpc.meta.links import albums, invitation_links, links
@@ -122,3 +122,14 @@ def test_private_file_request_is_listed_for_its_shared_folder(office, database, 
         office.link(private, for_folder_id=office.clients)
     with pytest.raises(Missing):
         office.link(private, for_folder_id=database.mkdir(alice, "Hers"), access="drop")
+
+
+def test_stale_role_menu_cannot_bring_back_removed_member(office, database):
+    member = database.enroll()
+    share_id = office.share(office.clients, member)
+    edit = partial(database.run, sharing.share, office.owner, office.clients, member.email, Terms("write", None))
+    assert edit(expected_id=share_id) == share_id
+    database.run(sharing.unshare, office.owner, share_id)
+    with pytest.raises(ShareUnknown):
+        edit(expected_id=share_id)
+    assert office.received(member) == []

@@ -63,7 +63,15 @@ class ShareManager:
         self._last_guest = ""
 
     async def share(
-        self, principal: Principal, entry_id: str, email: str, permission: str, until: str, *, notify: bool = False
+        self,
+        principal: Principal,
+        entry_id: str,
+        email: str,
+        permission: str,
+        until: str,
+        *,
+        notify: bool = False,
+        expected_id: str = "",
     ) -> str:
         """Share a file or folder, and return the share ID.
 
@@ -79,7 +87,14 @@ class ShareManager:
         terms = _parse_terms(permission, until)
         is_open = await self._is_sign_up_open()
         share_id = await self._db.run(
-            sharing.share, principal, entry_id, address, terms, notify=notify, is_sign_up_open=is_open
+            sharing.share,
+            principal,
+            entry_id,
+            address,
+            terms,
+            notify=notify,
+            is_sign_up_open=is_open,
+            expected_id=expected_id,
         )
         # If a share has become read-only, abort the recipient's open uploads and release their WebDAV locks.
         await self._db.run(revoked_uploads.clean_up, principal.account_id)

@@ -135,16 +135,28 @@ class _ShareRow:
 
 
 def share(
-    principal: Principal, entry_id: str, email: str, terms: Terms, *, notify: bool = False, is_sign_up_open: bool = True
+    principal: Principal,
+    entry_id: str,
+    email: str,
+    terms: Terms,
+    *,
+    notify: bool = False,
+    is_sign_up_open: bool = True,
+    expected_id: str = "",
 ) -> str:
     """Share an entry and everything in it, or update and resume an existing share. Return the share ID.
 
-    With `notify`, email the recipient if the share is new.
+    With `notify`, email the recipient if the share is new. `expected_id` is the share that a client is showing, so that
+    a stale role menu can't bring back a removed member.
 
-    Raises: Missing, OwnerOnly, InvalidField (for the root folder, or an expiry time in the past), TooManyShares.
+    Raises: Missing, OwnerOnly, InvalidField (for the root folder, or an expiry time in the past), TooManyShares,
+    ShareUnknown.
     """
     entry = _get_shareable_entry(principal, entry_id, terms)
     share_id, is_new = create_or_update(principal, entry, email, terms)
+    if expected_id and share_id != expected_id:
+        # This rolls back the change.
+        raise ShareUnknown(what="This share")
     if notify and is_new:
         _notify(principal, entry, email, is_sign_up_open=is_sign_up_open)
     return share_id

@@ -388,6 +388,7 @@ class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
             request.permission,
             request.until,
             notify=request.notify,
+            expected_id=request.share_token,
         )
         return pb.ShareFileResponse(success=True, message=f"Shared with {request.share_with_email}.", share_token=token)
 

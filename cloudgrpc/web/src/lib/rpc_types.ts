@@ -803,6 +803,7 @@ export interface ShareFileRequest {
   permission?: string;
   until?: string;
   notify?: boolean;
+  shareToken?: string;
 }
 
 export interface ShareFileResponse {

@@ -8,6 +8,7 @@ import type { ShareEntry } from "../../../lib/rpc_types.ts";
 import type { AsyncAction } from "../../../ui/forms.ts";
 import { formatPerson } from "../../files/later.ts";
 import { listEditors, offerFolder } from "../ownership/offering.tsx";
+import { changeShare } from "../views/access.ts";
 import { removeFromItem } from "../views/remove_person.tsx";
 import { describeState, joinDetails } from "../views/summary.ts";
 import { SharedItem } from "./item.ts";
@@ -28,9 +29,8 @@ export function MemberRow(
 ): JSX.Element {
   const row = useRef<HTMLLIElement>(null);
   const { email, fullName, canWrite, isPending, isRemoved } = member;
-  const { fileId, until, isSuspended, permission: currentPermission } = member.share;
-  const shareAs = (permission?: string) =>
-    work.run(() => call("FileService/ShareFile", { fileId, shareWithEmail: email, permission, until }));
+  const { fileId, until, isSuspended, permission } = member.share;
+  const shareAs = (role?: string) => work.run(() => changeShare(member.share, role));
   const remove = async () => {
     // The menu's button is about to disappear, so focus must return to the row.
     row.current?.focus();
@@ -41,7 +41,7 @@ export function MemberRow(
   };
   const undo = () => {
     row.current?.focus();
-    shareAs(currentPermission);
+    work.run(() => call("FileService/ShareFile", { fileId, shareWithEmail: email, permission, until }));
   };
   const { isFolder } = item.file;
   const roles: RoleChoice[] = [
@@ -55,7 +55,7 @@ export function MemberRow(
     },
   ];
   const actions: RoleChoice[] = [
-    ...isSuspended ? [{ icon: "retry", text: t("Turn back on"), run: () => shareAs(currentPermission) }] : [],
+    ...isSuspended ? [{ icon: "retry", text: t("Turn back on"), run: () => shareAs() }] : [],
     ...listOwnershipChoices(item, member, work),
     {
       icon: "person-remove",

@@ -17,7 +17,7 @@ import { describeLinkAccess, LinkProblem } from "../panel/link_kinds.tsx";
 import { summariseNames } from "../panel/other_access.tsx";
 import { CurrentAccess, getName } from "../panel/rows.tsx";
 import { share } from "../panel/share.tsx";
-import { fetchShares } from "../views/access.ts";
+import { changeShare, fetchShares } from "../views/access.ts";
 import { LongList } from "../views/long_list.tsx";
 import { describeKind, joinDetails } from "../views/summary.ts";
 import { fetchPeople } from "./by_person.tsx";
@@ -161,13 +161,15 @@ function listResumeActions({ links, shares }: OutgoingItem): MenuGroup {
     ...links.filter(({ state }) => state === "suspended").map((link) =>
       action(link.label || describeKind(link), () => call("SharingService/ChangeLink", { linkId: link.linkId }))
     ),
-    ...shares.filter(({ isSuspended }) => isSuspended).map((
-      { fileId, sharedWithEmail: shareWithEmail, permission, until },
-    ) => action(shareWithEmail, () => call("FileService/ShareFile", { fileId, shareWithEmail, permission, until }))),
+    ...shares.filter(({ isSuspended }) => isSuspended).map((share) =>
+      action(share.sharedWithEmail, () => changeShare(share))
+    ),
   ];
 }
 
-async function stopSharing({ name, links, shares }: OutgoingItem): Promise<void> {
+export async function stopSharing(
+  { name, links, shares }: Pick<OutgoingItem, "name" | "links" | "shares">,
+): Promise<void> {
   const text = [
     shares.length && t(plural("{n} person will be removed.", "{n} people will be removed."), { n: shares.length }),
     links.length && t(plural("{n} link will stop working.", "{n} links will stop working."), { n: links.length }),

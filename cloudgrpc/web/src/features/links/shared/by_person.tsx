@@ -15,6 +15,7 @@ import { formatPerson } from "../../files/later.ts";
 import { showView, View } from "../panel/navigation.tsx";
 import { RoleMenu } from "../panel/role_menu.tsx";
 import { Button, CurrentAccess, describeRole, FileTile, getAddress, getName, Initials, Row } from "../panel/rows.tsx";
+import { changeShare } from "../views/access.ts";
 import { LongList } from "../views/long_list.tsx";
 import { removeFromEverything, removeFromItem } from "../views/remove_person.tsx";
 import { getSharedName, joinDetails } from "../views/summary.ts";
@@ -155,11 +156,10 @@ function PersonView({ person, close }: { person: ShareRecipient; close: () => vo
 }
 
 function PersonItem({ item, remove, work }: { item: ShareEntry; remove: () => void; work: AsyncAction }): JSX.Element {
-  const { fileId, sharedWithEmail: shareWithEmail, until, isSuspended, path } = item;
+  const { until, isSuspended, path } = item;
   const name = getSharedName(item);
   const parent = splitPath(path).slice(0, -1).join("/");
-  const shareAs = (permission?: string) =>
-    work.run(() => call("FileService/ShareFile", { fileId, shareWithEmail, permission, until }));
+  const shareAs = (permission?: string) => work.run(() => changeShare(item, permission));
   const roles = ["read", "write"].map((role) => ({
     icon: "check",
     text: describeRole(role === "write"),
@@ -167,7 +167,7 @@ function PersonItem({ item, remove, work }: { item: ShareEntry; remove: () => vo
     run: () => role === item.permission || shareAs(role),
   }));
   const actions = [
-    ...isSuspended ? [{ icon: "retry", text: t("Turn back on"), run: () => shareAs(item.permission) }] : [],
+    ...isSuspended ? [{ icon: "retry", text: t("Turn back on"), run: () => shareAs() }] : [],
     { icon: "person-remove", text: t("Remove…"), isDestructive: true, run: remove },
   ];
   const status = joinDetails(

@@ -11,3 +11,9 @@ export async function fetchShares(fileId: string): Promise<ShareEntry[]> {
   }
   return sortByName(rows, ({ sharedWithEmail }) => sharedWithEmail);
 }
+
+/** Change a share's role, and resume it if it's suspended. Fails if the share has ended since it was loaded. */
+export async function changeShare(share: ShareEntry, permission = share.permission): Promise<void> {
+  const { fileId, sharedWithEmail: shareWithEmail, until, shareToken } = share;
+  await call("FileService/ShareFile", { fileId, shareWithEmail, permission, until, shareToken });
+}
