@@ -2,9 +2,11 @@ import { deepStrictEqual as equal, match, rejects } from "node:assert";
 import { account } from "../../lib/session.ts";
 import { browserTest } from "../../lib/testing/browser.ts";
 import { errorResponse, loseConnection } from "../../lib/testing/fake_gateway.ts";
+import { answerDialogs } from "../../ui/testing/dialogs.ts";
 import { describeForecast } from "./forecast.ts";
 import { clearSavedOrder, loadSavedOrder, placeOrder, recoverOrder, saveOrder } from "./order.ts";
 import { findOrderedNumber } from "./ordered_number.ts";
+import { cancelPurchase } from "./payment.tsx";
 import { submitVoucher } from "./redeeming.ts";
 
 const REQUEST = { tierId: "month", requestId: "first" };
@@ -33,6 +35,18 @@ browserTest("rejected order is only reported as unpaid if it started no payment"
   gateway.onRpc("PaymentService/GetPaymentHistory", () => ({ payments }));
   equal((await placeOrder(saveOrder(REQUEST))).payment?.paymentId, "p");
 });
+
+browserTest(
+  "purchase is only cancelled once confirmed, and is read again after a lost response",
+  async ({ gateway }) => {
+    const cancelled = gateway.onRpc("PaymentService/CancelPayment", loseConnection);
+    let lookCount = 0;
+    const cancel = () => cancelPurchase({ paymentId: "p" }, () => Promise.resolve(void lookCount++));
+    await answerDialogs(cancel());
+    await rejects(answerDialogs(cancel(), true));
+    equal([cancelled, lookCount], [[{ paymentId: "p" }], 1]);
+  },
+);
 
 browserTest("saved order is neither resumed nor cleared by another account", () => {
   account.value = { userId: "alice" };

@@ -230,27 +230,21 @@ function FailedPayment({ payment }: PaymentProps): JSX.Element {
   );
 }
 
+/** Cancel a purchase if the user confirms. `look` then reads the payment again, even if the response was lost. */
+export async function cancelPurchase(payment: PaymentProps["payment"], look: () => Promise<void>): Promise<void> {
+  const text = isTransfer(payment)
+    ? t("If you've already sent the money, don't cancel. Cancelling won't refund your payment.")
+    : t(
+      "If you've already confirmed the payment on your phone, don't cancel. If you start a new purchase, you'll pay twice.",
+    );
+  const question = { title: t("Cancel this purchase?"), text, button: t("Cancel purchase"), back: t("Keep purchase") };
+  if (!await confirmAction(question)) return;
+  await callOnce("PaymentService/CancelPayment", { paymentId: payment.paymentId }).finally(look);
+}
+
 function Cancel({ payment, look }: PaymentProps & { look: () => Promise<void> }): JSX.Element {
-  const { paymentId } = payment;
   const work = useAsyncAction();
-  const cancel = async () => {
-    const text = isTransfer(payment)
-      ? t("If you've already sent the money, don't cancel. Cancelling won't refund your payment.")
-      : t(
-        "If you've already confirmed the payment on your phone, don't cancel. If you start a new purchase, you'll pay twice.",
-      );
-    if (
-      !await confirmAction({
-        title: t("Cancel this purchase?"),
-        text,
-        button: t("Cancel purchase"),
-        back: t("Keep purchase"),
-      })
-    ) {
-      return;
-    }
-    await callOnce("PaymentService/CancelPayment", { paymentId }).finally(look);
-  };
+  const cancel = () => cancelPurchase(payment, look);
   return (
     <>
       <button type="button" class="button wide" aria-disabled={work.isBusy} onClick={() => work.run(cancel)}>

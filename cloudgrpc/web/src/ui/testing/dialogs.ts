@@ -20,3 +20,11 @@ export function getToastText(): string {
 export function pressUndo(): void {
   Toasts().props.children.props.children[1].props.onClick();
 }
+
+/** Wait for a dialog and close it. Return its props, so that a test can submit a console dialog or leave it cancelled. */
+export async function takeDialogProps<Props>(): Promise<Props> {
+  while (!Dialogs().props.children.length) await settle();
+  const { element, close } = Dialogs().props.children.at(-1).props;
+  close();
+  return element.props;
+}

@@ -2,9 +2,13 @@ import { deepStrictEqual as equal, rejects } from "node:assert";
 import type { LinkInfo } from "../../../lib/rpc_types.ts";
 import { browserTest, settle } from "../../../lib/testing/browser.ts";
 import { type FakeGateway, loseConnection } from "../../../lib/testing/fake_gateway.ts";
+import { takeDialogProps } from "../../../ui/testing/dialogs.ts";
 import { createPrivateRequest } from "../private_folders.ts";
+import { changeShare } from "../views/access.ts";
 import { getSharedName } from "../views/summary.ts";
 import { SharedItem } from "./item.ts";
+import { closePanel } from "./navigation.tsx";
+import { confirmLinkChange, confirmRevealingUploads } from "./received_files.tsx";
 
 const CLASS = { name: "Class", fileId: "class", isFolder: true };
 const REQUEST = { linkId: "request", fileId: "received", access: "drop", state: "active" };
@@ -68,4 +72,26 @@ browserTest("link can't be sent if its password wasn't saved", async ({ gateway 
 browserTest("shared item keeps its name in the trash", () => {
   equal(getSharedName({ name: "Class", path: "/School/Class" }), "Class");
   equal(getSharedName({ name: "Class" }).replace(/[\u2066-\u2069]/g, ""), "Class (in the trash)");
+});
+
+browserTest("role menu only changes the share that it shows, and keeps its end date", async ({ gateway }) => {
+  const requests = gateway.onRpc("FileService/ShareFile", () => ({}));
+  const kept = { fileId: "class", shareToken: "token", until: "2099-01-01T00:00:00Z" };
+  await changeShare({ ...kept, sharedWithEmail: "a@x.org", permission: "read" }, "write");
+  equal(requests, [{ ...kept, shareWithEmail: "a@x.org", permission: "write" }]);
+});
+
+browserTest("received files aren't shared on Cancel, even if the panel didn't know of them", async ({ gateway }) => {
+  gateway.onRpc("SharingService/GetAudience", () => ({ hasFileRequest: true }));
+  const [item, showLink] = [new SharedItem(CLASS), () => Promise.resolve()];
+  for (
+    const ask of [
+      () => confirmRevealingUploads(item, "invitation", showLink),
+      () => confirmLinkChange(item, REQUEST, { access: "read" }, showLink),
+    ]
+  ) {
+    const isConfirmed = ask();
+    await Promise.race([isConfirmed, takeDialogProps().then(closePanel)]);
+    equal(await isConfirmed, false);
+  }
 });

@@ -21,19 +21,13 @@ export async function uploadNewVersion(entry: Entry, file: File): Promise<void> 
     button: t("Upload"),
   });
   if (!isWanted) return;
-  const replaces = {
-    name,
-    confirmVersion: async () => await confirmIfPublic(entry) ? confirmVersion(entry) : undefined,
-  };
+  const replaces = { name, confirmVersion: () => confirmVersion(id) };
   addFiles([{ file, path: file.name }], { folderId: id, path: pathTo(parent.names, parent.base), replaces });
 }
 
-async function confirmIfPublic({ id }: Entry): Promise<boolean> {
-  return !await withRetries(() => fetchIsPublic(id)) || confirmPublicVersion();
-}
-
-/** Return the version to replace, or undefined if the user would rather keep someone else's changes. */
-async function confirmVersion({ id }: Entry): Promise<number | undefined> {
+/** Return the version to replace, or undefined if the user won't publish theirs or replace someone else's changes. */
+export async function confirmVersion(id: string): Promise<number | undefined> {
+  if (await withRetries(() => fetchIsPublic(id)) && !await confirmPublicVersion()) return;
   const { versions = [] } = await withRetries(() => call("HistoryService/ListVersions", { fileId: id }));
   versions.sort((a, b) => b.version! - a.version!);
   const latest = versions[0].version!;
