@@ -237,6 +237,9 @@ class Flaky(stubs.PaymentServiceServicer):
             context.abort(grpc.StatusCode.UNAVAILABLE, "Socket closed")
         return pb.InitiatePaymentResponse(success=True, payment_id="1" * 32, is_repeat=True)
 
+    def GetStorageTiers(self, request, context):  # noqa: N802 - gRPC's name
+        return pb.GetStorageTiersResponse()
+
 
 def begin_purchase(flaky: Flaky) -> pb.InitiatePaymentResponse:
     server = build_server(threads=2)
