@@ -150,7 +150,7 @@ def test_download_requires_access_to_file(idle_cluster: LocalCluster) -> None:
 
 
 def test_folder_urls_under_files_serve_web_app(browser: CookieClient) -> None:
-    response = browser.get("/files/Photos/2026")
+    response = browser.get("/files/Photos/2026", headers={"Accept": "text/html"})
     assert (response.status_code, response.headers["Content-Type"]) == (200, "text/html; charset=utf-8")
 
 

@@ -14,6 +14,7 @@ from starlette.routing import Route
 from cloudgrpc import __version__
 from cloudgrpc.api.http import branding, json_calls, origins
 from cloudgrpc.api.http.http_calls import build_error_response
+from cloudgrpc.api.http.page_requests import guard_page
 from cloudgrpc.api.http.static_files import SERVICE_WORKER, StaticFiles
 from cloudgrpc.config.settings import is_home_url
 from cloudgrpc.core.accounts.email_topics import UNSUBSCRIBE_PATH
@@ -132,7 +133,7 @@ def build_app(
             Route(f"/{SERVICE_WORKER}", serve_service_worker),
             Route("/share", _handle_missed_share, methods=["POST"]),
             Route("/clear-cache", _clear_cache, methods=["POST"]),
-            Route("/{address:path}", serve_index),
+            Route("/{address:path}", guard_page(serve_index)),
         ]
     )
     app.router.redirect_slashes = False

@@ -21,6 +21,7 @@ from cloudgrpc.actions.accounts.admin_keys import CONSOLE_SESSION
 from cloudgrpc.api.http import json_calls
 from cloudgrpc.api.http.console.cookie import PATH
 from cloudgrpc.api.http.http_calls import build_error_response
+from cloudgrpc.api.http.page_requests import guard_page
 from cloudgrpc.api.http.request_body import RequestBody
 from cloudgrpc.api.http.static_files import StaticFiles
 from cloudgrpc.core.accounts.admin_roles import AdminRole
@@ -118,6 +119,7 @@ class ConsoleApp:
         }
 
     def build_routes(self) -> list[Route]:
+        @guard_page
         async def serve_page(request: Request) -> Response:
             return StaticFiles().index(request, {}, "admin.html")
 
