@@ -25,6 +25,7 @@ from support.clients.app_client import SyncAppClient
 from support.clients.cookie_client import CookieClient
 from support.clients.file_transfers import content, new_user
 from support.clients.grpc_user import rejected, small_file
+from support.clients.s3_client import S3Client
 from support.clusters.settings import IDLE
 from support.files.media_files import heic, jpeg
 from support.processes.program import free_port
@@ -471,6 +472,23 @@ def test_player_url_counts_against_allowance(owner):
     assert [fetch(address).status_code for _ in range(2)] == [200, 200]
     assert wait_for_traffic(owner, 42 * MB) == (42 * MB, 42 * MB)
     assert fetch(address).status_code == 429
+
+
+def test_presigned_url_respects_takedowns_suspensions_and_allowance(owner):
+    s3 = S3Client(owner, "data")
+    bucket = owner.mkdir("data")
+    owner.upload("bad", BAD, folder=bucket)
+    owner.upload("film", content(21 * MB), folder=bucket)
+    link = owner.link(owner.upload("bad.mp3", BAD).file_id)
+    bad, film = (s3.presign(key, expires_s=7 * DAY_S) for key in ("bad", "film"))  # the server's clock is ahead
+    moderate(owner, "take-down", link)
+    assert [requests.get(bad).status_code, requests.get(film).status_code] == [403, 200]
+    moderate(owner, "suspend", link)
+    assert requests.get(film).status_code == 403
+    moderate(owner, "resume", link)
+    assert requests.get(film).status_code == 200
+    assert wait_for_traffic(owner, 42 * MB) == (42 * MB, 42 * MB)
+    assert requests.get(film).status_code == 503
 
 
 class InvitedMember:

@@ -57,13 +57,6 @@ def test_signature_covers_the_keys_in_a_batch_delete(s3):
     assert s3.read("a") == b"kept"
 
 
-def test_presigned_url_points_to_public_links(s3):
-    s3.put("a", b"private")
-    url = s3.api.generate_presigned_url("get_object", {"Bucket": "data", "Key": "a"})
-    response = s3.send("GET", url.removeprefix(s3.origin), {})
-    assert (response.status_code, "create a public link" in response.text) == (501, True)
-
-
 def test_read_only_key_changes_nothing(s3):
     s3.put("a", b"kept")
     reader = S3Client(s3.user, "data", read_only=True)

@@ -5,6 +5,7 @@ import secrets
 import pytest
 
 from support.clients.s3_client import S3Client, rejected
+from support.processes.program import free_port
 
 
 def list_buckets(s3):
@@ -80,10 +81,28 @@ def test_copy_accepts_the_aws_clis_default_headers(s3):
     assert s3.read("b") == b"first"
 
 
+def test_requests_for_no_more_than_a_drive_does_are_accepted(s3):
+    stored = s3.put_object(Key="a", ServerSideEncryption="AES256", StorageClass="STANDARD_IA")
+    assert stored["ServerSideEncryption"] == "AES256"
+    assert s3.head_bucket()["BucketRegion"] == "us-east-1"
+    path = "/data?list-type=2&metadata=true"
+    assert "<Key>a</Key>" in s3.send("GET", path, s3.sign("GET", path)).text
+
+
+def test_request_for_encryption_is_rejected_if_server_does_not_encrypt(make_cluster):
+    cluster = make_cluster(nodes=1, web_port=free_port(), encryption_at_rest=False)
+    s3 = S3Client(cluster.enroll("alice@example.org"), "data")
+    s3.create_bucket()
+    with rejected(501, "NotImplemented"):
+        s3.put("a", ServerSideEncryption="AES256")
+
+
 def test_unsupported_features_are_rejected_and_change_nothing(s3):
     s3.put("a", b"first", ACL="private", StorageClass="STANDARD")
     for call in (
-        lambda: s3.put("a", ServerSideEncryption="AES256"),
+        lambda: s3.put("a", ServerSideEncryption="aws:kms"),
+        lambda: s3.put("a", SSECustomerAlgorithm="AES256", SSECustomerKey="k" * 32),
+        lambda: s3.put("a", StorageClass="EXPRESS_ONEZONE"),
         lambda: s3.put("a", ObjectLockLegalHoldStatus="ON"),
         lambda: s3.put("a", ACL="public-read"),
         lambda: s3.put("a", Tagging="a=b"),

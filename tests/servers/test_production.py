@@ -104,6 +104,8 @@ def test_proxy_forwards_webdav_and_grpc_without_logging_secrets(site, run, tmp_p
     assert call("GET", "/s/hush").status_code == 404
     for secret_address in ("/unsubscribe?token=hush", "/remote.php/direct/hush"):
         assert call("GET", secret_address).status_code < 500
+    for query in ("X-Amz-Signature=hush", "AWSAccessKeyId=a&Signature=hush"):
+        assert "AuthorizationQueryParametersError" in call("GET", f"/data/a?{query}").text
     assert call("GET", "/webhooks/campay?signature=hush").status_code == 403
     for s3_path in ("/webhooks/campay", "/grpc.logs/a"):
         response = requests.get(site.url + s3_path, headers={"Authorization": "AWS"}, verify=site.roots, timeout=60)

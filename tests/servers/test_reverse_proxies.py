@@ -15,6 +15,7 @@ from cloudgrpc import Drive, config
 from cloudgrpc.doctor import checks_proxy
 from cloudgrpc.errors import GrpcNotForwarded
 from support.clients.file_transfers import new_user
+from support.clients.s3_client import S3Client, sign
 from support.clusters.settings import IDLE
 from support.clusters.tls_cluster import TlsCluster
 from support.processes.program import HOST, free_port
@@ -130,6 +131,41 @@ def test_snippet_discards_address_forged_by_client_on_trusted_network(plain_clus
     query = f"SELECT peer FROM access_key WHERE account_id = '{user.user_id}' AND peer != ''"
     plain_cluster.wait(lambda: plain_cluster.rows(query))
     assert plain_cluster.rows(query) == [(HOST,)]
+
+
+@pytest.mark.parametrize("name", [*PROXY_NAMES, "proxy manager"])
+def test_snippet_forwards_s3_metadata_of_any_name_and_size(plain_cluster, name):
+    s3 = S3Client(new_user(plain_cluster), "data")
+    s3.create_bucket()
+    metadata = {"a_b": "1", "a.b": "2", **{f"n{number}": "x" * 20 for number in range(80)}}
+    site = PROXY_MANAGER_SITE.replace("CUSTOM_BLOCK", get_snippets("nginx")[1]) if name == "proxy manager" else ""
+    with run_proxy("nginx" if site else name, plain_cluster, site) as proxy:
+        url = f"{proxy.url}/data/a"
+        host = {"Host": HOST}  # as on port 443
+        sent = {f"x-amz-meta-{key}": value for key, value in metadata.items()}
+        assert requests.put(url, headers=sign(s3.credentials, "PUT", url, host | sent), verify=proxy.ca).ok
+        received = requests.get(url, headers=sign(s3.credentials, "GET", url, host), verify=proxy.ca).headers
+    assert {key: received.get(key) for key in sent} == sent
+
+
+def test_nginx_snippet_does_not_log_presigned_url_even_during_restart(plain_cluster):
+    s3 = S3Client(new_user(plain_cluster), "data")
+    s3.create_bucket()
+    s3.put("a", b"public")
+    site = get_snippets("nginx")[0].replace("server {", "server { access_log access;")
+    with run_proxy("nginx", plain_cluster, site) as proxy:
+        urls = [s3.presign("a", version=version, origin=proxy.url) for version in ("s3", "s3v4")]
+        assert [requests.get(url, verify=proxy.ca).content for url in urls] == [b"public", b"public"]
+        plain_cluster.kill_gateway()
+        try:
+            assert [requests.get(url, verify=proxy.ca).status_code for url in urls] == [503, 503]
+        finally:
+            plain_cluster.start_gateway()
+        plain_cluster.wait(lambda: requests.get(urls[0], verify=proxy.ca).ok)
+    access_log = Path(proxy.ca).with_name("access")
+    assert access_log.read_text()
+    for log in (access_log, access_log.with_name("log"), *plain_cluster.logs.glob("gateway*")):
+        assert "Signature" not in log.read_text()
 
 
 def test_caddy_snippet_does_not_log_link_whose_download_is_cancelled(plain_cluster):

@@ -56,7 +56,7 @@ from cloudgrpc.meta.accounts import (
 )
 from cloudgrpc.meta.accounts.email_budget import EmailGrant
 from cloudgrpc.system import clock
-from cloudgrpc.system.fair_semaphore import ACCOUNT
+from cloudgrpc.system.fair_semaphore import ACCOUNT, visitor_queue_name
 from cloudgrpc.text.invisible_characters import is_one_line
 
 if TYPE_CHECKING:
@@ -405,6 +405,17 @@ class Accounts:
         digest = await self._db.quick_read_credential(access_key_auth.find_s3_digest, key_id)
         chain = verify(self.derive_s3_secret(digest))
         return await self._authenticate_key_digest(digest), chain
+
+    async def find_s3_presigner(self, key_id: str, verify: Callable[[str], object]) -> Caller:
+        """Return who presigned a URL. Raises: see `authenticate_s3`.
+
+        The request comes from a visitor, so it uses neither the key's request limit nor the owner's place in queues.
+        """
+        digest = await self._db.quick_read_credential(access_key_auth.find_s3_digest, key_id)
+        verify(self.derive_s3_secret(digest))
+        issuer = await self._db.quick_read_credential(access_key_auth.find, digest)
+        ACCOUNT.set(visitor_queue_name(issuer.account_id))
+        return issuer
 
     async def _authenticate_key_digest(self, digest: str) -> Caller:
         peer = CURRENT_PEER.get()

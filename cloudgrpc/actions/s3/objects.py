@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from cloudgrpc.actions.transfers.downloads import OpenDownload
 from cloudgrpc.actions.transfers.path_writer import IncomingFile
 from cloudgrpc.errors import UploadEnded
+from cloudgrpc.meta.links.access_check import PlayerPrincipal
 from cloudgrpc.meta.s3 import listing, lookup, targets, write_operations
 from cloudgrpc.system import clock
 
@@ -70,12 +71,14 @@ class S3Objects:
         """Return the request's file or folder, or its bucket if it has no key."""
         return await self._db.quick_read(lookup.find_entry, request)
 
-    async def open(self, request: ObjectRequest) -> tuple[ReadableObject, OpenDownload]:
+    async def open(self, request: ObjectRequest, *, is_public: bool = False) -> tuple[ReadableObject, OpenDownload]:
+        """`is_public` is for a presigned URL, whose holder is a visitor. Raises: also `ACCESS_ERRORS`."""
         # A date condition needs all of the file's versions.
         read = self._db.read if request.conditions.has_dates else self._db.quick_read
         found = await read(lookup.open_file, request)
-        payer = await self._access_check.admit(request.caller, found.file)
-        return found, OpenDownload(request.caller, found.file, 0, found.file.size_bytes, payer, found.first_chunk)
+        reader = PlayerPrincipal.from_caller(request.caller) if is_public else request.caller
+        payer = await self._access_check.admit(reader, found.file)
+        return found, OpenDownload(reader, found.file, 0, found.file.size_bytes, payer, found.first_chunk)
 
     async def put(self, request: ObjectRequest, content: IncomingContent, headers: Mapping[str, str]) -> ObjectMetadata:
         """Store an object and its headers together. Raises: also anything `PathWriter.write` raises."""

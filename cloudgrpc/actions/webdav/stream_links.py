@@ -45,7 +45,4 @@ class StreamLinks:
 
         # Players are scheduled together with visitors to the account's links, so that they can't slow down the owner.
         ACCOUNT.set(visitor_queue_name(issuer.account_id))
-        player = PlayerPrincipal(
-            account_id=issuer.account_id, email=issuer.email, root_id=issuer.root_id, key=issuer.key
-        )
-        return player, request
+        return PlayerPrincipal.from_caller(issuer), request

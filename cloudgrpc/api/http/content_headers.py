@@ -14,7 +14,8 @@ from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE, normalize_type
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-_NO_SCRIPT = "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'self'"
+OWN_FRAMES = "; frame-ancestors 'self'"
+_NO_SCRIPT = f"default-src 'none'; style-src 'unsafe-inline'{OWN_FRAMES}"
 POLICY = f"sandbox; {_NO_SCRIPT}; img-src 'self' data:; media-src 'self'"
 # Safari's PDF viewer is a plug-in, which a sandbox would disable. The content type and `nosniff` ensure that a PDF is
 # never treated as HTML.
@@ -58,8 +59,12 @@ def build_content_headers(name: str, kind: str, *, download: bool = False) -> Ma
         "Content-Type": kind,
         "Content-Disposition": f"{disposition}; {_format_filename_params(name)}",
         **SANDBOX_HEADERS,
-        "Content-Security-Policy": PDF_POLICY if (kind, disposition) == (PDF, "inline") else POLICY,
+        "Content-Security-Policy": choose_policy(kind, is_inline=disposition == "inline"),
     }
+
+
+def choose_policy(kind: str, *, is_inline: bool) -> str:
+    return PDF_POLICY if kind == PDF and is_inline else POLICY
 
 
 def _format_filename_params(name: str) -> str:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from starlette.datastructures import Headers, MutableHeaders
 
 from cloudgrpc.core.files import link_urls
+from cloudgrpc.core.s3 import presigned
 
 if TYPE_CHECKING:
     from starlette.types import ASGIApp, Message, Receive, Scope, Send
@@ -40,7 +41,8 @@ def _mark_private(scope: Scope, headers: MutableHeaders) -> None:
         return
     # "*" stops a cache from storing the response at all, so a disabled link or revoked key stops working immediately.
     # The web app can't use it, because browsers wouldn't keep its files and thumbnails either.
-    uses_link_or_key = scope["path"].startswith(link_urls.PATH) or "authorization" in Headers(scope=scope)
+    is_link = scope["path"].startswith(link_urls.PATH) or presigned.is_presigned(scope["query_string"])
+    uses_link_or_key = is_link or "authorization" in Headers(scope=scope)
     if uses_link_or_key and "max-age" not in caching:
         headers["Vary"] = "*"
     else:

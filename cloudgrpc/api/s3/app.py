@@ -1,11 +1,10 @@
 """Recognise S3 requests by their signature, authenticate them, and route each to its operation.
 
-S3 shares the web app's address. Only the Authorization header tells the two apart, so a bucket can have any name.
+S3 shares the web app's address. Only the signature tells the two apart, so a bucket can have any name.
 """
 
 from __future__ import annotations
 
-import re
 from dataclasses import dataclass
 from functools import partial
 from http import HTTPStatus
@@ -15,11 +14,29 @@ from starlette.requests import Request
 
 from cloudgrpc.api.calls import is_write
 from cloudgrpc.api.s3 import features, replies
-from cloudgrpc.api.s3.objects import RESPONSE_PARAMETERS
-from cloudgrpc.api.s3.requests import COPY_SOURCE, S3Request, check_version_id, is_duckdb, split_path, to_signed_request
+from cloudgrpc.api.s3.object_headers import RESPONSE_PARAMETERS
+from cloudgrpc.api.s3.requests import (
+    COPY_SOURCE,
+    S3Request,
+    check_version_id,
+    is_duckdb,
+    split_path,
+    to_signed_request,
+)
 from cloudgrpc.api.webdav.upload_outcomes import WatchedUpload
-from cloudgrpc.core.s3 import signature
-from cloudgrpc.errors import AccessKeyReadOnly, CloudError, S3NotImplemented
+from cloudgrpc.core.s3 import presigned, signature
+from cloudgrpc.errors import (
+    AccessKeyExpired,
+    AccessKeyFolderGone,
+    AccessKeyReadOnly,
+    AccessKeyWrong,
+    AccountClosed,
+    AccountDisabled,
+    CloudError,
+    LinksOff,
+    S3NotImplemented,
+    S3SignatureInvalid,
+)
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
@@ -34,15 +51,16 @@ if TYPE_CHECKING:
     from cloudgrpc.api.s3.buckets import BucketOperations
     from cloudgrpc.api.s3.multipart import MultipartOperations
     from cloudgrpc.api.s3.objects import ObjectOperations
+    from cloudgrpc.api.s3.policy import S3Policy
     from cloudgrpc.core.s3.signature import SignedRequest
 
-PRESIGNED_URL_REASON = "Presigned URLs aren't supported. To share a file, create a public link in the web app."
 
-_PRESIGNED_QUERY = re.compile(rb"(?:^|&)(?:X-Amz-Signature|AWSAccessKeyId)=")
-
+# These would tell a presigned URL's visitor about the key or its owner, such as why an admin disabled the account.
+_PRIVATE_ERRORS = AccessKeyWrong, AccessKeyExpired, AccessKeyFolderGone, AccountDisabled, AccountClosed
 # The operation's name, which some SDKs add to every URL.
 _IGNORED_PARAMETERS = {"x-id"}
-_LISTING = ("prefix", "delimiter", "encoding-type")
+# "metadata" is MinIO's request to include each object's metadata. Its clients ask for each object if that's missing.
+_LISTING = ("prefix", "delimiter", "encoding-type", "metadata")
 
 
 @dataclass(frozen=True)
@@ -57,6 +75,7 @@ class Operation:
     rpc: str
     parameters: tuple[str, ...] = ()
     is_copy: bool = False
+    can_presign: bool = False
 
     def matches(self, query: Mapping[str, str], *, is_copy: bool) -> bool:
         """Return whether the query has the selector and no unknown parameter. Any other might change its meaning."""
@@ -88,8 +107,8 @@ def list_operations(
         Operation("GET", "bucket", "tagging", buckets.get_tags, describe),
         Operation("GET", "bucket", "uploads", parts.list_uploads, "UploadService/GetUpload", upload_listing),
         Operation("POST", "bucket", "delete", objects.delete_many, "FileService/DeleteFile"),
-        Operation("GET", "object", "", objects.get, "FileService/DownloadFile", reading),
-        Operation("HEAD", "object", "", objects.get, describe, reading),
+        Operation("GET", "object", "", objects.get, "FileService/DownloadFile", reading, can_presign=True),
+        Operation("HEAD", "object", "", objects.get, describe, reading, can_presign=True),
         Operation("PUT", "object", "", objects.put, "FileService/UploadFile"),
         Operation("PUT", "object", "", objects.copy, "FileService/CopyFile", is_copy=True),
         Operation("DELETE", "object", "", objects.delete, "FileService/DeleteFile", ("versionId",)),
@@ -115,7 +134,10 @@ class S3App:
         accounts: Accounts,
         operations: list[Operation],
         failed_uploads: FailedUploads,
+        *,
+        policy: S3Policy,
     ) -> None:
+        self._policy = policy
         self._failed_uploads = failed_uploads
         self._others = others
         self._runner = runner
@@ -123,20 +145,19 @@ class S3App:
         self._operations = operations
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        is_presigned = _PRESIGNED_QUERY.search(scope["query_string"]) is not None
+        is_presigned = presigned.is_presigned(scope["query_string"])
         if not (is_presigned or _is_signed(scope)):
             await self._others(scope, receive, send)
             return
         request = Request(scope, receive, send)
         try:
-            if is_presigned:
-                raise S3NotImplemented(reason=PRESIGNED_URL_REASON)
             signed = to_signed_request(request)
-            operation = self._find_operation(signed)
+            self._policy.check_path_style(signed.headers.get("host", ""))
+            operation = self._find_operation(presigned.remove_signature(signed) if is_presigned else signed)
         except CloudError as error:
             await replies.build_error_response(error)(scope, receive, send)
             return
-        respond = partial(self._respond, operation, signed)
+        respond = partial(self._respond_to_visitor if is_presigned else self._respond, operation, signed)
         run = partial(self._runner.run, request, operation.rpc, respond, report=replies.build_error_response)
         upload = self._watch_duckdb_upload(operation, signed)
         await (upload.run(scope, run, send) if upload else run(send))
@@ -176,12 +197,42 @@ class S3App:
         caller, chain = await self._accounts.authenticate_s3(authorization.key_id, verify)
         if caller.key and caller.key.is_read_only and is_write(operation.rpc):
             raise AccessKeyReadOnly
-        features.check_headers(signed.headers)
-        check_version_id(signed.query.get("versionId"))
         bucket, key = split_path(signed.path)
-        return await operation.handler(
-            S3Request(request, caller, bucket, key, signed.query, signed.headers, chain, authorization.key_id)
+        return await self._run(
+            operation,
+            S3Request(request, caller, bucket, key, signed.query, signed.headers, chain, authorization.key_id),
         )
+
+    async def _respond_to_visitor(self, operation: Operation, signed: SignedRequest, request: Request) -> Response:
+        bucket, key = split_path(signed.path)
+        if not operation.can_presign or key.endswith("/"):
+            raise S3NotImplemented(reason="A presigned URL can only download an object, with GET or HEAD.")
+        if not self._policy.presigned_days:
+            raise LinksOff
+        if _is_loaded_by_own_page(signed.headers):
+            raise S3SignatureInvalid(s3_code="AccessDenied", reason="The web app can't load a presigned URL.")
+        url = presigned.parse(signed, clock.wall_us() // 10**6, self._policy.presigned_days)
+        try:
+            issuer = await self._accounts.find_s3_presigner(url.key_id, url.verify)
+        except _PRIVATE_ERRORS as error:
+            raise S3SignatureInvalid(s3_code="AccessDenied", reason="This URL no longer works.") from error
+        plain = presigned.remove_signature(signed)
+        return await self._run(
+            operation, S3Request(request, issuer, bucket, key, plain.query, plain.headers, None, url.key_id)
+        )
+
+    async def _run(self, operation: Operation, request: S3Request) -> Response:
+        features.check_headers(request.headers, is_encrypting=self._policy.is_encrypting)
+        check_version_id(request.query.get("versionId"))
+        response = await operation.handler(request)
+        if request.headers.get(features.ENCRYPTION_HEADER):
+            response.headers[features.ENCRYPTION_HEADER] = features.SERVER_KEY_ENCRYPTION
+        return response
+
+
+def _is_loaded_by_own_page(headers: Mapping[str, str]) -> bool:
+    """Return whether one of our pages wants this as a resource. They trust every script from their own origin."""
+    return headers.get("sec-fetch-site") == "same-origin" and headers.get("sec-fetch-mode") != "navigate"
 
 
 def _is_signed(scope: Scope) -> bool:

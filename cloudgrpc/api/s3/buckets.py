@@ -25,6 +25,8 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.s3.lookup import StoredObject
 
 MAX_BUCKETS_PER_PAGE = 10_000
+# Requests may name any region. This is the one that GetBucketLocation's empty answer stands for.
+REGION = "us-east-1"
 
 
 class BucketOperations:
@@ -54,7 +56,7 @@ class BucketOperations:
 
     async def head(self, request: S3Request) -> Response:
         await self._objects.find(request.target)
-        return Response()
+        return Response(headers={"x-amz-bucket-region": REGION})
 
     async def delete(self, request: S3Request) -> Response:
         await self._objects.delete_bucket(request.target)

@@ -25,10 +25,17 @@ _KNOWN_HEADERS = frozenset(
     }
 )
 
-# The x-amz- headers that are only accepted with the values that describe how a drive works anyway.
+ENCRYPTION_HEADER = "x-amz-server-side-encryption"
+# Encryption with the server's own keys, which is what a drive does unless its admin has turned that off.
+SERVER_KEY_ENCRYPTION = "AES256"
+
+# The x-amz- headers that are only accepted with values that ask for no more than a drive does anyway.
 _DEFAULTS = {
     "acl": {"private", "bucket-owner-full-control", "bucket-owner-read"},
-    "storage-class": {"standard"},
+    "storage-class": {
+        *("standard", "standard_ia", "onezone_ia", "reduced_redundancy", "intelligent_tiering"),
+        *("glacier", "glacier_ir", "deep_archive"),
+    },
     "object-ownership": {"bucketownerenforced"},
     "bucket-object-lock-enabled": {"false"},
     "object-lock-legal-hold": {"off"},
@@ -36,10 +43,11 @@ _DEFAULTS = {
 }
 
 
-def check_headers(headers: Mapping[str, str]) -> None:
+def check_headers(headers: Mapping[str, str], *, is_encrypting: bool) -> None:
     """Raises: S3NotImplemented."""
     for name, value in headers.items():
-        if not _is_supported(name, value):
+        is_met = is_encrypting and (name, value) == (ENCRYPTION_HEADER, SERVER_KEY_ENCRYPTION)
+        if not (is_met or _is_supported(name, value)):
             raise S3NotImplemented(reason=f'The header "{name[:100]}: {value[:20]}" isn\'t supported.')
 
 

@@ -3,18 +3,17 @@
 from __future__ import annotations
 
 import asyncio
-import re
 from dataclasses import replace
 from http import HTTPStatus
 from typing import TYPE_CHECKING
 
 from starlette.responses import Response
 
-from cloudgrpc.api.http import conditional, content_headers
+from cloudgrpc.api.http import conditional
 from cloudgrpc.api.s3 import bodies, replies
+from cloudgrpc.api.s3.object_headers import build_headers
 from cloudgrpc.api.s3.replies import format_document, format_element, format_fields
 from cloudgrpc.api.s3.requests import is_duckdb
-from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE
 from cloudgrpc.core.s3 import metadata
 from cloudgrpc.core.transfers.preconditions import Preconditions
 from cloudgrpc.core.units import format_rfc3339
@@ -31,15 +30,6 @@ if TYPE_CHECKING:
     from cloudgrpc.core.transfers.preconditions import Validators
     from cloudgrpc.meta.s3.lookup import ObjectRequest
 
-# The parameters with which a GET chooses its response's headers. The last one is accepted, but has no effect.
-RESPONSE_PARAMETERS = (*(f"response-{name}" for name in metadata.STANDARD_HEADERS), "response-cache-control")
-
-# Objects share the web app's origin. "no-transform" stops a proxy from compressing one, which would change its ETag.
-SECURITY_HEADERS = {**content_headers.SANDBOX_HEADERS, "Cache-Control": "private, no-store, no-transform"}
-
-_MIME_TYPE = re.compile(r"[!-~]+( [!-~]+)*")
-_ATTACHMENT = re.compile(r"attachment\s*(;|$)", re.IGNORECASE)
-
 
 class ObjectOperations:
     def __init__(self, objects: S3Objects, files: FileDownloadRoute, failed_uploads: FailedUploads) -> None:
@@ -51,13 +41,13 @@ class ObjectOperations:
         if request.key.endswith("/"):
             folder = await self._objects.find(request.target)
             validators = metadata.make_folder_validators(folder.created_at)
-            selection = _select(request, validators, 0, _build_headers(request, {}, "application/x-directory"))
+            selection = _select(request, validators, 0, build_headers(request, {}, "application/x-directory"))
             return selection if isinstance(selection, Response) else Response(b"", headers=selection.headers)
 
-        found, opened = await self._objects.open(request.target)
+        found, opened = await self._objects.open(request.target, is_public=request.is_presigned)
         described = found.stored.metadata
         size_bytes = found.file.size_bytes
-        headers = _build_headers(request, described.headers, found.file.mime_type)
+        headers = build_headers(request, described.headers, found.file.mime_type)
         selection = _select(request, found.validators, size_bytes, headers)
         if isinstance(selection, Response):
             return selection
@@ -111,22 +101,6 @@ class ObjectOperations:
     def _describe_deletion(self, request: S3Request, target: ObjectRequest) -> ObjectRequest:
         has_failed = self._failed_uploads.has_just_failed(request.key_id, (target.bucket, target.key))
         return replace(target, is_by_duckdb=is_duckdb(request.headers), has_upload_failed=has_failed)
-
-
-def _build_headers(request: S3Request, stored: Mapping[str, str], mime_type: str) -> dict[str, str]:
-    """Return an object's headers with the request's overrides. Neither can make a browser display or cache it."""
-    # Other protocols store whatever type the client reports, which may not be a valid header.
-    headers = {"content-type": mime_type if _MIME_TYPE.fullmatch(mime_type) else UNKNOWN_TYPE, **stored}
-    for name in metadata.STANDARD_HEADERS:
-        if value := request.query.get(f"response-{name}", "").strip():
-            if not value.isprintable():
-                raise S3RequestInvalid(
-                    s3_code="InvalidArgument", reason=f"response-{name} can't contain control characters."
-                )
-            headers[name] = value.encode().decode("latin-1")
-    if not _ATTACHMENT.match(headers.get("content-disposition", "")):
-        headers["content-disposition"] = "attachment"
-    return headers | SECURITY_HEADERS
 
 
 def _select(

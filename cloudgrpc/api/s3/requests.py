@@ -46,9 +46,14 @@ class S3Request:
     key: str
     query: Mapping[str, str]
     headers: Mapping[str, str]
-    chain: SignatureChain
+    # None for a presigned URL, which can't have a body.
+    chain: SignatureChain | None
     # The S3 access key ID.
     key_id: str
+
+    @property
+    def is_presigned(self) -> bool:
+        return self.chain is None
 
     @cached_property
     def target(self) -> ObjectRequest:
@@ -57,7 +62,7 @@ class S3Request:
     def parse_copy_source(self) -> ObjectRequest:
         path, _, query = self.headers[COPY_SOURCE].partition("?")
         check_version_id(query.removeprefix("versionId=") or None)
-        bucket, key = split_path(path)
+        bucket, key = split_path(path.replace("+", " "))
         if not (bucket and key):
             raise S3RequestInvalid(
                 s3_code="InvalidArgument", reason="The copy source must include a bucket name and an object key."

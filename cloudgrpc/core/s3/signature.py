@@ -100,23 +100,30 @@ def parse_authorization(headers: Mapping[str, str], now_s: int) -> Authorization
     if algorithm != ALGORITHM:
         raise S3RequestInvalid(s3_code="InvalidRequest", reason=f"Use signature version 4 ({ALGORITHM}).")
     fields = dict(field.strip().partition("=")[::2] for field in rest.split(","))
-    credential = _CREDENTIAL.fullmatch(fields.get("Credential", ""))
-    signature = fields.get("Signature", "")
-    if not (credential and _SIGNATURE.fullmatch(signature)):
-        raise S3RequestInvalid(s3_code="AuthorizationHeaderMalformed", reason="The Authorization header is invalid.")
     if PAYLOAD_HEADER not in headers:
         raise S3RequestInvalid(s3_code="InvalidRequest", reason=f"The {PAYLOAD_HEADER} header is required.")
+    signed_at = parse_date(headers.get("x-amz-date") or headers.get("date", ""))
+    if abs(signed_at.timestamp() - now_s) > MAX_CLOCK_SKEW_S:
+        reason = f"The request time differs from the server time by more than {MAX_CLOCK_SKEW_S // 60} minutes."
+        raise S3SignatureInvalid(s3_code="RequestTimeTooSkewed", reason=reason)
+    credential, names, signature = (fields.get(name, "") for name in ("Credential", "SignedHeaders", "Signature"))
+    return build_authorization(headers, credential, names, signature, signed_at)
 
-    signed_headers = tuple(fields.get("SignedHeaders", "").split(";"))
+
+def build_authorization(
+    headers: Mapping[str, str], credential_text: str, signed_names: str, signature: str, signed_at: datetime
+) -> Authorization:
+    """Check the fields of a signature, whether from a header or a query. Raises: see `parse_authorization`."""
+    credential = _CREDENTIAL.fullmatch(credential_text)
+    if not (credential and _SIGNATURE.fullmatch(signature)):
+        raise S3RequestInvalid(s3_code="AuthorizationHeaderMalformed", reason="The credential or signature is invalid.")
+
+    signed_headers = tuple(signed_names.split(";"))
     # The payload's hash is part of every signature anyway.
     required = {"host", *(name for name in headers if name.startswith("x-amz-"))} - {PAYLOAD_HEADER}
     if unsigned := required.difference(signed_headers):
         raise S3SignatureInvalid(s3_code="AccessDenied", reason=f"The {min(unsigned)[:100]} header must be signed.")
 
-    signed_at = _parse_date(headers.get("x-amz-date") or headers.get("date", ""))
-    if abs(signed_at.timestamp() - now_s) > MAX_CLOCK_SKEW_S:
-        reason = f"The request time differs from the server time by more than {MAX_CLOCK_SKEW_S // 60} minutes."
-        raise S3SignatureInvalid(s3_code="RequestTimeTooSkewed", reason=reason)
     timestamp = signed_at.strftime(_TIMESTAMP_FORMAT)
     if credential["scope"][:8] != timestamp[:8]:
         reason = "The credential date doesn't match the request date."
@@ -130,8 +137,17 @@ def verify(request: SignedRequest, authorization: Authorization, secret: str) ->
     for canonical in _iter_canonical_requests(request, authorization.signed_headers):
         if chain.is_valid(authorization.signature, "", hashlib.sha256(canonical).hexdigest()):
             return chain
+    raise build_mismatch_error()
+
+
+def build_mismatch_error() -> S3SignatureInvalid:
     reason = "The signature is incorrect. If there's a reverse proxy, it must not change the Host header or the path."
-    raise S3SignatureInvalid(s3_code="SignatureDoesNotMatch", reason=reason)
+    return S3SignatureInvalid(s3_code="SignatureDoesNotMatch", reason=reason)
+
+
+def list_signed_paths(request: SignedRequest) -> list[str]:
+    """Return the path as it was sent, and its canonical encoding. Clients may sign either."""
+    return list(dict.fromkeys([request.path, quote(unquote_to_bytes(request.path.encode("latin-1")))]))
 
 
 def _iter_canonical_requests(request: SignedRequest, names: tuple[str, ...]) -> Iterator[bytes]:
@@ -142,16 +158,14 @@ def _iter_canonical_requests(request: SignedRequest, names: tuple[str, ...]) -> 
         name: _SPACES.sub(" ", request.headers.get(name, _REMOVED_BY_PROXIES.get(name, ""))).strip(" ")
         for name in names
     }
-    # Some clients sign the path as they send it, and others sign its canonical encoding.
-    paths = dict.fromkeys([request.path, quote(unquote_to_bytes(request.path.encode("latin-1")))])
     replacements = [{"accept-encoding": encoding} for encoding in _SIGNED_ENCODINGS if "accept-encoding" in values]
-    for replacement, path in itertools.product([{}, *replacements], paths):
+    for replacement, path in itertools.product([{}, *replacements], list_signed_paths(request)):
         lines = "".join(f"{name}:{value}\n" for name, value in (values | replacement).items())
         parts = request.method, path, query, lines, ";".join(names), request.headers[PAYLOAD_HEADER]
-        yield "\n".join(parts).encode("latin-1")
+        yield "\n".join(parts).encode("latin-1", errors="replace")
 
 
-def _parse_date(text: str) -> datetime:
+def parse_date(text: str) -> datetime:
     with suppress(ValueError, OverflowError):
         date = datetime.fromisoformat(text) if _TIMESTAMP.fullmatch(text) else parsedate_to_datetime(text)
         return date.replace(tzinfo=date.tzinfo or UTC).astimezone(UTC)

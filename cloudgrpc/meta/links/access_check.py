@@ -3,7 +3,7 @@
 A visitor is anyone the owner hasn't shared with by name. Visitors can get access in three ways:
 
     a public link           the visitor is a `VisitorPrincipal`
-    a streaming URL         meant for media players; its holder is a `PlayerPrincipal`
+    a streaming URL         for a media player, or presigned for S3; its holder is a `PlayerPrincipal`
     an invitation link      the member is signed in and has a share with a `link_id`
 
 Visitors can't download content that was taken down, or anything from an account whose links are suspended. Their
@@ -37,6 +37,7 @@ if TYPE_CHECKING:
     from peewee import ModelSelect
 
     from cloudgrpc.core.accounts.access_keys import KeyScope
+    from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.files.descriptions import File
     from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
     from cloudgrpc.meta.links.traffic import TrafficPayer
@@ -50,6 +51,10 @@ class PlayerPrincipal:
     email: str
     root_id: str
     key: KeyScope | None
+
+    @classmethod
+    def from_caller(cls, issuer: Caller) -> PlayerPrincipal:
+        return cls(issuer.account_id, issuer.email, issuer.root_id, issuer.key)
 
 
 @dataclass(frozen=True)

@@ -19,6 +19,7 @@ from cloudgrpc.api.s3.app import S3App, list_operations
 from cloudgrpc.api.s3.buckets import BucketOperations
 from cloudgrpc.api.s3.multipart import MultipartOperations
 from cloudgrpc.api.s3.objects import ObjectOperations
+from cloudgrpc.api.s3.policy import S3Policy
 from cloudgrpc.api.webdav.app import DavApp
 from cloudgrpc.api.webdav.chunking import ChunkedUploadRoutes
 from cloudgrpc.api.webdav.key_calls import AccessKeyRequestRunner
@@ -79,7 +80,7 @@ def with_webdav(
 
 
 def with_s3(
-    others: ASGIApp, components: GatewayComponents, runner: HttpRequestRunner, files: FileDownloadRoute
+    others: ASGIApp, config: Config, components: GatewayComponents, runner: HttpRequestRunner, files: FileDownloadRoute
 ) -> ASGIApp:
     """Return an app that handles signed S3 requests, whatever their path, and passes the rest to `others`."""
     objects = components.transfers.s3_objects
@@ -89,4 +90,6 @@ def with_s3(
         ObjectOperations(objects, files, failed_uploads),
         MultipartOperations(components.transfers.s3_uploads),
     )
-    return S3App(others, runner, components.users.accounts, operations, failed_uploads)
+    return S3App(
+        others, runner, components.users.accounts, operations, failed_uploads, policy=S3Policy.from_config(config)
+    )

@@ -261,7 +261,7 @@ def _build_web_listener(
         ],
     )
     app = with_webdav(app, config, components, runner, files)
-    app = with_s3(app, components, runner, files)
+    app = with_s3(app, config, components, runner, files)
     if config.web.other_urls:
         app = OtherUrlMiddleware(app, config.web.other_urls)
     is_plain_http_for_all = tls is None and (config.web.has_home_http_url or config.cluster.allow_plaintext)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import time
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
@@ -11,8 +12,9 @@ from grpc import StatusCode
 from drive_model import routes
 from drive_model.drive import InvariantViolation, timestamp
 from drive_model.history import step
-from drive_model.model import DAY_S, NEVER, PLAYER_S, GrantKind, ModelLinkReport
+from drive_model.model import DAY_S, NEVER, PLAYER_S, TOP_FOLDER, GrantKind, ModelLinkReport
 from support.clients.app_client import SyncAppClient
+from support.clients.s3_client import S3Client
 
 if TYPE_CHECKING:
     from drive_model.history import ModelHistory
@@ -85,7 +87,19 @@ def play(history: ModelHistory) -> None:
         raise InvariantViolation(
             f"the player does not get {path}; the request for its address was answered with {status}"
         )
+    if file.parent_id != TOP_FOLDER and _read_presigned(history, file) != played:
+        raise InvariantViolation(f"a presigned URL for {path} doesn't follow the same rules as the player's")
     history.check()
+
+
+def _read_presigned(history: ModelHistory, file: Entry) -> bytes | None:
+    _, bucket, key = history.model.path(file).split("/", 2)
+    s3 = S3Client(history.users[file.owner], bucket)
+    # Version 2 only states the expiry, so it works with the simulated clock.
+    url = s3.presign(key, version="s3", expires_s=int(history.drive.now_s - time.time()) + DAY_S)
+    status, body = history.drive.http("GET", url.removeprefix(s3.origin))
+    s3.user.revoke_key(s3.key_name)
+    return body if status == 200 else None
 
 
 @step(1)

@@ -72,6 +72,21 @@ class S3Client:
         listed = [{"PartNumber": number, "ETag": etags[number]} for number in sorted(etags)]
         return {**upload, "MultipartUpload": {"Parts": listed}}
 
+    def presign(
+        self,
+        key: str | None,
+        *,
+        version: str = "s3v4",
+        operation: str = "get_object",
+        expires_s: int = 3600,
+        origin: str = "",
+        **options: Any,
+    ) -> str:
+        """Return a presigned URL. botocore's name for signature version 2 is "s3"."""
+        api = connect(origin or self.origin, self.credentials, version)
+        parameters = {"Bucket": self.bucket, **({"Key": key} if key else {}), **options}
+        return api.generate_presigned_url(operation, parameters, expires_s)
+
     def sign(self, method: str, path: str, headers: Mapping[str, str] | None = None, **options: Any) -> dict[str, str]:
         return sign(self.credentials, method, self.origin + path, headers or {}, **options)
 
@@ -88,10 +103,10 @@ def _get_session() -> botocore.session.Session:
     return botocore.session.Session()
 
 
-def connect(origin: str, credentials: Credentials, **s3_options: object) -> Any:
+def connect(origin: str, credentials: Credentials, version: str = "s3v4", **s3_options: object) -> Any:
     config = botocore.config.Config(
         s3={"addressing_style": "path", **s3_options},
-        signature_version="s3v4",
+        signature_version=version,
         retries={"total_max_attempts": 1},
         proxies={},
         read_timeout=CALL_S,
