@@ -124,6 +124,14 @@ def test_private_file_request_is_listed_for_its_shared_folder(office, database, 
         office.link(private, for_folder_id=database.mkdir(alice, "Hers"), access="drop")
 
 
+def test_received_files_still_count_as_file_request_after_transfer(office, database):
+    send_as_visitor(database, office.owner, office.mbarga, "homework.txt")
+    ((link_id,),) = database.rows("SELECT link_id FROM link")
+    database.run(links.disable, office.owner, link_id)
+    folder = office.transfer()
+    assert database.read(access_reports.report, office.editor, [folder.entry_id]).has_file_request
+
+
 def test_stale_role_menu_cannot_bring_back_removed_member(office, database):
     member = database.enroll()
     share_id = office.share(office.clients, member)

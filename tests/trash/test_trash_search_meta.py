@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 import pytest
 
+from cloudgrpc.core.accounts.access_keys import KeyScope
 from cloudgrpc.core.files.search_words import SearchWords
+from cloudgrpc.errors import AccessKeyConfined
 from cloudgrpc.meta.files import changes, losses, trash, trash_search
 from cloudgrpc.meta.sharing import access_reports, sharing
 from cloudgrpc.meta.sharing.sharing import Terms
@@ -64,6 +67,13 @@ def test_trash_search_shows_member_only_what_they_deleted(database: Meta, alice:
     database.run(changes.trash, alice, database.put(alice, "plan of Alice", 1, parent_id=office_id))
     assert [record.name for record in search(database, bob, "plan")] == ["plans"]
     assert search(database, bob, "plan secret") == []
+
+
+def test_trash_search_rejects_key_that_is_restricted_to_a_folder(database: Meta, alice: Caller) -> None:
+    database.run(changes.trash, alice, database.put(alice, "salaries", 1))
+    folder_key = replace(alice, key=KeyScope("k1", "Laptop", is_confined=True, is_read_only=False))
+    with pytest.raises(AccessKeyConfined):
+        search(database, folder_key, "salaries")
 
 
 def test_restore_preview_counts_members_of_file_inside_deleted_folder(

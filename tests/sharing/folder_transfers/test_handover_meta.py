@@ -108,6 +108,14 @@ def test_recipient_can_add_parents_members_with_their_roles_and_end_dates(office
     assert office.notifications(reader) == ["shared_folder_transferred"]
 
 
+def test_parents_member_who_blocked_the_new_owner_gets_nothing_from_them(office, database):
+    member = office.add_member(office.parent)
+    database.run(sharing.respond, member, office.editor.email, "block")
+    accept_with_parent_members(office, office.offer())
+    assert [owner for owner, _, _ in office.received(member)] == [office.owner.email]
+    assert "shared_folder_transferred" not in office.notifications(member)
+
+
 @pytest.mark.parametrize("is_request_first", [False, True])
 def test_private_file_request_is_transferred_separately_and_stays_private(office, database, is_request_first):
     owner, editor = office.owner, office.editor

@@ -78,3 +78,14 @@ for (const change of [{ madeByEmail: "bob@example.org" }, { marks: ["public"] }]
     equal(await copyFolder(gateway, folders, [NEW_VERSION, { all: "skip" }]), [MERGED[0], MERGED[2]]);
   });
 }
+
+browserTest("folder that is inside its own namesake isn't changed by the merge", async ({ gateway }) => {
+  // The source is target/A/A, and it has a subfolder that is also called "A".
+  const folders = {
+    target: [folder("outer", "A")],
+    outer: [folder("a", "A")],
+    a: [folder("inner", "A"), file("plan", "plan", "1")],
+    inner: [file("inner plan", "plan", "2")],
+  };
+  equal(await copyFolder(gateway, folders, [NEW_VERSION]), ["inner to outer as A (2)", "plan to outer as plan"]);
+});
