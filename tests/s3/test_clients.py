@@ -2,7 +2,12 @@
 
 from __future__ import annotations
 
+import hashlib
+import io
+import json
 import os
+import shutil
+import tarfile
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
 from dataclasses import replace
@@ -10,8 +15,10 @@ from functools import partial
 from urllib.parse import urlsplit
 
 import pytest
+import requests
 
 from support.clients.file_transfers import content, new_user
+from support.clients.mounts import run
 from support.clients.s3_client import S3Client
 from support.clients.s3_programs import ProgramError, S3Programs
 from support.clusters.settings import UNLIMITED
@@ -182,6 +189,98 @@ def test_duckdb_queries_partitioned_parquet_files(programs, s3):
     """)
     assert rows.split() == ["90000,3", "30000"]
     assert len(s3.list_keys()) == 3
+
+
+def test_mc_mirrors_with_attributes_and_shares(programs, s3, files, tmp_path):
+    (tmp_path / "source/large").chmod(0o600)
+    programs.mc("mirror", "--preserve", "source", "drive/data/first")
+    assert s3.list_keys() == sorted(f"first/{name}" for name in files)
+    programs.mc("mirror", "--preserve", "drive/data/first", "restored")
+    assert read_folder(tmp_path / "restored") == files
+    assert (tmp_path / "restored/large").stat().st_mode & 0o777 == 0o600
+    shared = json.loads(programs.mc("share", "download", "--json", "drive/data/first/a b+c.txt"))
+    assert requests.get(shared["share"], verify=programs.ca).content == b"a b+c.txt"
+
+
+def test_s3fs_keeps_a_git_repository_whole(programs, s3, tmp_path):
+    git = partial(run, tmp_path, "git", "-c", "user.name=Test", "-c", "user.email=test@example.org")
+    git("init", "--template=", "project")
+    (tmp_path / "project/notes.txt").write_text("first")
+    git("-C", "project", "add", ".")
+    git("-C", "project", "commit", "-m", "First")
+    git("-C", "project", "gc")  # leaves refs/ with only empty folders, without which it isn't a repository
+    with programs.s3fs("data") as mounted:
+        run(tmp_path, "cp", "-a", "project", mounted)
+    with programs.s3fs("data") as mounted:
+        run(tmp_path, "cp", "-a", mounted / "project", "restored")
+        run(tmp_path, "rm", "-r", mounted / "project")
+    git("-C", "restored", "fsck")
+    assert git("-C", "restored", "show", "HEAD:notes.txt") == "first"
+    assert s3.list_keys() == []
+
+
+def test_pyarrow_lists_new_folder_and_replaces_dataset_with_file(programs):
+    script = """if True:
+        import os, pyarrow, pyarrow.fs, pyarrow.parquet as parquet
+        fs = pyarrow.fs.S3FileSystem(
+            access_key=os.environ["AWS_ACCESS_KEY_ID"], secret_key=os.environ["AWS_SECRET_ACCESS_KEY"],
+            endpoint_override=os.environ["AWS_ENDPOINT_URL"], region="us-east-1",
+        )
+        fs.create_dir("data/new")
+        print(fs.get_file_info(pyarrow.fs.FileSelector("data/new")))
+        table = pyarrow.table({"city": ["Yaoundé", "Douala", "Douala"], "sales": [1, 2, 3]})
+        parquet.write_to_dataset(table, "data/t.parquet", ["city"], filesystem=fs)
+        print(sorted(parquet.read_table("data/t.parquet", filesystem=fs)["sales"].to_pylist()))
+        fs.delete_dir("data/t.parquet")
+        parquet.write_table(table, "data/t.parquet", filesystem=fs)
+        print(parquet.read_table("data/t.parquet", filesystem=fs) == table)
+    """
+    assert programs.python_with_tools(script).splitlines() == ["[]", "[1, 2, 3]", "True"]
+
+
+def test_django_serves_uploads_through_presigned_urls(programs):
+    script = """if True:
+        import django.conf, django.core.files.base, os, storages.backends.s3
+        django.conf.settings.configure()
+        storage = storages.backends.s3.S3Storage(bucket_name="data", endpoint_url=os.environ["AWS_ENDPOINT_URL"])
+        name = storage.save("media/été 1.png", django.core.files.base.ContentFile(b"picture"))
+        assert storage.listdir("media") == ([], ["été 1.png"]) and storage.open(name).read() == b"picture"
+        print(storage.url(name))
+    """
+    response = requests.get(programs.python_with_tools(script).strip(), verify=programs.ca)
+    assert (response.content, response.headers["Content-Type"]) == (b"picture", "image/png")
+
+
+def test_opentofu_keeps_encrypted_state_with_a_lock(programs, s3, tmp_path):
+    backend = {"bucket": "data", "key": "state", "region": "us-east-1", "endpoints": {"s3": programs.url}}
+    backend |= dict.fromkeys(["encrypt", "use_lockfile", "use_path_style"], True)
+    backend |= dict.fromkeys(["skip_credentials_validation", "skip_requesting_account_id"], True)
+    project = {"terraform": {"backend": {"s3": backend}}, "output": {"name": {"value": "kept"}}}
+    (tmp_path / "main.tf.json").write_text(json.dumps(project))
+    programs.tofu("init")
+    programs.tofu("apply", "-auto-approve")
+    shutil.rmtree(tmp_path / ".terraform")
+    programs.tofu("init")
+    assert programs.tofu("output").strip() == 'name = "kept"'
+    s3.put("state.tflock", b"{}")
+    with pytest.raises(ProgramError, match="Error acquiring the state lock"):
+        programs.tofu("apply", "-auto-approve")
+
+
+def test_docker_registry_serves_an_image_through_presigned_urls(programs, tmp_path):
+    layer = io.BytesIO()
+    with tarfile.open(fileobj=layer, mode="w") as archive:
+        member = tarfile.TarInfo("large")
+        member.size = len(LARGE)
+        archive.addfile(member, io.BytesIO(LARGE))
+    (tmp_path / "layer.tar").write_bytes(layer.getvalue())
+    with programs.registry("data") as address:
+        programs.skopeo("copy", "--dest-tls-verify=false", "tarball:layer.tar", f"docker://{address}/app:1")
+    with programs.registry("data") as address:
+        programs.skopeo(
+            "copy", "--src-tls-verify=false", "--dest-decompress", f"docker://{address}/app:1", "dir:pulled"
+        )
+    assert (tmp_path / "pulled" / hashlib.sha256(layer.getvalue()).hexdigest()).read_bytes() == layer.getvalue()
 
 
 @RESTICS

@@ -33,7 +33,7 @@ def davfs2(home: Path, address: str, key: str, delay_s: int = 0) -> Iterator[Pat
 
     `delay_s`: how long to wait before uploading a closed file. davfs2's own default is 10.
     """
-    mounted, settings = _mount_point(home), home / "davfs2.conf"
+    mounted, settings = make_mount_point(home), home / "davfs2.conf"
     settings.write_text(f"delay_upload {delay_s}\nbuf_size 64\n")  # new kernels' listings overflow the default
     run(home, "mount.davfs", address, mounted, "-o", f"conf={settings},username=ada", typed=f"{key}\n")
     try:
@@ -49,7 +49,7 @@ def davfs2(home: Path, address: str, key: str, delay_s: int = 0) -> Iterator[Pat
 
 @contextmanager
 def rclone_mount(home: Path, address: str, key: str, *options: str) -> Iterator[Path]:
-    mounted = _mount_point(home)
+    mounted = make_mount_point(home)
     command = ["rclone", "mount", ":webdav:", str(mounted), *rclone_options(address, key), *options]
     with subprocess.Popen(command, env=_environment(home, "rclone")) as rclone:
         try:
@@ -69,7 +69,7 @@ def _environment(home: Path, program: str) -> dict[str, str]:
     return {"PATH": search_path(), "HOME": str(home), "LC_ALL": "C.UTF-8"}
 
 
-def _mount_point(home: Path) -> Path:
+def make_mount_point(home: Path) -> Path:
     if os.geteuid() or not Path("/dev/fuse").exists():
         pytest.skip("mounting needs root and /dev/fuse")
     mounted = home / f"drive{os.urandom(4).hex()}"

@@ -2,16 +2,24 @@
 
 from __future__ import annotations
 
+import json
 import os
+import socket
 import subprocess
 import sys
+from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from support.processes.installed_programs import S3_PROGRAMS, installed
+from support.clients.mounts import make_mount_point
+from support.processes.installed_programs import S3_PROGRAMS, S3_TOOLS, installed
+from support.processes.program import HOST, free_port
+from support.runs.waiting import wait_until
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from botocore.credentials import Credentials
 
 TIMEOUT_S = 240
@@ -70,8 +78,52 @@ class S3Programs:
         output = self._run(program, "-unsigned", "-bail", "-csv", "-noheader", "-c", setup + statements)
         return output.removeprefix("true\n")
 
-    def _run(self, *command: str, **variables: str) -> str:
-        environment = {
+    def mc(self, *words: str) -> str:
+        """Run MinIO's client, with the drive as the alias `drive`."""
+        login = f"https://{self.credentials.access_key}:{self.credentials.secret_key}@"
+        return self._run(installed(f"{S3_TOOLS}/bin/mc"), *words, MC_HOST_drive=self.url.replace("https://", login))
+
+    def tofu(self, *words: str) -> str:
+        return self._run(installed(f"{S3_TOOLS}/bin/tofu"), *words, "-no-color")
+
+    def python_with_tools(self, script: str) -> str:
+        """Run a script that can import pyarrow and django-storages."""
+        return self._run(installed(f"{S3_TOOLS}/bin/python"), "-c", script, AWS_CA_BUNDLE=self.ca)
+
+    @contextmanager
+    def s3fs(self, bucket: str) -> Iterator[Path]:
+        mounted = make_mount_point(self.home)
+        command = installed("s3fs"), "-f", bucket, str(mounted), "-o", f"url={self.url},use_path_request_style"
+        with self._start(*command, CURL_CA_BUNDLE=self.ca) as process:
+            wait_until(lambda: mounted.is_mount() or process.poll() is not None)
+            assert mounted.is_mount()
+            yield mounted
+
+    @contextmanager
+    def registry(self, bucket: str) -> Iterator[str]:
+        """Run Docker's registry, and yield its address."""
+        address = f"{HOST}:{free_port()}"
+        keys = {"accesskey": self.credentials.access_key, "secretkey": self.credentials.secret_key}
+        storage = {"s3": {"regionendpoint": self.url, "region": "us-east-1", "bucket": bucket, **keys}}
+        settings = self.home / "registry.yml"
+        settings.write_text(json.dumps({"version": 0.1, "storage": storage, "http": {"addr": address}}))
+        with self._start(installed("docker-registry"), "serve", str(settings)):
+            wait_until(lambda: _is_listening(address))
+            yield address
+
+    def skopeo(self, *words: str) -> str:
+        return self._run(installed("skopeo"), "--insecure-policy", *words)
+
+    @contextmanager
+    def _start(self, *command: str, **variables: str) -> Iterator[subprocess.Popen[bytes]]:
+        with subprocess.Popen(command, cwd=self.home, env=self._build_environment(variables)) as process:
+            try:
+                yield process
+            finally:
+                process.terminate()
+
+    def _build_environment(self, variables: dict[str, str]) -> dict[str, str]:
+        return {
             "PATH": os.defpath,
             "HOME": str(self.home),
             "LANG": "C.UTF-8",
@@ -82,12 +134,21 @@ class S3Programs:
             "AWS_EC2_METADATA_DISABLED": "true",
             **variables,
         }
+
+    def _run(self, *command: str, **variables: str) -> str:
+        environment = self._build_environment(variables)
         result = subprocess.run(
             command, cwd=self.home, env=environment, capture_output=True, text=True, timeout=TIMEOUT_S, check=False
         )
         if result.returncode:
             raise ProgramError(result.stdout + result.stderr)
         return result.stdout
+
+
+def _is_listening(address: str) -> bool:
+    host, _, port = address.partition(":")
+    with socket.socket() as probe:
+        return probe.connect_ex((host, int(port))) == 0
 
 
 class ProgramError(Exception):

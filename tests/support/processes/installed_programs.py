@@ -20,6 +20,8 @@ TRAEFIK = os.environ.get("TEST_TRAEFIK", "/var/tmp/cloudgrpc-traefik/bin/traefik
 
 # A conda environment with the AWS CLI, DuckDB and its httpfs extension, and a newer restic than Debian's.
 S3_PROGRAMS = os.environ.get("TEST_S3_PROGRAMS", "/var/tmp/cloudgrpc-s3-programs")
+# Another with mc, OpenTofu, pyarrow and django-storages, which would hold the AWS CLI at an older version.
+S3_TOOLS = os.environ.get("TEST_S3_TOOLS", "/var/tmp/cloudgrpc-s3-tools")
 
 
 def search_path() -> str:
