@@ -315,6 +315,8 @@ def field_values(field: FieldDescriptor) -> st.SearchStrategy[Any]:
         strategy = BYTES
     elif field.type == FieldDescriptor.TYPE_BOOL:
         strategy = st.booleans()
+    elif field.type == FieldDescriptor.TYPE_DOUBLE:
+        strategy = st.floats()
     elif field.type in RANGES:
         strategy = numbers(*RANGES[field.type])
     else:
