@@ -83,7 +83,7 @@ def test_copy_accepts_the_aws_clis_default_headers(s3):
 
 def test_requests_for_no_more_than_a_drive_does_are_accepted(s3):
     stored = s3.put_object(Key="a", ServerSideEncryption="AES256", StorageClass="STANDARD_IA")
-    assert stored["ServerSideEncryption"] == "AES256"
+    assert stored["ServerSideEncryption"] == s3.head_object(Key="a")["ServerSideEncryption"] == "AES256"
     assert s3.head_bucket()["BucketRegion"] == "us-east-1"
     path = "/data?list-type=2&metadata=true"
     assert "<Key>a</Key>" in s3.send("GET", path, s3.sign("GET", path)).text
@@ -95,6 +95,8 @@ def test_request_for_encryption_is_rejected_if_server_does_not_encrypt(make_clus
     s3.create_bucket()
     with rejected(501, "NotImplemented"):
         s3.put("a", ServerSideEncryption="AES256")
+    s3.put("a", b"plain")
+    assert "ServerSideEncryption" not in s3.head_object(Key="a")
 
 
 def test_unsupported_features_are_rejected_and_change_nothing(s3):

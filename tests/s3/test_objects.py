@@ -43,6 +43,10 @@ def test_object_keeps_content_and_metadata(s3):
     assert s3.read("a/b/c.jpg", Range="bytes=4194300-4194309") == content[4194300:4194310]
     with rejected(416, "InvalidRange"):
         s3.read("a/b/c.jpg", Range=f"bytes={len(content)}-")
+    s3.put("nothing")
+    with rejected(416, "InvalidRange"):
+        s3.read("nothing", Range="bytes=0-9")
+    s3.delete_object(Key="nothing")
     assert find_file(s3, "a/b/c.jpg").mime_type == "image/jpeg"
     assert DavClient(s3.user).properties("/data/a/b/c.jpg")["getlastmodified"] == "Tue, 14 Nov 2023 22:13:20 GMT"
 

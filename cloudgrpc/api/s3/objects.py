@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import re
 from dataclasses import replace
 from http import HTTPStatus
 from typing import TYPE_CHECKING
@@ -11,6 +12,7 @@ from starlette.responses import Response
 
 from cloudgrpc.api.http import conditional
 from cloudgrpc.api.s3 import bodies, replies
+from cloudgrpc.api.s3.features import ENCRYPTION_HEADER, SERVER_KEY_ENCRYPTION
 from cloudgrpc.api.s3.object_headers import build_headers
 from cloudgrpc.api.s3.replies import format_document, format_element, format_fields
 from cloudgrpc.api.s3.requests import is_duckdb
@@ -30,6 +32,8 @@ if TYPE_CHECKING:
     from cloudgrpc.core.transfers.preconditions import Validators
     from cloudgrpc.meta.s3.lookup import ObjectRequest
 
+_FROM_OFFSET = re.compile(r"bytes=[0-9]")
+
 
 class ObjectOperations:
     def __init__(self, objects: S3Objects, files: FileDownloadRoute, failed_uploads: FailedUploads) -> None:
@@ -48,6 +52,8 @@ class ObjectOperations:
         described = found.stored.metadata
         size_bytes = found.file.size_bytes
         headers = build_headers(request, described.headers, found.file.mime_type)
+        if found.file.seal:
+            headers[ENCRYPTION_HEADER] = SERVER_KEY_ENCRYPTION
         selection = _select(request, found.validators, size_bytes, headers)
         if isinstance(selection, Response):
             return selection
@@ -111,7 +117,9 @@ def _select(
     status = selection.status_code if isinstance(selection, Response) else selection.status
     if status == HTTPStatus.PRECONDITION_FAILED:
         raise ConditionFailed(path=request.target.path)
-    if status == HTTPStatus.REQUESTED_RANGE_NOT_SATISFIABLE:
+    # Unlike in HTTP, where the range is ignored, an empty object has no byte at any offset.
+    is_empty_range = status == HTTPStatus.OK and not size_bytes and _FROM_OFFSET.match(request.headers.get("range", ""))
+    if status == HTTPStatus.REQUESTED_RANGE_NOT_SATISFIABLE or is_empty_range:
         raise S3RequestInvalid(s3_code="InvalidRange", reason=f"The object is only {size_bytes} bytes long.")
     return selection
 
