@@ -260,6 +260,9 @@ class EntryKept(EntryPurged):
 class TemporaryFilePurged(EntryEvent):
     code = "entry.purged/temporary"
     words = "the temporary file {path} was permanently deleted"
+class EmptyFolderRemoved(EntryEvent):
+    code = "entry.purged/empty"
+    words = "the empty folder {path}, left by an S3 app, was removed"
 class TrashEmptied(SizeEvent, AccountEvent):
     code = "trash.emptied"
     words = "the trash was emptied (items permanently deleted: {entries})"

@@ -26,14 +26,22 @@ PAGES = [
     ("folders/", "", "folders/m1"),
     ("folders/", "/", ""),
     ("folders/", "/", "folders/m10/"),
+    ("markers/", "", "markers/m1"),
+    ("markers/", "/", "markers/m1"),
 ]
 
 
 def add_keys(database, alice, bucket, letter, count):
-    """Add files to files/, and folders of one file to folders/. Their names start with `letter`."""
+    """Add files to files/, folders of one file to folders/, and empty ones to markers/.
+
+    Their names start with `letter`.
+    """
     file_id = database.put(alice, letter, 1)
     folders = {new_id(): f"{letter}{number}" for number in range(count)}
     database.sql(add_folders_statement(bucket["folders"], folders))
+    markers = {new_id(): name for name in folders.values()}
+    database.sql(add_folders_statement(bucket["markers"], markers))
+    database.sql(f"UPDATE entry SET has_s3_marker = TRUE WHERE parent_id = '{bucket['markers']}'")
     for folder_ids in ([bucket["files"]], list(folders)):
         for statement in clone_statements(file_id, folder_ids, count, letter):
             database.sql(statement)
@@ -47,7 +55,7 @@ def measure_page(database, alice, page):
 
 def test_page_cost_does_not_grow_with_keys_before_or_after_it(database, alice):
     bucket_id = database.mkdir(alice, "data")
-    bucket = {name: database.mkdir(alice, name, bucket_id) for name in ("files", "folders")}
+    bucket = {name: database.mkdir(alice, name, bucket_id) for name in ("files", "folders", "markers")}
     for letter in "amy":
         add_keys(database, alice, bucket, letter, 40)
     before = {page: measure_page(database, alice, page) for page in PAGES}

@@ -14,6 +14,8 @@ KEYS = [
     *("a.b/x", "a-", "a/x", "a/y/z", "a/y.z", "a0", "a b/c-d", "A", "b/c/d/e-f", "b/c/d/e-g", "b/c.d"),
     # Names that aren't normalised sort by their own bytes, and those beyond 16 bits sort after all others.
     *("e\u0301a", "f", "\u00e9b", "e\u0301c/x", "\uff5e", "\U0001f600"),
+    # Folders with markers: empty ones, and some with contents.
+    *("a/y/", "a.c/", "a2/b/c/", "b/", "b/c/", "dirs/03/", "dirs/10y/"),
     *(f"many/{number:02}" for number in range(20)),
     *(f"dirs/{number:02}/x" for number in range(18)),
 ]
@@ -52,15 +54,17 @@ def bucket(database, alice):
         if name:
             # Most are empty, so that their folders' sizes don't show that they have files.
             database.put(alice, name, *[1][: name == "z"], parent_id=parent_id)
+        return parent_id
 
-    for key in KEYS + EMPTY_FOLDERS:
-        add(key)
+    folder_ids = {key: add(key) for key in KEYS + EMPTY_FOLDERS}
+    marked = ", ".join(f"'{folder_ids[key]}'" for key in KEYS if key.endswith("/"))
+    database.sql(f"UPDATE entry SET has_s3_marker = (entry_id IN ({marked}) OR name = 'data')")
 
 
 @pytest.mark.lengthy
 @pytest.mark.usefixtures("bucket")
 def test_listing_matches_sorted_keys(database, alice):
-    prefixes = ["", "a", "a/", "a/y", "b/c/", "e", "dirs/1", "a1/", "/", "a//", "\u00e9c/", "a0/", "a\0"]
+    prefixes = ["", "a", "a/", "a/y", "b/c/", "e", "dirs/1", "a1/", "a2/", "/", "a//", "\u00e9c/", "a0/", "a\0"]
     markers = ["", "a", "a/", "a/x", "a/y/", "b/c/d/e-f", "dirs/03", "many/07\0", "e\u0301c/a", "\U0001f600"]
     cases = itertools.product(prefixes, ["", "/", "-", "/c", "y/"], markers)
     for (prefix, delimiter, marker), limit in zip(cases, itertools.cycle([1000, 3, 1000, 17, 1000, 1000, 1000])):

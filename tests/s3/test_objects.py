@@ -67,11 +67,11 @@ def test_unusual_names_round_trip(s3):
     assert [s3.read(f"{name}/{name}").decode() for name in TRICKY_NAMES] == list(TRICKY_NAMES)
 
 
-def test_object_calls_never_delete_or_replace_a_folder(s3):
+def test_file_calls_never_delete_or_replace_a_listed_folder(s3):
     s3.put("docs/a", b"kept")
     s3.put("empty/")
     s3.put("other", b"other")
-    for key in ("docs", "docs/", "empty", "empty/"):
+    for key in ("docs", "docs/", "empty"):
         s3.delete_object(Key=key)
         s3.delete_objects(Delete={"Objects": [{"Key": key}]})
     for key in ("docs", "empty", "other/below", "other/"):
@@ -85,7 +85,7 @@ def test_object_calls_never_delete_or_replace_a_folder(s3):
         with rejected(404, "NoSuchKey"):
             s3.copy_object(Key="copy", CopySource=source)
     assert list_children(s3) == ["docs", "empty", "other"]
-    assert (s3.list_keys(), s3.read("docs/a"), s3.read("empty/")) == (["docs/a", "other"], b"kept", b"")
+    assert (s3.list_keys(), s3.read("docs/a"), s3.read("empty/")) == (["docs/a", "empty/", "other"], b"kept", b"")
 
 
 @pytest.mark.parametrize(("stored", "other"), [(COMPOSED, DECOMPOSED), (f"{DECOMPOSED}/a", f"{COMPOSED}/a")])

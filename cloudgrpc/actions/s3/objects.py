@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from cloudgrpc.actions.transfers.downloads import OpenDownload
 from cloudgrpc.actions.transfers.path_writer import IncomingFile
-from cloudgrpc.errors import UploadEnded
+from cloudgrpc.errors import Missing, S3Conflict, UploadEnded
 from cloudgrpc.meta.links.access_check import PlayerPrincipal
 from cloudgrpc.meta.s3 import listing, lookup, targets, write_operations
 from cloudgrpc.system import clock
@@ -71,6 +71,9 @@ class S3Objects:
         """Return the request's file or folder, or its bucket if it has no key."""
         return await self._db.quick_read(lookup.find_entry, request)
 
+    async def find_marker(self, request: ObjectRequest) -> StoredObject:
+        return await self._db.quick_read(lookup.find_marker, request)
+
     async def open(self, request: ObjectRequest, *, is_public: bool = False) -> tuple[ReadableObject, OpenDownload]:
         """`is_public` is for a presigned URL, whose holder is a visitor. Raises: also `ACCESS_ERRORS`."""
         # A date condition needs all of the file's versions.
@@ -88,7 +91,7 @@ class S3Objects:
 
         if request.key.endswith("/") and not content.size_bytes:
             await content.expect_end()
-            await self._db.run(write_operations.make_folder, request, self._limits)
+            await self._db.run(write_operations.put_marker, request, headers, self._limits)
             return describe()
         read = self._db.read if request.conditions.has_dates else self._db.quick_read
         target = await read(targets.find, request)
@@ -100,9 +103,12 @@ class S3Objects:
         check_unlocked = partial(self._db.quick_read, targets.check_still_unlocked, request, target)
         try:
             await self._writer.write(target.write, file, check_unlocked, clock.monotonic())
-        except UploadEnded:
+        except (UploadEnded, Missing) as error:
             # Give the reason if the bucket has been deleted, or a condition no longer holds.
-            await self._db.read(targets.find, request)
+            if await self._db.read(targets.find, request) is None:
+                # In S3, deleting a folder can't make an upload fail. Clients retry after this code.
+                reason = "The object's folder was deleted during the upload. Upload the object again."
+                raise S3Conflict(s3_code="ServiceUnavailable", reason=reason) from error
             raise
         return describe()
 
@@ -113,8 +119,11 @@ class S3Objects:
 
     async def delete(self, requests: Sequence[ObjectRequest]) -> list[CloudError | None]:
         """Move objects to the trash, and return each one's error, if any."""
-        outcomes = []
-        for start in range(0, len(requests), DELETIONS_PER_TRANSACTION):
-            batch = requests[start : start + DELETIONS_PER_TRANSACTION]
-            outcomes += await self._db.run(write_operations.delete_objects, batch)
-        return outcomes
+        # A folder is only removed once it's empty, so its contents go first.
+        order = sorted(range(len(requests)), key=lambda index: -requests[index].key.rstrip("/").count("/"))
+        outcomes: dict[int, CloudError | None] = {}
+        for start in range(0, len(order), DELETIONS_PER_TRANSACTION):
+            indexes = order[start : start + DELETIONS_PER_TRANSACTION]
+            errors = await self._db.run(write_operations.delete_objects, [requests[index] for index in indexes])
+            outcomes.update(zip(indexes, errors, strict=True))
+        return [outcomes[index] for index in range(len(requests))]

@@ -43,9 +43,9 @@ class ObjectOperations:
 
     async def get(self, request: S3Request) -> Response:
         if request.key.endswith("/"):
-            folder = await self._objects.find(request.target)
-            validators = metadata.make_folder_validators(folder.created_at)
-            selection = _select(request, validators, 0, build_headers(request, {}, "application/x-directory"))
+            marker = await self._objects.find_marker(request.target)
+            headers = build_headers(request, marker.metadata.headers, metadata.FOLDER_TYPE)
+            selection = _select(request, marker.validators, 0, headers)
             return selection if isinstance(selection, Response) else Response(b"", headers=selection.headers)
 
         found, opened = await self._objects.open(request.target, is_public=request.is_presigned)

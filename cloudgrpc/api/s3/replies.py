@@ -58,7 +58,7 @@ _BY_CLASS: dict[type, tuple[int, str]] = {
     errors.TooMany: (503, "SlowDown"),
     errors.TooManySlow: (503, "SlowDown"),
 }
-_BY_S3_CODE = {"MissingContentLength": 411, "InvalidRange": 416}
+_BY_S3_CODE = {"MissingContentLength": 411, "InvalidRange": 416, "ServiceUnavailable": 503}
 
 
 def format_fields(**values: str | int | None) -> str:

@@ -10,7 +10,6 @@ import msgspec
 from msgspec import Struct
 
 from cloudgrpc.core.files.attributes import TIME_RANGE_NS
-from cloudgrpc.core.transfers.preconditions import Validators
 from cloudgrpc.errors import S3RequestInvalid
 
 if TYPE_CHECKING:
@@ -28,6 +27,8 @@ MAX_PART_RUNS = 20
 
 # The file's modification time in seconds, as rclone and s3fs store it.
 MTIME_HEADER = f"{USER_PREFIX}mtime"
+
+FOLDER_TYPE = "application/x-directory"
 
 _EMPTY_MD5 = "d41d8cd98f00b204e9800998ecf8427e"
 _MTIME = re.compile(r"([0-9]{1,11})(?:\.([0-9]{1,9}))?")
@@ -100,9 +101,9 @@ def describe_other_file(version_id: str, stored_checksums: str, modified_ns: int
     return ObjectMetadata(etag=md5[1] if md5 else make_opaque_etag(version_id), headers=headers)
 
 
-def make_folder_validators(created_at: int) -> Validators:
-    """Return the validators for a key that ends in a slash, which S3 sees as an empty object."""
-    return Validators((f'"{_EMPTY_MD5}"', _EMPTY_MD5), created_at // 10**6)
+def describe_marker(headers: Mapping[str, str]) -> ObjectMetadata:
+    """Return the metadata of a folder's marker, which is an empty object."""
+    return ObjectMetadata(etag=_EMPTY_MD5, headers={"content-type": FOLDER_TYPE, **headers})
 
 
 def make_opaque_etag(version_id: str) -> str:

@@ -92,6 +92,7 @@ def make_folder(
         modified_ns=attributes.modified_ns,
         mode=attributes.mode,
         is_foreign=not parent.is_own,
+        has_s3_marker=True,
         backup_folder_id=tree.get_backup_folder_id(principal, parent.owner_id),
     )
     event = kinds.FolderCreated(path=join_path(parent.owner_path, name), folder_id=entry.entry_id)

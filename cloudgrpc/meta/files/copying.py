@@ -301,6 +301,8 @@ def _create_top_entry(
         is_hidden=original.is_hidden,
         is_locked=original.is_locked or bool(original.is_hidden and original.name == LOCKED_FOLDER),
         is_foreign=original.is_foreign or _is_foreign(source, target),
+        has_s3_marker=source.is_folder,
+        s3_metadata=original.s3_metadata,
         backup_folder_id=tree.get_backup_folder_id(principal, target.owner_id),
     )
     return str(entry.entry_id)

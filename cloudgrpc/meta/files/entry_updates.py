@@ -10,6 +10,7 @@ everything else consistent:
 - A hidden photo stays hidden when its content replaces another file's, or when it can't return to its hidden folder.
 - `media` queues previews when a new name or version makes a file a photo.
 - `Entry.is_foreign` records who placed a file, because only the owner's sidecar files may affect photos.
+- `Entry.is_made_by_s3` is cleared, so that maintenance never removes a folder that someone has placed.
 - A permanent deletion frees its quota, and erases what `kept_items` has of its files.
 
 Triggers maintain change tokens and folder sizes.
@@ -346,7 +347,13 @@ def _move(update: MoveEntry, batch: _Batch) -> None:
     columns = name_columns(update.name)
     placement = _build_placement(update, entry.parent_id)
     prepared.update_row(
-        Entry.entry_id, entry.entry_id, parent=update.folder.entry_id, modified_at=modified_at, **columns, **placement
+        Entry.entry_id,
+        entry.entry_id,
+        parent=update.folder.entry_id,
+        modified_at=modified_at,
+        is_made_by_s3=False,
+        **columns,
+        **placement,
     )
     if update.name != entry.name:
         media.add_if_needed(entry.version_id)
@@ -440,6 +447,7 @@ def _make_live(entry_id: str, folder_id: str, name: str, placement: _Placement) 
         trashed_at=None,
         trashed_from_id=None,
         trashed_path="",
+        is_made_by_s3=False,
     )
 
 

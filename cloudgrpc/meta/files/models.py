@@ -111,6 +111,15 @@ class Entry(Table):
     # Whether this is the folder for locked photos, or a copy of it, under another name. See `hidden_filter.is_locked`.
     is_locked = BooleanField(default=False)
 
+    # Whether S3 lists this folder as an object, as it does if someone created it on purpose. See `s3.folders`.
+    has_s3_marker = BooleanField(default=False)
+
+    # That object's `core.s3.metadata.ObjectMetadata`, encrypted with `sealing.get_spare_cipher`. Empty without headers.
+    s3_metadata = TextField(default="")
+
+    # Whether S3 created this folder, and no one has moved, renamed or restored it since. See `s3.unused_folders`.
+    is_made_by_s3 = BooleanField(default=False)
+
     # The next four columns are maintained by triggers. See `files.change_tokens`.
 
     # A numeric ID for apps that can't use string IDs. Always greater than 1, and never reused.
@@ -295,7 +304,7 @@ class FormerState(Table):
     account = ForeignKeyField(Account, on_delete="CASCADE", index=False)
 
     # The next four columns store the entry's values up to `ended_at`.
-    parent_id = TextField(null=True)
+    parent_id = TextField(null=True, index=True)
     name = TextField()
     version_id = TextField(null=True)
     created_at = BigIntegerField()

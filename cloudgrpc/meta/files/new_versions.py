@@ -151,6 +151,7 @@ def _build_copy_statement(key: Any, *, is_transfer: bool = False) -> CopyStateme
 def _build_entry_values(copy: Any, owner_id: str, moment: int, *, is_foreign: bool) -> dict[Any, Any]:
     """Return the column values for a copied entry. Columns that aren't listed get their defaults."""
     kept = [Entry.kind, Entry.modified_ns, Entry.mode, Entry.is_hidden, Entry.is_locked]
+    kept += [Entry.has_s3_marker, Entry.s3_metadata]
     return _keep_values(kept) | {
         Entry.entry_id: copy.c.entry_id,
         Entry.account: owner_id,

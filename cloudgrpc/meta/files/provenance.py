@@ -40,7 +40,7 @@ def is_from_visitor(version_id: str) -> ModelSelect[Version]:
 def get_original_for_copy(entry_id: str) -> Entry:
     """Return the attributes that a copy inherits from an entry."""
     query = Entry.select(Entry.name, Entry.modified_ns, Entry.mode, Entry.is_hidden, Entry.is_locked)
-    query = query.select_extend(is_copy_foreign(Entry).alias("is_foreign"))
+    query = query.select_extend(Entry.s3_metadata, is_copy_foreign(Entry).alias("is_foreign"))
     original: Entry = query.where(Entry.entry_id == entry_id).get()
     return original
 

@@ -11,17 +11,16 @@ import heapq
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from peewee import SQL, ColumnBase, ModelSelect, fn
+from peewee import SQL, ColumnBase, ModelSelect
 
 from cloudgrpc.core.s3.listing import FIRST_CHAR, ListingPage, ListingQuery, build_page
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import is_postgres, prefer_indexes
-from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.s3 import lookup
+from cloudgrpc.meta.s3 import folders, lookup
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
+    from collections.abc import Callable, Iterator
 
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.s3.lookup import StoredObject
@@ -39,44 +38,44 @@ class _Child:
     # None for a folder.
     version_id: str | None
     total_bytes: int
+    has_s3_marker: bool
 
 
 def list_buckets(caller: Caller, query: ListingQuery) -> ListingPage[int]:
     """Return the folders in the caller's root folder, each with its creation time."""
     prefer_indexes(for_order=True)
-    folders = sorted(_list_folders(caller.root_id))
-    return build_page(query, lambda start: (folder for folder in folders if folder[0] >= start))
+    buckets = sorted(_list_folders(caller.root_id))
+    return build_page(query, lambda start: (bucket for bucket in buckets if bucket[0] >= start))
 
 
 def list_objects(caller: Caller, bucket: str, query: ListingQuery) -> ListingPage[StoredObject]:
-    """Return a page of a bucket's files. Folders with no file below them are left out. Raises: S3Missing."""
+    """Return a page of a bucket's files and folder markers. Raises: S3Missing."""
     path = query.prefix[: query.prefix.rfind("/") + 1]
     folder = lookup.find_below(lookup.find_bucket(caller, bucket), path)
     if folder is None:
         return ListingPage()
     prefer_indexes(for_order=True)
 
-    def seek(start: str) -> Iterator[tuple[str, _Child]]:
+    def seek(start: str) -> Iterator[tuple[str, str]]:
         if not start.startswith(path):
-            return iter(())
+            return
+        # A bucket's own marker has no key.
+        if path and start == path and folders.has_marker(folder.entry_id):
+            yield path, folder.entry_id
         # PostgreSQL rejects NUL. No name contains it, so the next character gives the same keys.
         before_nul, nul, _ = start.removeprefix(path).partition("\0")
-        return _walk(folder.entry_id, path, before_nul + (FIRST_CHAR if nul else ""), query)
+        yield from _walk(folder.entry_id, path, before_nul + (FIRST_CHAR if nul else ""), query)
 
     page = build_page(query, seek)
-    objects = lookup.describe_all([child.entry_id for _, child in page.items])
-    items = [(key, objects[child.version_id or ""]) for key, child in page.items]
-    return ListingPage(items, page.prefixes, page.next_marker)
+    objects = lookup.describe_all([entry_id for key, entry_id in page.items if not key.endswith("/")])
+    objects |= lookup.describe_markers([entry_id for key, entry_id in page.items if key.endswith("/")])
+    return ListingPage([(key, objects[entry_id]) for key, entry_id in page.items], page.prefixes, page.next_marker)
 
 
-def has_files(folder_id: str) -> bool:
-    return bool(_filter_with_files([folder_id]))
+def _walk(folder_id: str, path: str, start: str, query: ListingQuery) -> Iterator[tuple[str, str]]:
+    """Yield the key and entry ID of each object below the folder `path`, from the key `path + start` onwards.
 
-
-def _walk(folder_id: str, path: str, start: str, query: ListingQuery) -> Iterator[tuple[str, _Child]]:
-    """Yield the files below the folder whose key is `path`, from the key `path + start` onwards.
-
-    A subfolder whose files all fall under one common prefix is yielded instead of them.
+    A subfolder whose objects all fall under one common prefix is yielded instead of them.
     """
     name, _, rest = start.partition("/")
     if rest and (first := _find_folder(folder_id, name)):
@@ -85,9 +84,10 @@ def _walk(folder_id: str, path: str, start: str, query: ListingQuery) -> Iterato
     others = _iter_batches(_list_other_children, folder_id, start)
     for child in heapq.merge(files, others, key=lambda child: child.key):
         key = path + child.key
-        if child.version_id or query.find_common_prefix(key):
-            yield key, child
-        else:
+        is_listed_whole = child.version_id or query.find_common_prefix(key)
+        if is_listed_whole or child.has_s3_marker:
+            yield key, child.entry_id
+        if not is_listed_whole:
             yield from _walk(child.entry_id, key, "", query)
 
 
@@ -99,13 +99,15 @@ def _find_folder(parent_id: str, name: str) -> str | None:
 def _iter_batches(
     list_children: Callable[[str, str, int], list[_Child]], folder_id: str, start: str
 ) -> Iterator[_Child]:
-    """Yield a query's children from `start` onwards, except for folders with no file below them."""
+    """Yield a query's children from `start` onwards, except for hidden folders."""
     limit = FIRST_BATCH_SIZE
     while children := list_children(folder_id, start, limit):
         # A folder of size 0 may still contain empty files.
-        maybe_empty = {child.entry_id for child in children if not (child.version_id or child.total_bytes)}
-        empty_ids = maybe_empty.difference(_filter_with_files(sorted(maybe_empty)))
-        yield from (child for child in children if child.entry_id not in empty_ids)
+        maybe_hidden = {
+            child.entry_id for child in children if not (child.version_id or child.total_bytes or child.has_s3_marker)
+        }
+        hidden_ids = maybe_hidden.difference(folders.filter_with_objects(sorted(maybe_hidden)))
+        yield from (child for child in children if child.entry_id not in hidden_ids)
         if len(children) < limit:
             return
         start = children[-1].key + FIRST_CHAR
@@ -113,7 +115,7 @@ def _iter_batches(
 
 
 def _select_children(key: ColumnBase, folder_id: str, start: str, limit: int) -> ModelSelect[Entry]:
-    query = Entry.select(key.alias("key"), Entry.entry_id, Entry.version_id, Entry.total_bytes)
+    query = Entry.select(key.alias("key"), Entry.entry_id, Entry.version_id, Entry.total_bytes, Entry.has_s3_marker)
     return query.where(Entry.parent == folder_id, key >= start).order_by(key).limit(limit)
 
 
@@ -135,12 +137,3 @@ def _list_other_children(folder_id: str, start: str, limit: int) -> ModelSelect[
 @prepared.rows(tuple[str, int])
 def _list_folders(parent_id: str) -> ModelSelect[Entry]:
     return Entry.select(Entry.name, Entry.created_at).where(Entry.parent == parent_id, Entry.kind == "folder")
-
-
-@prepared.rows(str)
-def _filter_with_files(ids: Sequence[str]) -> ModelSelect[Entry]:
-    """Return the folders that have a file somewhere below them."""
-    folders = tree.subfolders_cte(Entry.entry_id.in_(ids))
-    file = Entry.alias()
-    has_file = fn.EXISTS(file.select(file.entry_id).where(file.parent == folders.c.entry_id, file.kind == "file"))
-    return Entry.select(folders.c.top_id).from_(folders).where(has_file).distinct().with_cte(folders)

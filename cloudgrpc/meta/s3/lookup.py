@@ -6,12 +6,13 @@ is stored matches here.
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.s3 import keys, metadata
 from cloudgrpc.core.transfers.preconditions import NO_HISTORY, NO_PRECONDITIONS, Preconditions, Validators
-from cloudgrpc.errors import S3Missing
+from cloudgrpc.errors import KeyDamaged, S3Missing
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.files import chunk_lists, dates, files, tree
@@ -51,8 +52,9 @@ class ObjectRequest:
 
 @dataclass(frozen=True)
 class StoredObject:
-    """A file's newest version, as S3 describes it."""
+    """A file's newest version or a folder's marker, as S3 describes it."""
 
+    # For a marker, the folder's ID.
     version_id: str
     size_bytes: int
     # When it was stored. Clients compare this with their own files' times to decide what to upload.
@@ -68,6 +70,10 @@ class StoredObject:
         bare = self.metadata.etag, metadata.make_opaque_etag(self.version_id)
         return (*(f'"{tag}"' for tag in bare), *bare)
 
+    @property
+    def validators(self) -> Validators:
+        return Validators(self.etags, self.modified_at // 10**6)
+
 
 @dataclass(frozen=True)
 class ReadableObject:
@@ -79,6 +85,7 @@ class ReadableObject:
 
 @dataclass(slots=True)
 class _VersionRow:
+    entry_id: str
     version_id: str
     size_bytes: int
     modified_at: int
@@ -130,6 +137,14 @@ def find_file(request: ObjectRequest) -> AccessibleEntry:
     return entry
 
 
+def find_marker(request: ObjectRequest) -> StoredObject:
+    """Return the object whose key ends in a slash. Raises: S3Missing."""
+    marker = describe_marker(find_entry(request))
+    if marker is None:
+        raise request.build_missing_error()
+    return marker
+
+
 def open_file(request: ObjectRequest) -> ReadableObject:
     """Look up an object and the start of its content. Raises: S3Missing, KeyDamaged, MasterKeyMissing."""
     entry = find_file(request)
@@ -152,8 +167,28 @@ def describe(file: AccessibleEntry) -> StoredObject:
 
 
 def describe_all(file_ids: Sequence[str]) -> dict[str, StoredObject]:
-    """Describe files without reading their content, keyed by version ID. Raises: MasterKeyMissing."""
-    return {row.version_id: _to_object(row) for row in _select_newest(file_ids)}
+    """Describe files without reading their content, keyed by file ID. Raises: MasterKeyMissing."""
+    return {row.entry_id: _to_object(row) for row in _select_newest(file_ids)}
+
+
+def describe_marker(folder: AccessibleEntry) -> StoredObject | None:
+    return describe_markers([folder.entry_id]).get(folder.entry_id)
+
+
+def describe_markers(folder_ids: Sequence[str]) -> dict[str, StoredObject]:
+    """Describe the markers of those folders that have one, keyed by folder ID."""
+    return {
+        folder_id: StoredObject(folder_id, 0, created_at, metadata.describe_marker(_decrypt_marker_headers(encrypted)))
+        for folder_id, created_at, encrypted in _select_markers(folder_ids)
+    }
+
+
+def _decrypt_marker_headers(encrypted: str) -> dict[str, str]:
+    # If the server's digest key has been replaced, the folder must still be listed.
+    with suppress(KeyDamaged):
+        if encrypted:
+            return metadata.decode(sealing.get_spare_cipher().decrypt_digest(encrypted)).headers
+    return {}
 
 
 def _to_object(row: _VersionRow) -> StoredObject:
@@ -165,10 +200,17 @@ def _to_object(row: _VersionRow) -> StoredObject:
     return StoredObject(row.version_id, row.size_bytes, row.modified_at, described)
 
 
+@prepared.rows(tuple[str, int, str])
+def _select_markers(ids: Sequence[str]) -> ModelSelect[Entry]:
+    query = Entry.select(Entry.entry_id, Entry.created_at, Entry.s3_metadata)
+    return query.where(Entry.entry_id.in_(ids), Entry.has_s3_marker)
+
+
 @prepared.rows(_VersionRow)
 def _select_newest(ids: Sequence[str]) -> ModelSelect[Entry]:
     return (
         Entry.select(
+            Entry.entry_id,
             Version.version_id,
             Version.size_bytes,
             Entry.modified_at,

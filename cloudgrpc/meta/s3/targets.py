@@ -1,4 +1,4 @@
-"""Decide where an object is written, and check that writing it replaces no folder and no differently spelt key."""
+"""Decide where an object is written, and check that it replaces no listed folder and no differently spelt key."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from cloudgrpc.core.transfers.write_rules import OBJECT_RULES
 from cloudgrpc.errors import ConditionFailed, Missing, S3Conflict, S3RequestInvalid
 from cloudgrpc.meta.accounts import access_key_auth
 from cloudgrpc.meta.files import changes, tree, versions
-from cloudgrpc.meta.s3 import lookup
+from cloudgrpc.meta.s3 import folders, lookup
 from cloudgrpc.meta.transfers.path_writes import FileDetails, PathWrite
 from cloudgrpc.meta.webdav import locks
 from cloudgrpc.meta.webdav.path_lookup import ResolvedDavPath
@@ -43,10 +43,17 @@ class ObjectTarget:
 
 
 def find(request: ObjectRequest) -> ObjectTarget | None:
-    """Return an object's target, or None if `prepare` must create its folder first. Raises: see `prepare`."""
+    """Return an object's target, or None if `prepare` must change a folder first. Raises: see `prepare`."""
     _, name = _split_file_key(request.key)
     folder = lookup.find_below(lookup.find_bucket(request.caller, request.bucket), request.key.removesuffix(name))
-    return _check_target(request, folder, name) if folder else None
+    if folder is None:
+        return None
+    try:
+        return _check_target(request, folder, name)
+    except S3Conflict:
+        if _find_hidden_obstacle(folder, name, "file"):
+            return None
+        raise
 
 
 def prepare(request: ObjectRequest, limits: DriveLimits) -> ObjectTarget:
@@ -55,7 +62,9 @@ def prepare(request: ObjectRequest, limits: DriveLimits) -> ObjectTarget:
     Raises: S3RequestInvalid, S3Missing, S3Conflict, ConditionFailed, PathLocked, and see `changes.make_folder`.
     """
     folder_names, name = _split_file_key(request.key)
-    target = _check_target(request, make_folders(request, folder_names, limits), name)
+    folder = make_folders(request, folder_names, limits)
+    _free_name(request, folder, name, "file")
+    target = _check_target(request, folder, name)
     if target.file is None:
         tree.check_path_limits(target.folder, name, limits)
     return target
@@ -66,10 +75,14 @@ def make_folders(request: ObjectRequest, names: Sequence[str], limits: DriveLimi
     tree.lock([request.caller.account_id])
     folder = lookup.find_bucket(request.caller, request.bucket)
     for name in names:
-        child = _find_same_kind(folder, name, "folder")
+        child = lookup.find_child(folder, name)
+        if child is None or not child.is_folder:
+            _free_name(request, folder, name, "folder")
+            child = _find_same_kind(folder, name, "folder")
         if child is None:
             check_unlocked(request, folder, name)
             created = changes.make_folder(request.caller, folder.entry_id, name, limits)
+            folders.mark_as_implicit(created.folder_id)
             child = tree.resolve_folder(request.caller, created.folder_id)
         folder = child
     return folder
@@ -138,6 +151,21 @@ def _check_target(request: ObjectRequest, folder: AccessibleEntry, name: str) ->
         expected_version=expected_version,
     )
     return ObjectTarget(folder, file, write)
+
+
+def _free_name(request: ObjectRequest, folder: AccessibleEntry, name: str, kind: str) -> None:
+    """Move a hidden folder to the trash if it's in the way. What was deleted from it can still be restored with it."""
+    if obstacle := _find_hidden_obstacle(folder, name, kind):
+        check_unlocked(request, obstacle, removes=True)
+        changes.trash(request.caller, obstacle.entry_id)
+
+
+def _find_hidden_obstacle(folder: AccessibleEntry, name: str, kind: str) -> AccessibleEntry | None:
+    """Return the folder that conflicts with a new name, if S3 doesn't show it and it may be removed."""
+    child = tree.resolve_own_child(folder, name)
+    if child is None or not child.is_folder or (child.name, child.kind) == (name, kind):
+        return None
+    return child if not folders.has_marker(child.entry_id) and folders.is_removable(child.entry_id) else None
 
 
 def _find_same_kind(folder: AccessibleEntry, name: str, kind: str) -> AccessibleEntry | None:

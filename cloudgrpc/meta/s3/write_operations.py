@@ -10,15 +10,12 @@ from cloudgrpc.core.files.attributes import FileAttributes
 from cloudgrpc.core.s3 import keys, metadata
 from cloudgrpc.core.transfers.preconditions import Validators
 from cloudgrpc.errors import CloudError, ConditionFailed, DeleteAfterFailedUpload, S3Conflict, S3RequestInvalid
-from cloudgrpc.meta.accounts.models import AccessKey
 from cloudgrpc.meta.db import prefer_indexes
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.files import changes, copying, missing_types, tree
 from cloudgrpc.meta.files.attributes import set_attributes
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.links.models import AlbumMember, Link
-from cloudgrpc.meta.s3 import listing, lookup, targets
-from cloudgrpc.meta.sharing.models import Share
+from cloudgrpc.meta.files.models import Version
+from cloudgrpc.meta.s3 import folders, lookup, targets
 from cloudgrpc.meta.webdav import failed_uploads
 
 if TYPE_CHECKING:
@@ -41,13 +38,13 @@ def create_bucket(request: ObjectRequest, limits: DriveLimits) -> None:
 
 
 def delete_bucket(request: ObjectRequest) -> None:
-    """Delete a bucket that contains only empty folders. Raises: S3Missing, S3Conflict, PathLocked."""
+    """Delete a bucket that has no files, even if it has markers. Raises: S3Missing, S3Conflict, PathLocked."""
     tree.lock([request.caller.account_id])
     bucket = lookup.find_bucket(request.caller, request.bucket)
     prefer_indexes()
-    if listing.has_files(bucket.entry_id):
+    if folders.has_files(bucket.entry_id):
         raise S3Conflict(s3_code="BucketNotEmpty", reason="The bucket isn't empty.")
-    if _grants_access(bucket.entry_id):
+    if folders.grants_access(bucket.entry_id):
         reason = (
             "The bucket or one of its folders is shared, has a link, is used by an access key or is in an album. "
             "Delete the bucket in the web app."
@@ -57,21 +54,21 @@ def delete_bucket(request: ObjectRequest) -> None:
     changes.trash(request.caller, bucket.entry_id)
 
 
-def make_folder(request: ObjectRequest, limits: DriveLimits) -> None:
-    """Create the folders in a key that ends in a slash. Raises: see `targets.prepare`."""
+def put_marker(request: ObjectRequest, headers: Mapping[str, str], limits: DriveLimits) -> None:
+    """Create the folders in a key that ends in a slash, and the last one's marker. Raises: see `targets.prepare`."""
     folder_names, _ = keys.split_new_key(request.key)
-    tree.lock([request.caller.account_id])
-    folder = lookup.find_below(lookup.find_bucket(request.caller, request.bucket), request.key)
-    current = metadata.make_folder_validators(folder.created_at) if folder else Validators(exists=False)
-    if request.conditions.evaluate(current, is_read=False):
+    folder = targets.make_folders(request, folder_names, limits).check_writable()
+    marker = lookup.describe_marker(folder)
+    if request.conditions.evaluate(marker.validators if marker else Validators(exists=False), is_read=False):
         raise ConditionFailed(path=request.path)
-    targets.make_folders(request, folder_names, limits)
+    targets.check_unlocked(request, folder)
+    folders.set_marker(folder.entry_id, headers)
 
 
 def delete_objects(requests: Sequence[ObjectRequest]) -> list[CloudError | None]:
     """Delete objects from one bucket, and return each one's error, if any. Raises: S3Missing for the bucket.
 
-    As in S3, deleting a key that doesn't exist succeeds. Folders are never deleted.
+    As in S3, deleting a key that doesn't exist succeeds.
     """
     caller = requests[0].caller
     tree.lock([caller.account_id])
@@ -115,20 +112,33 @@ def check_source(source: ObjectRequest, current: Validators) -> None:
 
 
 def _delete_object(request: ObjectRequest, bucket: AccessibleEntry) -> CloudError | None:
-    file = lookup.find_below(bucket, request.key)
-    if file is None or file.is_folder:
+    entry = lookup.find_below(bucket, request.key) if request.key else None
+    if entry is None:
         return None
-    if request.is_by_duckdb and (
-        request.has_upload_failed or failed_uploads.has_just_failed(request.caller, file.entry_id)
-    ):
-        return DeleteAfterFailedUpload(path=request.path)
+    removes_entry = not entry.is_folder or folders.is_removable(entry.entry_id)
     try:
-        targets.check_conditions(request, file.check_writable())
-        targets.check_unlocked(request, file, removes=True)
+        _check_deletion(request, entry)
+        targets.check_unlocked(request, entry, removes=removes_entry)
     except CloudError as error:
         return error
-    changes.trash(request.caller, file.entry_id)
+    if removes_entry:
+        changes.trash(request.caller, entry.entry_id)
+    elif folders.has_marker(entry.entry_id):
+        folders.remove_marker(entry.entry_id)
     return None
+
+
+def _check_deletion(request: ObjectRequest, entry: AccessibleEntry) -> None:
+    """Raises: DeleteAfterFailedUpload, ConditionFailed, and see `check_writable`."""
+    if request.is_by_duckdb and (
+        request.has_upload_failed or failed_uploads.has_just_failed(request.caller, entry.entry_id)
+    ):
+        raise DeleteAfterFailedUpload(path=request.path)
+    entry.check_writable()
+    if not entry.is_folder:
+        targets.check_conditions(request, entry)
+    elif (marker := lookup.describe_marker(entry)) and request.conditions.evaluate(marker.validators, is_read=False):
+        raise ConditionFailed(path=request.path)
 
 
 def _replace_headers(file: AccessibleEntry, headers: Mapping[str, str]) -> None:
@@ -137,13 +147,3 @@ def _replace_headers(file: AccessibleEntry, headers: Mapping[str, str]) -> None:
     cipher = sealing.get_seal(sealing.get_wrapped_key(file.owner_id), version.wrapped_key)
     version.s3_metadata = sealing.encrypt_digest(cipher, text)
     version.save(only=version.dirty_fields)
-
-
-def _grants_access(folder_id: str) -> bool:
-    """Return whether a share, link, album or access key refers to this folder or one below it."""
-    folders = tree.subfolders_cte(Entry.entry_id == folder_id)
-    folder_ids = folders.select(folders.c.entry_id)
-    return any(
-        column.model.select(column).where(column.in_(folder_ids)).with_cte(folders).first()
-        for column in (Share.entry, Link.entry, AlbumMember.entry, AccessKey.folder_id)
-    )

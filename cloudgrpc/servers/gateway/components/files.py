@@ -15,6 +15,7 @@ from cloudgrpc.actions.large_operations import LargeOperations
 from cloudgrpc.actions.maintenance import MaintenanceTask
 from cloudgrpc.actions.photos.hidden_photos import HiddenPhotos
 from cloudgrpc.actions.photos.on_this_day import OnThisDayPhotos
+from cloudgrpc.actions.s3.unused_folders import UnusedFolderSweep
 from cloudgrpc.actions.sharing.folder_transfers import FolderTransfers
 from cloudgrpc.actions.sharing.sharing import ShareManager
 from cloudgrpc.actions.webdav.resources import DavResources
@@ -44,6 +45,7 @@ class FileComponents:
                 "purged trash": MaintenanceTask(self.trash.sweep_in_background, jobs=(jobs.DELETION,)),
             }
         )
+        registry.add({"empty S3 folders": MaintenanceTask(UnusedFolderSweep(database).run_once)})
         self.rewinds = Rewinds(database, config.drive, shared.jobs)
         registry.add({"rewinds": MaintenanceTask(self.rewinds.run_maintenance, jobs=(jobs.REWIND, jobs.MASS_CHANGE))})
         self.versions = FileVersions(database, config.drive)

@@ -28,6 +28,7 @@ const EVENTS: Record<keyof AccountEvents, Message> = {
   "entry.copied": msg("{source} copied to {path}"),
   "entry.moved": msg("{source} moved to {path}"),
   "entry.purged": msg("{path} permanently deleted"),
+  "entry.purged/empty": msg("Empty folder {path} removed"),
   "entry.purged/kept": msg("{path} deleted by a backup app"),
   "entry.purged/temporary": msg("Temporary file {path} deleted"),
   "entry.restored": msg("{path} restored"),

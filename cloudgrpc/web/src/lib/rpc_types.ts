@@ -4707,6 +4707,7 @@ export interface Events {
   "entry.purged": { path: string; entry_id: string; bytes: number };
   "entry.purged/kept": { path: string; entry_id: string; bytes: number };
   "entry.purged/temporary": { path: string; entry_id: string };
+  "entry.purged/empty": { path: string; entry_id: string };
   "trash.ended": { path: string; entry_id: string; bytes: number };
   "versions.deleted": { path: string; entry_id: string; bytes: number; versions: number };
   "share.copied": { path: string; entry_id: string };
@@ -5188,6 +5189,7 @@ export interface AccountEvents {
   "entry.purged": { path: string; entry_id: string; bytes: number };
   "entry.purged/kept": { path: string; entry_id: string; bytes: number };
   "entry.purged/temporary": { path: string; entry_id: string };
+  "entry.purged/empty": { path: string; entry_id: string };
   "trash.ended": { path: string; entry_id: string; bytes: number };
   "versions.deleted": { path: string; entry_id: string; bytes: number; versions: number };
   "share.copied": { path: string; entry_id: string };
