@@ -14,7 +14,7 @@ from support.clients.s3_client import sign
 from support.processes.program import HOST
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Iterator, Mapping
 
     from drive_model.history import ModelHistory
     from drive_model.model import Entry
@@ -29,10 +29,10 @@ def use_s3(history: ModelHistory, file: Entry) -> Iterator[Callable[..., bytes]]
     added = user.add_key(name)
     credentials = Credentials(added.s3_access_key_id, added.s3_secret_access_key)
 
-    def send(verb: str, query: str = "", body: bytes | None = None) -> bytes:
+    def send(verb: str, query: str = "", body: bytes | None = None, signed: Mapping[str, str] | None = None) -> bytes:
         target = quote(history.model.path(file)) + query
         signed_at = datetime.fromtimestamp(drive.now_s, UTC)
-        headers = sign(credentials, verb, f"http://{HOST}:{drive.web_port}{target}", {}, at=signed_at)
+        headers = sign(credentials, verb, f"http://{HOST}:{drive.web_port}{target}", signed or {}, at=signed_at)
         status, response = drive.http(verb, target, body, **headers)
         require(status < 300, 6, f"{verb} {target} failed with {status}: {response[-300:]!r}")
         return response

@@ -22,7 +22,7 @@ SOAK_STEPS = 100_000
 # The steps that a history on a topic must take.
 REQUIRED_STEPS = {
     "backup_keys": [step.take.__name__ for step in backup_keys.REQUIRED_STEPS],
-    "files": ["upload_through_s3", "delete_through_s3"],
+    "files": [step.take.__name__ for step in files.REQUIRED_STEPS],
     "folder_transfers": folder_transfers.SCENARIOS,
 }
 
@@ -45,7 +45,7 @@ def test_invariants_hold_for_history(tmp_path: Path, topic: str) -> None:
     if topic == "backup_keys":
         runner.required_steps = list(backup_keys.REQUIRED_STEPS)
     if topic == "files":
-        runner.required_steps = [files.upload_through_s3, files.delete_through_s3]
+        runner.required_steps = list(files.REQUIRED_STEPS)
     if topic == "scripts":
         runner.required_steps = list(scripts.REQUIRED_STEPS)
     if topic == "trash":

@@ -194,15 +194,32 @@ def test_conditional_requests(s3):
     assert list_children(s3) == ["a"]
 
 
+def test_date_conditions_compare_the_objects_own_time(s3):
+    s3.put("a", b"first", Metadata={"mtime": "1700000000"})
+    s3.put("a", b"second")
+    stored_at = 1_600_000_000
+    s3.user.cluster.change(
+        f"UPDATE entry SET modified_at = {stored_at * 10**6} WHERE entry_id = '{find_file(s3, 'a').file_id}'"
+    )
+    # The last one is a previous version's own date, and all are before the drive's last change.
+    for date in (stored_at, stored_at + 1, 1_700_000_000):
+        with rejected(304):
+            s3.read("a", IfModifiedSince=date)
+        with rejected(412, "PreconditionFailed"):
+            s3.copy_object(Key="b", CopySource="data/a", CopySourceIfModifiedSince=date)
+        assert s3.read("a", IfUnmodifiedSince=date) == b"second"
+        s3.copy_object(Key="b", CopySource="data/a", CopySourceIfUnmodifiedSince=date)
+    assert s3.read("a", IfModifiedSince=stored_at - 1) == b"second"
+    s3.copy_object(Key="b", CopySource="data/a", CopySourceIfModifiedSince=stored_at - 1)
+
+
 def test_copy_keeps_or_replaces_metadata(s3):
     etag = s3.put("a.tmp", b"content", Metadata={"from": "a"})
     assert s3.copy_object(Key="x/b.png", CopySource="data/a.tmp")["CopyObjectResult"]["ETag"] == etag
     s3.copy_object(Key="c", CopySource="data/a.tmp", MetadataDirective="REPLACE", Metadata={"from": "c"})
     with rejected(400, "InvalidRequest"):
         s3.copy_object(Key="a.tmp", CopySource="data/a.tmp")
-    used = s3.user.storage().used_bytes
     s3.copy_object(Key="a.tmp", CopySource="data/a.tmp", MetadataDirective="REPLACE", Metadata={"from": "itself"})
-    assert s3.user.storage().used_bytes == used
     heads = [s3.head_object(Key=key) for key in ("a.tmp", "x/b.png", "c")]
     assert [(head["Metadata"]["from"], head["ETag"]) for head in heads] == [("itself", etag), ("a", etag), ("c", etag)]
     assert find_file(s3, "x/b.png").mime_type == "image/png"

@@ -60,6 +60,13 @@ def from_body(read_body: Read, payload: Payload) -> IncomingContent:
     return IncomingContent(payload.get_size(), read, payload.hashes)
 
 
+def make_empty(algorithm: str) -> IncomingContent:
+    async def read() -> memoryview:
+        return EMPTY
+
+    return IncomingContent(0, read, ContentHashes(algorithm))
+
+
 def from_file(database: Database, downloads: Downloads, file: File, part: range, algorithm: str) -> IncomingContent:
     """Return a byte range of a file. Each chunk is only fetched once the upload has memory for it."""
     hashes = ContentHashes(algorithm)

@@ -7,11 +7,14 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from cloudgrpc.actions.s3 import content as incoming
 from cloudgrpc.actions.transfers.downloads import OpenDownload
 from cloudgrpc.actions.transfers.path_writer import IncomingFile
-from cloudgrpc.errors import Missing, S3Conflict, UploadEnded
+from cloudgrpc.errors import Missing, S3Conflict, S3RequestInvalid, UploadEnded
 from cloudgrpc.meta.links.access_check import PlayerPrincipal
 from cloudgrpc.meta.s3 import listing, lookup, targets, write_operations
+from cloudgrpc.meta.s3.lookup import StoredObject
+from cloudgrpc.meta.s3.write_operations import VersionChecksum
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
@@ -19,6 +22,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.actions.backups.listing_guard import ListingGuard
     from cloudgrpc.actions.s3.content import IncomingContent
+    from cloudgrpc.actions.transfers.downloads import Downloads
     from cloudgrpc.actions.transfers.path_writer import PathWriter
     from cloudgrpc.actions.visitors.access_check import DownloadAccessCheck
     from cloudgrpc.core.s3.listing import ListingPage, ListingQuery
@@ -27,7 +31,8 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.files.tree import AccessibleEntry, DriveLimits
-    from cloudgrpc.meta.s3.lookup import ObjectRequest, ReadableObject, StoredObject
+    from cloudgrpc.meta.s3.lookup import ObjectRequest, ReadableObject
+    from cloudgrpc.meta.s3.write_operations import ObjectCopy
 
 # Other users' writes wait for each transaction of a batch deletion. A key takes about 2 ms of CPU time.
 DELETIONS_PER_TRANSACTION = 20
@@ -38,12 +43,15 @@ class S3Objects:
         self,
         database: Database,
         writer: PathWriter,
+        downloads: Downloads,
         access_check: DownloadAccessCheck,
         listing_guard: ListingGuard,
+        *,
         limits: DriveLimits,
     ) -> None:
         self._db = database
         self._writer = writer
+        self._downloads = downloads
         self._access_check = access_check
         self._listing_guard = listing_guard
         self._limits = limits
@@ -112,10 +120,13 @@ class S3Objects:
             raise
         return describe()
 
-    async def copy(
-        self, source: ObjectRequest, destination: ObjectRequest, headers: Mapping[str, str] | None
-    ) -> StoredObject:
-        return await self._db.run(write_operations.copy, source, destination, headers, self._limits)
+    async def copy(self, request: ObjectCopy) -> StoredObject:
+        """Copy an object. Its content is only read if the copy needs a checksum that the source doesn't have."""
+        request.check_changes_something()
+        if request.source.key.endswith("/") or request.destination.key.endswith("/"):
+            return await self._copy_marker(request)
+        checksum = await self._find_checksum(request) if request.algorithm else None
+        return await self._db.run(write_operations.copy, request, checksum, self._limits)
 
     async def delete(self, requests: Sequence[ObjectRequest]) -> list[CloudError | None]:
         """Move objects to the trash, and return each one's error, if any."""
@@ -127,3 +138,33 @@ class S3Objects:
             errors = await self._db.run(write_operations.delete_objects, [requests[index] for index in indexes])
             outcomes.update(zip(indexes, errors, strict=True))
         return [outcomes[index] for index in range(len(requests))]
+
+    async def _copy_marker(self, request: ObjectCopy) -> StoredObject:
+        """Copy to or from a folder's marker, by storing an empty object. The folder's contents aren't copied."""
+        if request.source.key.endswith("/"):
+            source = await self.find_marker(request.source)
+            validators = source.validators
+        else:
+            found, _ = await self.open(request.source)
+            source, validators = found.stored, found.validators
+        write_operations.check_source(request.source, validators)
+        if source.size_bytes:
+            reason = "An object whose key ends in a slash is a folder, so the source object must be empty."
+            raise S3RequestInvalid(s3_code="InvalidArgument", reason=reason)
+        headers = source.metadata.headers if request.headers is None else request.headers
+        described = await self.put(request.destination, incoming.make_empty(request.algorithm), headers)
+        return StoredObject("", 0, clock.wall_us(), described)
+
+    async def _find_checksum(self, request: ObjectCopy) -> VersionChecksum:
+        found, _ = await self.open(request.source)
+        described = found.stored.metadata
+        if not described.has_full_checksum(request.algorithm):
+            # Don't start on the slow step if the copy would be rejected.
+            write_operations.check_source(request.source, found.validators)
+            await self._db.read(targets.find, request.destination)
+            whole = range(found.file.size_bytes)
+            content = incoming.from_file(self._db, self._downloads, found.file, whole, request.algorithm)
+            while await content.read():
+                pass
+            described = content.hashes.describe()
+        return VersionChecksum(found.stored.version_id, described.checksum)

@@ -16,10 +16,12 @@ from cloudgrpc.api.s3.features import ENCRYPTION_HEADER, SERVER_KEY_ENCRYPTION
 from cloudgrpc.api.s3.object_headers import build_headers
 from cloudgrpc.api.s3.replies import format_document, format_element, format_fields
 from cloudgrpc.api.s3.requests import is_duckdb
-from cloudgrpc.core.s3 import metadata
+from cloudgrpc.api.webdav.replies import build_xml_response
+from cloudgrpc.core.s3 import checksums, metadata
 from cloudgrpc.core.transfers.preconditions import Preconditions
 from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.errors import ConditionFailed, S3RequestInvalid
+from cloudgrpc.meta.s3.write_operations import ObjectCopy
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -74,9 +76,18 @@ class ObjectOperations:
         if directive not in {"COPY", "REPLACE"}:
             raise S3RequestInvalid(s3_code="InvalidArgument", reason="The metadata directive must be COPY or REPLACE.")
         headers = metadata.select_headers(request.headers) if directive == "REPLACE" else None
-        copied = await self._objects.copy(request.parse_copy_source(), request.target, headers)
-        modified = format_fields(LastModified=format_rfc3339(copied.modified_at // 10**6 * 10**6))
-        return replies.build_response("CopyObjectResult", modified, replies.format_etag_and_checksum(copied.metadata))
+        algorithm = checksums.parse_algorithm(request.headers.get("x-amz-checksum-algorithm", ""))
+        copy_request = ObjectCopy(request.parse_copy_source(), request.target, headers, algorithm)
+
+        async def copy() -> str:
+            copied = await self._objects.copy(copy_request)
+            modified = format_fields(LastModified=format_rfc3339(copied.modified_at // 10**6 * 10**6))
+            return format_document("CopyObjectResult", modified, replies.format_etag_and_checksum(copied.metadata))
+
+        # Only computing a checksum is slow. Any other copy keeps its chance to report an error.
+        if algorithm:
+            return await replies.build_slow_response(copy())
+        return build_xml_response(await copy(), HTTPStatus.OK)
 
     async def delete(self, request: S3Request) -> Response:
         (error,) = await self._objects.delete([self._describe_deletion(request, request.target)])

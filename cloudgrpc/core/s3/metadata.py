@@ -10,6 +10,7 @@ import msgspec
 from msgspec import Struct
 
 from cloudgrpc.core.files.attributes import TIME_RANGE_NS
+from cloudgrpc.core.s3.checksums import COMPOSITE
 from cloudgrpc.errors import S3RequestInvalid
 
 if TYPE_CHECKING:
@@ -27,6 +28,18 @@ MAX_PART_RUNS = 20
 
 # The file's modification time in seconds, as rclone and s3fs store it.
 MTIME_HEADER = f"{USER_PREFIX}mtime"
+
+# The metadata in which programs store a file's times, mode and owner.
+_ATTRIBUTE_HEADERS = frozenset(
+    USER_PREFIX + name
+    for name in (
+        # rclone and s3fs
+        *("mtime", "atime", "ctime", "btime", "mode", "uid", "gid"),
+        # s5cmd and AWS DataSync
+        *("file-mtime", "file-atime", "file-ctime", "file-permissions", "file-owner", "file-group"),
+        *("mc-attrs", "s3cmd-attrs"),
+    )
+)
 
 FOLDER_TYPE = "application/x-directory"
 
@@ -52,6 +65,9 @@ class ObjectMetadata(Struct, frozen=True, omit_defaults=True):
 
     def encode(self) -> str:
         return msgspec.json.encode(self).decode()
+
+    def has_full_checksum(self, algorithm: str) -> bool:
+        return bool(self.checksum) and self.algorithm == algorithm and self.checksum_type != COMPOSITE
 
     def find_part(self, number: int, size_bytes: int) -> tuple[range, int]:
         """Return a part's byte range in an object of this size, and the number of parts. Raises: S3RequestInvalid."""
@@ -90,6 +106,19 @@ def parse_modified_ns(headers: Mapping[str, str]) -> int | None:
         return None
     modified_ns = int(match[1] + (match[2] or "").ljust(9, "0"))
     return modified_ns if modified_ns in TIME_RANGE_NS else None
+
+
+def differs_beyond_attributes(old: Mapping[str, str], new: Mapping[str, str], mime_type: str) -> bool:
+    """Return whether an object's new headers change more than its times, mode and owner.
+
+    Clients send back the headers that they were given, which include defaults that aren't stored.
+    """
+
+    def select_others(headers: Mapping[str, str]) -> dict[str, str]:
+        others = {name: value for name, value in headers.items() if name not in _ATTRIBUTE_HEADERS}
+        return {"content-type": mime_type, "content-disposition": "attachment"} | others
+
+    return select_others(old) != select_others(new)
 
 
 def describe_other_file(version_id: str, stored_checksums: str, modified_ns: int | None) -> ObjectMetadata:

@@ -117,6 +117,17 @@ def copy_onto(principal: Principal, source: AccessibleEntry, file: AccessibleEnt
     return is_overdrawn
 
 
+def repeat_newest_version(principal: Principal, file: AccessibleEntry, keep: int) -> None:
+    """Copy a file onto itself, as a new version. The caller must have locked the drive and checked access.
+
+    Raises: QuotaExceeded, TooManyVersions.
+    """
+    folder = tree.resolve_folder(principal, file.parent_id or "")
+    copied = _replace_file(principal, file, file, folder, keep)
+    _record_copy(principal, file, file, "", copied, action="changed")
+    auto_free.repay_overdraft(principal, file.owner_id, file.owner_path, [file.entry_id])
+
+
 def _record_copy(
     principal: Principal,
     source: AccessibleEntry,
@@ -171,7 +182,11 @@ def _check_existing(source: AccessibleEntry, existing: ChildEntry | None, target
 
 
 def _replace_file(
-    principal: Principal, source: AccessibleEntry, existing: ChildEntry, target: AccessibleEntry, keep: int
+    principal: Principal,
+    source: AccessibleEntry,
+    existing: ChildEntry | AccessibleEntry,
+    target: AccessibleEntry,
+    keep: int,
 ) -> EntryCopyResult:
     number, size_bytes, is_overdrawn = _add_version(principal, source, existing, target, keep)
     path = join_path(target.owner_path, existing.name)

@@ -452,10 +452,17 @@ def _find_unpublished_numbers(file: AccessibleEntry) -> set[int]:
 
 
 def _has_same_content(version: Version, other: Version, owner_key: str, principal: Principal) -> bool:
-    """Return whether two versions with the same owner are known to have the same content and attributes."""
+    """Return whether two versions with the same owner are known to have the same content and metadata."""
     if version.mime_type != other.mime_type or _attributes(version) != _attributes(other):
         return False
+    # A client that encrypts its objects keeps their keys in their S3 metadata.
+    if _read_s3_metadata(version, owner_key) != _read_s3_metadata(other, owner_key):
+        return False
     return digests.have_same_content(version, other, owner_key, principal)
+
+
+def _read_s3_metadata(version: Version, owner_key: str) -> str:
+    return sealing.decrypt_digest_or_empty(owner_key, version.wrapped_key, version.s3_metadata)
 
 
 def _attributes(version: Version) -> FileAttributes:

@@ -7,11 +7,11 @@ is stored matches here.
 from __future__ import annotations
 
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.s3 import keys, metadata
-from cloudgrpc.core.transfers.preconditions import NO_HISTORY, NO_PRECONDITIONS, Preconditions, Validators
+from cloudgrpc.core.transfers.preconditions import NO_PRECONDITIONS, DateHistory, Preconditions, Validators
 from cloudgrpc.errors import KeyDamaged, S3Missing
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.encryption import sealing
@@ -155,10 +155,12 @@ def open_file(request: ObjectRequest) -> ReadableObject:
 
 
 def get_validators(request: ObjectRequest, file: AccessibleEntry, stored: StoredObject) -> Validators:
-    history = NO_HISTORY
-    if request.conditions.has_dates:
-        history = dates.get_history(request.caller, files.get_readable(file, request.caller))
-    return Validators(stored.etags, stored.modified_at // 10**6, history)
+    """Dates are compared with the object's own, unless it had other content earlier in the same second."""
+    current = stored.validators
+    if not request.conditions.has_dates:
+        return current
+    other_dates_s = dates.get_history(request.caller, files.get_readable(file, request.caller)).other_dates_s
+    return replace(current, history=DateHistory(other_dates_s & {current.modified_s}))
 
 
 def describe(file: AccessibleEntry) -> StoredObject:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
@@ -21,8 +22,31 @@ from cloudgrpc.meta.webdav import failed_uploads
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
+    from cloudgrpc.core.s3.metadata import ObjectMetadata
     from cloudgrpc.meta.files.tree import AccessibleEntry, DriveLimits
     from cloudgrpc.meta.s3.lookup import ObjectRequest, StoredObject
+
+
+@dataclass(frozen=True)
+class ObjectCopy:
+    source: ObjectRequest
+    destination: ObjectRequest
+    # The copy's metadata, or None to keep the source's.
+    headers: Mapping[str, str] | None
+    # The checksum that the copy must have, or "" to keep the source's.
+    algorithm: str
+
+    def check_changes_something(self) -> None:
+        """Raises: S3RequestInvalid."""
+        if self.source.path == self.destination.path and self.headers is None and not self.algorithm:
+            reason = "You can't copy an object to itself unless you replace its metadata."
+            raise S3RequestInvalid(s3_code="InvalidRequest", reason=reason)
+
+
+@dataclass(frozen=True)
+class VersionChecksum:
+    version_id: str
+    checksum: str
 
 
 def create_bucket(request: ObjectRequest, limits: DriveLimits) -> None:
@@ -76,32 +100,42 @@ def delete_objects(requests: Sequence[ObjectRequest]) -> list[CloudError | None]
     return [_delete_object(request, bucket) for request in requests]
 
 
-def copy(
-    source: ObjectRequest, destination: ObjectRequest, headers: Mapping[str, str] | None, limits: DriveLimits
-) -> StoredObject:
-    """Copy an object without reading it, and return the copy. `headers` replace its metadata, unless they're None.
+def copy(request: ObjectCopy, checksum: VersionChecksum | None, limits: DriveLimits) -> StoredObject:
+    """Copy a file without reading it, and return the copy. `checksum` is the source's, in the requested algorithm.
 
-    Raises: ConditionFailed, and see `targets.prepare` and `copying.copy`.
+    Raises: ConditionFailed, S3Conflict, and see `targets.prepare` and `copying.copy`.
     """
-    caller = source.caller
+    caller = request.source.caller
     tree.lock([caller.account_id])
-    original = lookup.find_file(source)
-    check_source(source, lookup.get_validators(source, original, lookup.describe(original)))
-    target = targets.prepare(destination, limits)
-    if target.file and target.file.entry_id == original.entry_id:
-        # Clients change metadata by copying an object onto itself. A new version would double the storage it uses.
-        if headers is None:
-            reason = "You can't copy an object to itself unless you replace its metadata."
-            raise S3RequestInvalid(s3_code="InvalidRequest", reason=reason)
-        copied = original
-    else:
+    original = lookup.find_file(request.source)
+    stored = lookup.describe(original)
+    check_source(request.source, lookup.get_validators(request.source, original, stored))
+    if checksum and checksum.version_id != original.version_id:
+        reason = "The source object changed during the copy. Copy it again."
+        raise S3Conflict(s3_code="ServiceUnavailable", reason=reason)
+    target = targets.prepare(request.destination, limits)
+    if target.file is None or target.file.entry_id != original.entry_id:
         copy_target = copying.CopyTarget(target.folder.entry_id, target.name, replace=True)
         result = copying.copy(caller, original.entry_id, copy_target, limits, limits.keep_versions)
         copied = tree.resolve_file(caller, result.entry_id)
         missing_types.fill_from_name(copied)
-    if headers is not None:
-        _replace_headers(copied, headers)
-        set_attributes(caller, copied.entry_id, FileAttributes(metadata.parse_modified_ns(headers)), None)
+    else:
+        # Clients change metadata by copying an object onto itself. The old metadata may contain the key to its content,
+        # so it's kept. But s3fs and rclone do this for every `touch`, where a version would double the storage used.
+        mime_type = Version.get_by_id(original.version_id).mime_type
+        old_headers = stored.metadata.headers
+        if request.headers is not None and metadata.differs_beyond_attributes(old_headers, request.headers, mime_type):
+            copying.repeat_newest_version(caller, original, limits.keep_versions)
+        copied = tree.resolve_file(caller, original.entry_id)
+
+    described = lookup.describe(copied).metadata
+    if checksum:
+        described = replace(described, algorithm=request.algorithm, checksum=checksum.checksum, checksum_type="")
+    if request.headers is not None:
+        described = replace(described, headers=dict(request.headers))
+        set_attributes(caller, copied.entry_id, FileAttributes(metadata.parse_modified_ns(request.headers)), None)
+    if checksum or request.headers is not None:
+        _write_metadata(copied, described)
     return lookup.describe(copied)
 
 
@@ -141,9 +175,8 @@ def _check_deletion(request: ObjectRequest, entry: AccessibleEntry) -> None:
         raise ConditionFailed(path=request.path)
 
 
-def _replace_headers(file: AccessibleEntry, headers: Mapping[str, str]) -> None:
-    text = replace(lookup.describe(file).metadata, headers=dict(headers)).encode()
+def _write_metadata(file: AccessibleEntry, described: ObjectMetadata) -> None:
     version = Version.get_by_id(file.version_id)
     cipher = sealing.get_seal(sealing.get_wrapped_key(file.owner_id), version.wrapped_key)
-    version.s3_metadata = sealing.encrypt_digest(cipher, text)
+    version.s3_metadata = sealing.encrypt_digest(cipher, described.encode())
     version.save(only=version.dirty_fields)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 from typing import TYPE_CHECKING
+from urllib.parse import quote
 from xml.etree import ElementTree
 
 from grpc import StatusCode
@@ -78,6 +79,55 @@ def delete_through_s3(history: ModelHistory) -> None:
     with use_s3(history, file) as send:
         send("DELETE")
     file.trashed_at_s = history.drive.now_s
+    history.check()
+
+
+@step(0, focused=2)
+def replace_metadata_through_s3(history: ModelHistory) -> None:
+    file = _pick_object(history)
+    history.skip_unless(history.model.surely_fits(file.owner, len(file.content)))
+    path = history.model.path(file)
+    history.say(f"{file.owner} copies {path} onto itself through S3")
+    headers = {"x-amz-copy-source": quote(path), "x-amz-metadata-directive": "REPLACE"}
+    with use_s3(history, file) as send:
+        send("PUT", signed=headers | {"x-amz-meta-note": str(history.serial())})
+    number = history.users[file.owner].resolve(path).file.version
+    require(number > file.versions[-1].number, 1, f"{file.name} didn't get a new version")
+    add_version(history, file, file.content, lambda: number)
+    history.check()
+
+
+@step(0, focused=2)
+def make_folder_through_s3(history: ModelHistory) -> None:
+    model = history.model
+    owner = history.owner()
+    history.skip_unless(len(model.live_entries(owner)) < MAX_ENTRIES)
+    parent_id = history.pick([folder_id for folder_id in model.folder_ids(owner) if folder_id != TOP_FOLDER])
+    folder = Entry("", owner, parent_id, history.pick_unused_name(owner, parent_id, ending=""))
+    history.say(f"{owner} makes the folder {model.path(folder)} through S3")
+    with use_s3(history, folder) as send:
+        send("PUT", "/", b"")
+        send("HEAD", "/")
+    folder.entry_id = history.users[owner].resolve(model.path(folder)).folder.folder_id
+    model.entries[folder.entry_id] = folder
+    history.check()
+
+
+@step(0, focused=3)
+def delete_folder_through_s3(history: ModelHistory) -> None:
+    """The folder may only go to the trash if it has no file."""
+    model = history.model
+    owner = history.owner()
+    folders = [entry for entry in model.live_entries(owner) if entry.is_folder and entry.parent_id != TOP_FOLDER]
+    folder = history.pick(folders)
+    history.say(f"{owner} deletes {model.path(folder)}/ through S3")
+    with use_s3(history, folder) as send:
+        send("DELETE", "/")
+    if folder.entry_id not in {listed.folder_id for listed in history.users[owner].ls(folder.parent_id).folders}:
+        inside = {entry.entry_id for entry in model.subtree(folder)}
+        has_files = any(file.entry_id in inside for file in model.files(owner))
+        require(not has_files, 1, f"{folder.name} was deleted with its files")
+        folder.trashed_at_s = history.drive.now_s
     history.check()
 
 
@@ -222,3 +272,12 @@ def delete_version(history: ModelHistory) -> None:
 def _pick_previous_version(history: ModelHistory) -> tuple[Entry, Version]:
     files = history.model.files(history.owner())
     return history.pick([(file, version) for file in files for version in file.versions[:-1] if version.is_promised])
+
+
+REQUIRED_STEPS = (
+    upload_through_s3,
+    replace_metadata_through_s3,
+    delete_through_s3,
+    make_folder_through_s3,
+    delete_folder_through_s3,
+)

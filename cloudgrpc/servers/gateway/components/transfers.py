@@ -143,7 +143,9 @@ class TransferComponents:
         multipart_uploads = MultipartUploads(context, self.sessions, self.downloads, drive)
         self.part_uploads = PartUploads(multipart_uploads, self.path_uploads)
         limits = self.uploads.limits
-        self.s3_objects = S3Objects(database, writer, shared.access_check, database_components.listing_guard, limits)
+        self.s3_objects = S3Objects(
+            database, writer, self.downloads, shared.access_check, database_components.listing_guard, limits=limits
+        )
         self.s3_uploads = S3MultipartUploads(database, multipart_uploads, self.s3_objects, self.downloads, limits)
         registry.add(close=self.s3_uploads.close)
         self.direct_nodes = DirectNodes(nodes)
