@@ -17,8 +17,9 @@ if TYPE_CHECKING:
 
 
 def list_readable(model: ClusterModel, reader: str) -> dict[str, Entry]:
-    """Return the text files whose newest version the user may read, by ID."""
+    """Return the searched text files whose newest version the user may read, by ID."""
     files = [entry for entry in model.entries.values() if entry.ending == TEXT_EXTENSION and model.is_live(entry)]
+    files = [file for file in files if not file.is_backup_file]
     return {
         file.entry_id: file
         for file in files

@@ -61,6 +61,12 @@ class Entry:
     versions: list[Version] = field(default_factory=list)  # oldest first
     trashed_at_s: float | None = None
     is_hidden: bool = False
+    # The folder in which a backup key created this file.
+    backup_parent_id: str | None = None
+
+    @property
+    def is_backup_file(self) -> bool:
+        return self.backup_parent_id == self.parent_id
 
     @property
     def ending(self) -> str:

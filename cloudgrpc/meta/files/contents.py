@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import damage, digests, tree
+from cloudgrpc.meta.files import backup_files, damage, digests, tree
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.models import Entry, Version
 
@@ -45,6 +45,7 @@ class CandidateVersion:
     is_lost: bool
     # Whether any of the version's chunks has no good copy on an online node.
     is_unreachable: bool
+    is_backup_file: bool
     is_live: bool = False
 
 
@@ -137,6 +138,7 @@ def _versions_query(account_id: str) -> ModelSelect[Version]:
             (Entry.version_id == Version.version_id).alias("is_newest"),
             damage.is_lost().alias("is_lost"),
             damage.is_unreachable().alias("is_unreachable"),
+            backup_files.is_backup_file().alias("is_backup_file"),
         )
         .join(Entry)
         # The concatenation stops the database from using the account index, which would read the whole drive.

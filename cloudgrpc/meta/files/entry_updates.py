@@ -9,6 +9,7 @@ everything else consistent:
 - `albums` keeps an entry that returns from the trash out of links that were created in the meantime.
 - A hidden photo stays hidden when its content replaces another file's, or when it can't return to its hidden folder.
 - `media` queues previews when a new name or version makes a file a photo.
+- `backup_files` makes a file an ordinary one when it's taken out of a backup.
 - `Entry.is_foreign` records who placed a file, because only the owner's sidecar files may affect photos.
 - `Entry.is_made_by_s3` is cleared, so that maintenance never removes a folder that someone has placed.
 - A permanent deletion frees its quota, and erases what `kept_items` has of its files.
@@ -29,7 +30,7 @@ from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import now, prefer_indexes
-from cloudgrpc.meta.files import audiences, kept_items, large_deletions, mass_changes, tree, undo_log
+from cloudgrpc.meta.files import audiences, backup_files, kept_items, large_deletions, mass_changes, tree, undo_log
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.names import name_columns
 from cloudgrpc.meta.links import albums, withdrawals
@@ -342,6 +343,7 @@ def _move(update: MoveEntry, batch: _Batch) -> None:
     _record_audience_change(entry.entry_id, entry.parent_id, entry, update.folder)
     batch.record_state(update.principal, entry.entry_id)
     hidden_filter.keep_locked(entry.entry_id, entry.name)
+    _record_new_folder(update, entry.parent_id or "")
     # A file keeps its modification time, which records when its content last changed.
     modified_at = batch.moment if entry.is_folder else entry.modified_at
     columns = name_columns(update.name)
@@ -386,6 +388,7 @@ def _restore(update: RestoreEntry, batch: _Batch) -> None:
             albums.remove_subtree(album_id, entry)
     batch.record_state(update.principal, entry.entry_id)
     hidden_filter.keep_locked(entry.entry_id, entry.name)
+    _record_new_folder(update, former_folder_id)
     _make_live(entry.entry_id, update.folder.entry_id, update.name, _build_placement(update, former_folder_id))
     if update.is_displaced:
         hidden_filter.keep_hidden(entry.account_id, entry.entry_id, former_folder_id)
@@ -415,6 +418,11 @@ def _record_audience_change(
     shared_versions.record_move(entry_id, from_id, destination)
     if live_entry:
         withdrawals.record_move(live_entry, destination)
+
+
+def _record_new_folder(update: MoveEntry | RestoreEntry, former_folder_id: str) -> None:
+    if update.entry.kind == "file" and update.folder.entry_id != former_folder_id:
+        backup_files.record_move(update.principal, update.folder.owner_id, update.entry.entry_id, former_folder_id)
 
 
 class _Placement(TypedDict, total=False):

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from peewee import JOIN, SQL, Select, Tuple, fn
 
 from cloudgrpc.meta.db import prefer_indexes, rows
-from cloudgrpc.meta.files import deletion_effects, tree
+from cloudgrpc.meta.files import backup_files, deletion_effects, tree
 from cloudgrpc.meta.files.models import Entry, Version
 
 if TYPE_CHECKING:
@@ -73,9 +73,11 @@ def order_by_size(query: Select, owner_id: str, max_bytes: int) -> Select:
 def live_files_query(principal: Principal, *columns: Any) -> Select:
     """Return a query for `columns` of the person's live files, each joined with its newest version.
 
-    The caller must add a condition that restricts `Version` to the person's drive.
+    Backup files are left out, because deleting one breaks its backup. The caller must add a condition that restricts
+    `Version` to the person's drive.
     """
     # CROSS JOIN forces SQLite to read the versions first.
     query = Version.select(*columns).join(Entry, JOIN.CROSS)
     query = query.where(Entry.entry_id == Version.entry, Entry.version_id == Version.version_id)
+    query = query.where(~backup_files.is_backup_file())
     return tree.filter_live(query, principal.account_id, principal.root_id)

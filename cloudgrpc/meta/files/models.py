@@ -92,6 +92,8 @@ class Entry(Table):
 
     # If a backup key created the entry, that key's folder. See `tree.get_backup_folder_id`.
     backup_folder_id = TextField(default="")
+    # The folder where that key put the file, once anyone else has moved it. See `files.backup_files`.
+    backup_parent_id = TextField(default="")
 
     # These two fields have the same meaning as in Version. Only folders use them, because files store them per version.
     modified_ns = BigIntegerField(null=True)
@@ -218,6 +220,13 @@ class Version(Table):
     class Meta:
         # The migration also adds partial indexes on videos by size, and on the versions from visitors.
         indexes = ((("entry", "number"), True), (("owner_id", "size_bytes", "modified_ns"), False))
+
+
+class AllowanceVersion(Table):
+    """A small version that a backup key stored while its drive was over quota. See `accounts.backup_allowance`."""
+
+    version = ForeignKeyField(Version, primary_key=True, on_delete="CASCADE")
+    owner_id = TextField(index=True)
 
 
 class Extent(Table):

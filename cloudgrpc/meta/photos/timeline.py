@@ -7,12 +7,12 @@ from collections import Counter, defaultdict
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
-from peewee import JOIN, ColumnBase, Select, fn
+from peewee import JOIN, SQL, ColumnBase, Select, fn
 
 from cloudgrpc.core.photos.search import PhotoSearch
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import prefer_indexes, rows
-from cloudgrpc.meta.files import file_search, totals, trash_and_versions, tree
+from cloudgrpc.meta.files import backup_files, file_search, totals, trash_and_versions, tree
 from cloudgrpc.meta.files.models import Entry, Favourite, Version
 from cloudgrpc.meta.photos import hidden_filter, live_photos
 from cloudgrpc.meta.photos.models import Media
@@ -149,7 +149,7 @@ def _build_page_query(
 
 
 def _count_drive_by_month(root: AccessibleEntry) -> Counter[str]:
-    """Count photos per month from the drive's totals, minus the trash, previous versions and hidden photos."""
+    """Count photos by month: the drive's totals, minus the trash, previous versions, hidden photos and backup files."""
     counts = totals.get_totals(root.owner_id).counts - totals.count_trash(root.owner_id).counts
     previous = _join_in_order(Entry, Version, Media).where(
         Entry.account == root.owner_id, trash_and_versions.WAS_REPLACED
@@ -157,18 +157,21 @@ def _count_drive_by_month(root: AccessibleEntry) -> Counter[str]:
     previous = previous.where(Entry.version_id != Version.version_id)
     month_counts = Counter({name: count for (kind, name), count in counts.items() if kind == totals.MONTH})
     hidden_photos = _join_in_order(Entry, Version, Media).where(hidden_filter.is_hidden_file(root.owner_id))
-    hidden_photos = hidden_photos.where(Entry.version_id == Version.version_id)
+    hidden_photos = hidden_photos.where(Entry.version_id == Version.version_id, ~backup_files.is_backup_file())
+    backup_photos = Entry.select().join(Media, JOIN.CROSS).where(Media.version == Entry.version_id, Media.kind != "pdf")
+    backup_photos = backup_photos.where(Entry.account == root.owner_id, backup_files.is_backup_file())
     return (
         month_counts
         - _count_by_month(_filter_by_folder(root, previous))
         - _count_by_month(_filter_by_folder(root, hidden_photos))
+        - _count_by_month(_filter_by_folder(root, backup_photos))
     )
 
 
 def _count_by_month(photos: Select) -> Counter[str]:
     day = totals.DAY.alias("day")
     counts: Counter[str] = Counter()
-    for days, count in rows(photos.select(day, fn.COUNT(Entry.entry_id)).group_by(day)):
+    for days, count in rows(photos.select(day, fn.COUNT(SQL("*"))).group_by(day)):
         counts[totals.day_to_month(days)] += count
     return counts
 
@@ -194,6 +197,7 @@ def _select_photos(account_id: str, folder: AccessibleEntry | _TimelineFolder, p
     query = _filter_by_folder(
         folder, query.where(Media.account_id == folder.owner_id, Entry.version_id == Version.version_id)
     )
+    query = query.where(backup_files.is_not_backup_version(folder.owner_id, Media.version))
     if photo_filter.with_hidden:
         query = query.where(~hidden_filter.is_in_locked_folder(folder.owner_id))
     else:
@@ -211,7 +215,7 @@ def _select_undecoded(folder: AccessibleEntry, photo_filter: PhotoFilter) -> Sel
     query = query.join(Version, JOIN.CROSS).where(Version.version_id == Entry.version_id)
     is_decoded = fn.EXISTS(Media.select(Media.version).where(Media.version == Version.version_id, Media.kind != "pdf"))
     query = query.where(fn.LOWER(fn.SUBSTR(Version.mime_type, 1, 6)).in_(("image/", "video/")), ~is_decoded)
-    query = query.where(~hidden_filter.is_in_locked_folder(folder.owner_id))
+    query = query.where(~hidden_filter.is_in_locked_folder(folder.owner_id), ~backup_files.is_backup_file())
     return _filter_by_time(_filter_by_folder(folder, query), modified_at, photo_filter)
 
 

@@ -11,6 +11,7 @@ from peewee import SQL, ColumnBase, Expression, fn
 from cloudgrpc.core.search.readable_files import MAX_BYTES_BY_EXTENSION, READER_VERSION, TIFF_EXTENSIONS
 from cloudgrpc.core.search.rereading import CHANGED_SINCE_READER_2
 from cloudgrpc.meta.db import is_postgres
+from cloudgrpc.meta.files import backup_files
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.photos import hidden_filter
 from cloudgrpc.meta.photos.models import Media
@@ -51,7 +52,7 @@ def is_searched(owner_id: str) -> Expression:
     has_content = (Version.size_bytes > 0) & (Version.link_target == "")
     # The condition is null for a file that was itself moved to the trash, because it has no parent.
     is_locked = fn.COALESCE(hidden_filter.is_in_locked_folder(owner_id), False)
-    return has_content & ~is_companion & ~is_locked
+    return has_content & ~is_companion & ~is_locked & ~backup_files.is_backup_file()
 
 
 def is_photo() -> ColumnBase:

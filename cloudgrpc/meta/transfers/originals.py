@@ -156,7 +156,7 @@ class _DeviceFileLookup:
             for known in originals:
                 by_digest[known.digest] += [by_version[known.version_id]] if known.version_id in by_version else []
             for candidate in self._finder.find_by_size(size_bytes):
-                if digest := self._finder.get_digest(candidate):
+                if not candidate.is_backup_file and (digest := self._finder.get_digest(candidate)):
                     for form in self._hasher.compute_hashes(digest):
                         by_digest[form].append(candidate)
             self._by_size[size_bytes] = by_digest
@@ -233,6 +233,9 @@ def remember(account_id: str, known: Sequence[OriginalRow]) -> None:
 def _get_backup_state(candidate: CandidateVersion, file: DeviceFile) -> FileBackupState:
     if not (candidate.is_live and candidate.is_newest):
         return FileBackupState.DELETED
+    # Its program may delete it at any time, and Photos doesn't show it.
+    if candidate.is_backup_file:
+        return FileBackupState.ABSENT
     if candidate.is_unreachable:
         return FileBackupState.ABSENT if candidate.is_lost else FileBackupState.UNREACHABLE
     return FileBackupState.SAFE if candidate.size_bytes == file.size_bytes else FileBackupState.SMALLER

@@ -20,7 +20,7 @@ from drive_model.drive import timestamp
 from drive_model.history import step
 from drive_model.invariants import require
 from drive_model.model import HOUR_S, TEXT_EXTENSION, TOP_FOLDER, BackupWrite, Entry, KeptItem
-from drive_model.steps import files, rewind, sharing, trash
+from drive_model.steps import cleanup, files, rewind, sharing, trash
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -53,6 +53,16 @@ def upload_with_key(history: ModelHistory) -> None:
 def replace_with_key(history: ModelHistory) -> None:
     file = _pick_text_file(history)
     _put(history, file, _pick_key_folder(history, file))
+
+
+@step(0, focused=4)
+def create_with_key(history: ModelHistory) -> None:
+    """Create a file with a backup key. The clean-up lists must leave it out."""
+    neighbour = _pick_text_file(history)
+    name = history.pick_unused_name(neighbour.owner, neighbour.parent_id, TEXT_EXTENSION)
+    file = Entry("", neighbour.owner, neighbour.parent_id, name, backup_parent_id=neighbour.parent_id)
+    _put(history, file, _pick_key_folder(history, neighbour))
+    cleanup.check_largest_files(history, file.owner)
 
 
 @step(0, focused=6)
@@ -215,6 +225,7 @@ def _record_upload(history: ModelHistory, file: Entry, content: bytes, key_folde
     if replaced:
         require(not replaced.is_by_member, 1, f"{file.name} has lost a member's latest version")
         holder = replace(file, entry_id=new_items[0].file_id if new_items else "never listed", versions=[replaced])
+        holder.backup_parent_id = None
         model.kept.append(KeptItem([holder], history.drive.now_s, key_folder_id, file.entry_id))
 
 
@@ -404,6 +415,7 @@ REQUIRED_STEPS = (
     delete_with_key,
     restore_kept_item,
     undo_overwrites,
+    create_with_key,
     rewind_past_backup,
     rewind_key_folder,
     fail_upload_and_delete,

@@ -17,9 +17,12 @@ if TYPE_CHECKING:
 
 @step(0.5)
 def list_largest_files(history: ModelHistory) -> None:
-    owner = history.owner()
+    check_largest_files(history, history.owner())
+
+
+def check_largest_files(history: ModelHistory, owner: str) -> None:
     history.say(f"{owner} lists the largest files")
-    files = {file.entry_id: file for file in history.model.files(owner) if file.content}
+    files = {file.entry_id: file for file in history.model.files(owner) if file.content and not file.is_backup_file}
     listed = history.call(owner, "ListLargestFiles", page_size=200).files
     require(sorted(item.file.file_id for item in listed) == sorted(files), 1, "other files are listed than exist")
     for item in listed:
@@ -37,7 +40,7 @@ def list_duplicates(history: ModelHistory) -> None:
     by_content = defaultdict(list)
     for file in history.model.files(owner):
         # Sidecar files don't count as duplicates, because each photo needs its own.
-        if file.ending != SIDECAR_EXTENSION:
+        if file.ending != SIDECAR_EXTENSION and not file.is_backup_file:
             by_content[file.content].append(file.entry_id)
     expected = sorted(sorted(ids) for content, ids in by_content.items() if content and len(ids) > 1)
     groups = history.call(owner, "ListDuplicates", page_size=200).groups

@@ -1,0 +1,65 @@
+"""Define the files that belong to a backup program, which clean-up lists, Photos and content search leave out.
+
+A backup file is one that its owner's backup key created, and that is still in the folder where the key put it. That
+doesn't depend on the key, which may be revoked or replaced, or on where the folder is, because a repository can be
+moved as a whole. A file that someone moves or copies out is an ordinary one, and so is a file that a key has only
+replaced.
+
+This only decides what is offered. It never stops anyone from reading, moving or deleting a file.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from peewee import SQL, ColumnBase, Expression, ModelUpdate, fn
+
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.files.models import Entry
+
+if TYPE_CHECKING:
+    from cloudgrpc.meta.files.tree import Principal
+
+# SQLite won't match the partial index entry_backup against a bound parameter.
+_EMPTY = SQL("''")
+
+
+def is_backup_file(entry: Any = Entry) -> Expression:
+    """Return the condition, which is never null, that a file in `Entry` or an alias of it is a backup file."""
+    is_in_place = (entry.backup_parent_id == _EMPTY) | (entry.backup_parent_id == fn.COALESCE(entry.parent, _EMPTY))
+    return Expression(entry.backup_folder_id != _EMPTY, "AND", is_in_place)
+
+
+def is_not_backup_version(owner_id: str, version_id: ColumnBase) -> Expression:
+    """Return the condition that a version isn't the newest of a backup file.
+
+    This needs only the index entry_backup, so a query that starts from photos can skip a large backup without reading
+    its entries.
+    """
+    entry = Entry.alias("backup_entry")
+    query = entry.select(SQL("1")).where(entry.account == owner_id, entry.version_id == version_id)
+    # With NOT EXISTS, PostgreSQL might join the tables in another order.
+    return fn.COALESCE(query.where(is_backup_file(entry)).limit(SQL("1")), SQL("0")) == SQL("0")
+
+
+def record_move(principal: Principal, owner_id: str, file_id: str, former_folder_id: str) -> None:
+    """Record that a file is leaving a folder. Call this before its row changes."""
+    if tree.get_backup_folder_id(principal, owner_id):
+        _follow_move(file_id, former_folder_id)
+    else:
+        _remember_folder(file_id, former_folder_id)
+
+
+@prepared.deferred
+def _remember_folder(file_id: str, folder_id: str) -> ModelUpdate:
+    """Remember where a backup file belongs, so that it's one again after an undo or a rewind."""
+    is_first_move = (Entry.backup_folder_id != _EMPTY) & (Entry.backup_parent_id == _EMPTY)
+    return Entry.update(backup_parent_id=folder_id).where(Entry.entry_id == file_id, is_first_move)
+
+
+@prepared.deferred
+def _follow_move(file_id: str, former_folder_id: str) -> ModelUpdate:
+    """Let a file that has been moved out and back again belong wherever its program moves it."""
+    query = Entry.update(backup_parent_id="")
+    return query.where(Entry.entry_id == file_id, Entry.backup_parent_id == former_folder_id)
