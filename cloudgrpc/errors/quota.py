@@ -38,9 +38,13 @@ class QuotaExceeded(Limit):
             "[ The trash is using {trash} and previous versions are using {versions}.][ Unfinished uploads are using "
             "{uploads}.]"
         ),
+        (
+            "[{suggests_backup_key:if} Files that this access key deletes or replaces still use storage. Empty the "
+            "trash or delete previous versions, and use a backup key for backup apps, because it skips both.]"
+        ),
         "[ Another {enough} of storage would be enough for all your files, including upcoming photo uploads.]",
     )
-    # These seven facts are only sent to the drive's owner.
+    # These facts are only sent to the drive's owner.
     ended: str | None = None
     is_held: bool | None = None
     is_protected: bool | None = None
@@ -48,6 +52,8 @@ class QuotaExceeded(Limit):
     versions: Entry | None = None
     uploads: Entry | None = None
     enough: Entry | None = None
+    # Set for a regular access key if the file would fit without the trash and previous versions.
+    suggests_backup_key: bool | None = None
     # Set if the storage is needed to restore what a backup key deleted or replaced.
     is_for_kept_item: bool | None = None
 

@@ -17,7 +17,7 @@ from urllib.parse import urlsplit
 import pytest
 import requests
 
-from support.clients.file_transfers import content, new_user
+from support.clients.file_transfers import content, limit_quota, new_user
 from support.clients.mounts import run
 from support.clients.s3_client import S3Client
 from support.clients.s3_programs import ProgramError, S3Programs
@@ -295,6 +295,26 @@ def test_restic_backup_survives_killed_gateway_and_prune(site, programs, files, 
     restic("check", "--read-data")
     restic("restore", "latest", "--target=restored")
     assert read_folder(tmp_path / "restored/source") == files | {"large": LARGE[: 9 << 20]}
+
+
+@RESTICS
+@pytest.mark.parametrize("is_expired", [False, True], ids=["full", "expired"])
+def test_restic_restores_and_prunes_on_a_full_drive(s3, programs, files, tmp_path, program, is_expired):
+    backup = S3Client(s3.user, for_backups=True)
+    restic = partial(replace(programs, credentials=backup.credentials).restic, program, "backups")
+    restic("init")
+    restic("backup", "source")
+    (tmp_path / "source/large").write_bytes(b"smaller")
+    restic("backup", "source")
+    full_bytes = s3.user.storage().used_bytes
+    limit_quota(s3.user, 0 if is_expired else full_bytes)
+
+    restic("restore", "latest", "--target=restored")
+    assert read_folder(tmp_path / "restored/source") == files | {"large": b"smaller"}
+    restic("forget", "--keep-last=1", "--prune", "--max-repack-size=0")
+    assert s3.user.storage().used_bytes < full_bytes
+    restic("prune")
+    restic("check", "--read-data")
 
 
 @pytest.mark.parametrize("name", UPLOADS)

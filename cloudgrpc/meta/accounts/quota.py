@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from peewee import ColumnBase, ModelSelect, ModelUpdate, fn
 
+from cloudgrpc.core.accounts import backup_allowance as allowance_rules
 from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.core.accounts.item_limits import ItemCounts, ItemLimit
 from cloudgrpc.core.accounts.quota import QuotaBalance, QuotaShortage, compute_credit
@@ -24,6 +25,7 @@ from cloudgrpc.errors import (
     TooManyVersions,
 )
 from cloudgrpc.meta import prepared
+from cloudgrpc.meta.accounts import backup_allowance
 from cloudgrpc.meta.accounts.models import Account, MissingFile
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.files import damage, holds, item_counts, trash_and_versions, tree
@@ -35,6 +37,7 @@ from cloudgrpc.meta.transfers.models import Upload
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from cloudgrpc.core.accounts.access_keys import KeyScope
     from cloudgrpc.meta.files.tree import Principal
 
 # The maximum number of uploads that one claim aborts, to keep its transaction short. Retrying the upload aborts the
@@ -57,6 +60,14 @@ class QuotaClaim:
     file_id: str | None = None
     # Whether to grant the claim even if it doesn't fit, without deleting or aborting anything to make room.
     ignores_quota: bool = False
+    # The access key that makes the change, if any.
+    key: KeyScope | None = None
+
+    @property
+    def may_use_allowance(self) -> bool:
+        """Whether this is a small file from the owner's backup key. See `core.accounts.backup_allowance`."""
+        is_by_backup_key = self.is_by_owner and self.key is not None and self.key.is_for_backups
+        return is_by_backup_key and self.size_bytes <= allowance_rules.MAX_FILE_BYTES
 
 
 @dataclass(frozen=True)
@@ -70,6 +81,8 @@ class ItemAddition:
     actor_id: str = ""
     # Other people's unfinished uploads don't count towards the owner's upload limit.
     is_by_owner: bool = False
+    # See `QuotaClaim`.
+    may_use_allowance: bool = False
 
 
 def get_balance(owner_id: str) -> QuotaBalance:
@@ -141,7 +154,8 @@ def reserve(claims: Sequence[QuotaClaim]) -> list[QuotaClaim | CloudError]:
     A claim's credit is the size of the previous versions that its commit will push out. If the owner's claim doesn't
     fit, other people's unsent uploads are aborted first to make room. A claim that still doesn't fit may overdraw the
     quota, provided that older data can be deleted when it commits. In that case, it's granted with the shortfall as its
-    credit, and with `has_credit_ended` set, which means that it must still find that space when it commits.
+    credit, and with `has_credit_ended` set, which means that it must still find that space when it commits. As a
+    last resort, a backup key's small file is granted from the allowance, and its commit must call `settle_allowance`.
     """
     before = {owner_id: get_balance(owner_id) for owner_id in {claim.owner_id for claim in claims}}
     after = dict(before)
@@ -154,6 +168,11 @@ def reserve(claims: Sequence[QuotaClaim]) -> list[QuotaClaim | CloudError]:
         elif _can_overdraw(balance, claim, claim.size_bytes):
             after[claim.owner_id], uncovered_bytes = balance.with_overdraft(claim.size_bytes)
             outcomes.append(replace(claim, credit_bytes=uncovered_bytes, has_credit_ended=True))
+        elif _fits_allowance(claim, outcomes):
+            # Otherwise the drive would look as if its quota had been lowered, which suspends `auto_free`.
+            _record_overdraft(claim.owner_id, balance)
+            after[claim.owner_id] = balance.with_reservation(claim.size_bytes, credit_bytes=0)
+            outcomes.append(replace(claim, credit_bytes=0))
         else:
             outcomes.append(_build_claim_error(balance, claim, claim.size_bytes - claim.credit_bytes))
     for owner_id, balance in after.items():
@@ -164,6 +183,14 @@ def reserve(claims: Sequence[QuotaClaim]) -> list[QuotaClaim | CloudError]:
 def commit_reservation(owner_id: str, size_bytes: int) -> None:
     """Move the bytes of committed uploads from reserved to used storage."""
     _adjust_usage(owner_id, used_bytes=size_bytes, reserved_bytes=-size_bytes)
+
+
+def settle_allowance(owner_id: str, version_ids: Sequence[str]) -> None:
+    """Count a backup key's new small versions against the allowance, or reset it if the drive is within its quota."""
+    if get_balance(owner_id).left_bytes < 0:
+        backup_allowance.record(owner_id, version_ids)
+    else:
+        backup_allowance.reset(owner_id)
 
 
 def unreserve(owner_id: str, size_bytes: int) -> None:
@@ -198,6 +225,7 @@ def charge(
         credit_bytes=freed_bytes,
         is_by_owner=principal.account_id == owner_id,
         file_id=file_id,
+        key=principal.key,
     )
     before = get_balance(owner_id)
     balance = before if before.fits(size_bytes - freed_bytes) else _abort_blocking_uploads(before, claim)
@@ -250,7 +278,8 @@ def clear(owner_id: str) -> None:
 def build_exceeded_error(principal: Principal, owner_id: str, name: str, needed: str, left_bytes: int) -> QuotaExceeded:
     """Return the error for content of unknown size that has grown beyond `left_bytes`."""
     min_size_bytes = left_bytes + 1
-    claim = QuotaClaim(owner_id, name, min_size_bytes, credit_bytes=0, is_by_owner=principal.account_id == owner_id)
+    is_by_owner = principal.account_id == owner_id
+    claim = QuotaClaim(owner_id, name, min_size_bytes, credit_bytes=0, is_by_owner=is_by_owner, key=principal.key)
     return _build_quota_error(claim, needed, left_bytes, get_balance(owner_id))
 
 
@@ -269,6 +298,10 @@ def check_item_limits(additions: Sequence[ItemAddition]) -> list[CloudError | No
             exceeded_limit = item_limits.find_exceeded_limit(
                 owner_counts, addition.items, quota_bytes, replaces_version=addition.replaces_version
             )
+        # The item limits shrink with the quota when a plan expires. The allowance has its own limit on files.
+        if exceeded_limit and addition.may_use_allowance and get_balance(addition.owner_id).left_bytes < 0:
+            only_uploads = ItemCounts(uploads=addition.items.uploads)
+            exceeded_limit = item_limits.find_exceeded_limit(counts, only_uploads, quota_bytes)
         if exceeded_limit:
             errors.append(
                 _build_item_limit_error(*exceeded_limit, get_owner_for_error(addition.owner_id, addition.actor_id))
@@ -370,6 +403,18 @@ def _abort_blocking_uploads(balance: QuotaBalance, claim: QuotaClaim) -> QuotaBa
     return balance
 
 
+def _fits_allowance(claim: QuotaClaim, earlier: Sequence[QuotaClaim | CloudError]) -> bool:
+    """Return whether a claim may use the allowance. `earlier` has the outcomes of the claims before it in its batch."""
+    if not claim.may_use_allowance:
+        return False
+    granted_bytes = sum(
+        allowance_rules.count_bytes(other.size_bytes)
+        for other in earlier
+        if isinstance(other, QuotaClaim) and other.owner_id == claim.owner_id and other.may_use_allowance
+    )
+    return allowance_rules.fits(claim.size_bytes, backup_allowance.sum_taken_bytes(claim.owner_id) + granted_bytes)
+
+
 def _can_overdraw(balance: QuotaBalance, claim: QuotaClaim, size_bytes: int, credit_bytes: int = 0) -> bool:
     """Return whether a claim can exceed the quota because older data can be deleted to make up for it.
 
@@ -456,6 +501,8 @@ def _build_quota_error(
     usually_frees_storage = balance.may_auto_free or claim.file_id is not None
     is_held = usually_frees_storage and bool(holds.list_timestamps(owner_id))
     is_protected = not claim.credit_bytes and _find_replaceable(balance, claim).protected_id is not None
+    is_by_regular_key = claim.key is not None and not (claim.key.is_for_backups or claim.key.is_for_device)
+    is_history_the_cause = 0 < claim.size_bytes - balance.left_bytes <= trash_bytes + past_usage.version_bytes
     return QuotaExceeded(
         name=name,
         needed=needed,
@@ -466,6 +513,7 @@ def _build_quota_error(
         is_protected=is_protected or None,
         trash=SizeFact(size_bytes=trash_bytes) if trash_bytes or past_usage.version_bytes else None,
         versions=SizeFact(size_bytes=past_usage.version_bytes),
+        suggests_backup_key=(is_by_regular_key and is_history_the_cause) or None,
         uploads=SizeFact(size_bytes=balance.reserved_bytes) if balance.reserved_bytes else None,
         enough=SizeFact(size_bytes=enough_bytes) if enough_bytes else None,
     )

@@ -20,7 +20,7 @@ from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments.offers import TRANSFER
 from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
 from cloudgrpc.core.payments.transfers import GRACE_PERIOD_US
-from cloudgrpc.meta.accounts import closed_accounts, notifications, overcommit, quota
+from cloudgrpc.meta.accounts import backup_allowance, closed_accounts, notifications, overcommit, quota
 from cloudgrpc.meta.accounts.models import Account, Notice
 from cloudgrpc.meta.clock import uptime
 from cloudgrpc.meta.clock.confirmed_time import confirmed_now
@@ -114,7 +114,9 @@ def advance(account_id: str, kind: str, days: float, free_bytes: int) -> bool:
 def _compute_excess_bytes(account: Account) -> int:
     """Return how much an account stores beyond its quota, or beyond its paid storage if that's more."""
     paid_bytes = paid_storage.get(account.account_id).total_bytes
-    return int(account.used_bytes - paid_storage.split_quota(account, paid_bytes).protected_bytes)
+    # A backup key's allowance must never be the reason that files are deleted.
+    used_bytes = account.used_bytes - backup_allowance.sum_stored_bytes(account.account_id)
+    return int(used_bytes - paid_storage.split_quota(account, paid_bytes).protected_bytes)
 
 
 def _is_paying(account_id: str, *, do_claims_count: bool) -> bool:

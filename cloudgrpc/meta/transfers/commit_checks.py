@@ -118,6 +118,7 @@ def apply_item_limits(checked: Sequence[CheckedUpload]) -> dict[str, CloudError]
             item.target.items,
             replaces_version=bool(item.upload.credited_id),
             actor_id=item.upload.account_id,
+            may_use_allowance=item.upload.claim.may_use_allowance,
         )
         for item in checked
     ]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from dataclasses import replace
 from functools import cache
 from typing import TYPE_CHECKING
@@ -76,7 +76,18 @@ def write_versions(checked: Sequence[CheckedUpload], keep: int) -> dict[str, Upl
             _mark_committed(item, responses[item.upload.upload_id])
     for item in checked:
         _run_post_commit(item, responses[item.upload.upload_id], keep)
-    return responses | _repay_overdrafts(checked, responses)
+    responses |= _repay_overdrafts(checked, responses)
+    _settle_allowances(checked)
+    return responses
+
+
+def _settle_allowances(checked: Sequence[CheckedUpload]) -> None:
+    version_ids_by_owner = defaultdict(list)
+    for item in checked:
+        if item.upload.claim.may_use_allowance:
+            version_ids_by_owner[item.upload.owner_id].append(item.version_id)
+    for owner_id, version_ids in version_ids_by_owner.items():
+        quota.settle_allowance(owner_id, version_ids)
 
 
 def _heal_versions(checked: CheckedUpload) -> CheckedUpload:

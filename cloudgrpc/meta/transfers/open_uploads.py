@@ -87,6 +87,7 @@ class OpenUpload:
             self.credit_bytes,
             self.is_by_owner,
             has_credit_ended=not self.credited_id,
+            key=self.key,
         )
 
 

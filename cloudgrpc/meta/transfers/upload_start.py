@@ -154,6 +154,7 @@ def build_quota_claim(request: UploadRequest, target: UploadTarget, keep: int) -
         is_by_owner,
         file_id=target.existing_id,
         ignores_quota=request.ignores_quota,
+        key=request.principal.key,
     )
 
 
@@ -203,6 +204,7 @@ def _find_item_limit_errors(validated: Sequence[_ValidatedUpload]) -> dict[str, 
             replaces_version=item.claim.credit_bytes > 0,
             actor_id=item.upload.request.principal.account_id,
             is_by_owner=item.claim.is_by_owner,
+            may_use_allowance=item.claim.may_use_allowance,
         )
         for item in validated
     ]

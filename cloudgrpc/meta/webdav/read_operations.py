@@ -7,6 +7,7 @@ import zlib
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
+from cloudgrpc.core.accounts import backup_allowance
 from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.core.transfers.write_rules import FILE_RULES
@@ -189,7 +190,7 @@ def get_upload_limit(caller: Caller, target: PathWrite, keep: int) -> int:
 
     Anyone can use the free quota, plus the space freed by versions that the upload displaces. The owner can also use
     whatever the drive would delete to free up space: this file's previous versions or, with `auto_free`, all trash and
-    previous versions.
+    previous versions. A backup key can always try a small file, which may fit in its allowance.
     """
     usage = storage_use.get_summary(target.drive_id)
     freed = 0 if target.is_new else versions.get_bytes_freed_by_next(target.drive_id, target.parent_id, caller, keep)
@@ -198,7 +199,8 @@ def get_upload_limit(caller: Caller, target: PathWrite, keep: int) -> int:
     replaceable = trash_and_versions.find_replaceable(file_id, is_replaced=False, may_auto_free=may_auto_free)
     kept_bytes = usage.kept_bytes - (replaceable.newest_bytes if may_auto_free else replaceable.total_bytes)
     by_freeing = usage.allocated_bytes - kept_bytes if caller.account_id == target.drive_id else 0
-    return max(by_freeing, max(0, usage.allocated_bytes - usage.used_bytes) + freed)
+    by_allowance = backup_allowance.MAX_FILE_BYTES if tree.is_history_disabled(caller, target.drive_id) else 0
+    return max(by_allowance, by_freeing, max(0, usage.allocated_bytes - usage.used_bytes) + freed)
 
 
 def to_visible_lock(lock: PathLock, resolved: ResolvedDavPath) -> ShownLock:

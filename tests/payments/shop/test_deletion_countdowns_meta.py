@@ -14,6 +14,7 @@ from cloudgrpc.meta.files import changes
 from cloudgrpc.meta.payments import claims, deletion_countdowns
 from cloudgrpc.meta.payments.models import Countdown
 from cloudgrpc.meta.sharing import sharing
+from support.metadata.backup_keys import add_backup_key
 from support.metadata.meta_database import visitor
 from support.metadata.purchases import begin, order_transfer
 
@@ -80,6 +81,14 @@ def test_countdown_sends_three_scheduled_warnings_then_deletes_only_excess(datab
     for wait_days, mails, used_bytes in ((DAYS, 1, 130), (16, 1, 130), (11, 1, 130), (3, 0, 100)):
         assert state_after(wait_days - 1) == (0, 130)
         assert state_after(1) == (mails, used_bytes)
+
+
+def test_backup_keys_allowance_starts_no_countdown(database):
+    person = database.enroll(FREE_BYTES)
+    database.put(person, "photo", FREE_BYTES)
+    database.put(add_backup_key(database, person), "snapshot", 300)
+    advance(database, person, OVER_QUOTA)
+    assert not database.rows("SELECT 1 FROM countdown")
 
 
 def test_countdown_waits_for_email_and_stops_when_back_within_quota(database, lapsed):
