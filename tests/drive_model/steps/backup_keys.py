@@ -47,22 +47,13 @@ def upload_with_key(history: ModelHistory) -> None:
     folder_id = history.pick(history.model.folder_ids(owner))
     file = Entry("", owner, folder_id, history.pick_unused_name(owner, folder_id, TEXT_EXTENSION))
     _put(history, file, _pick_key_folder(history, file))
+    cleanup.check_largest_files(history, file.owner)
 
 
 @step(0, focused=7)
 def replace_with_key(history: ModelHistory) -> None:
     file = _pick_text_file(history)
     _put(history, file, _pick_key_folder(history, file))
-
-
-@step(0, focused=4)
-def create_with_key(history: ModelHistory) -> None:
-    """Create a file with a backup key. The clean-up lists must leave it out."""
-    neighbour = _pick_text_file(history)
-    name = history.pick_unused_name(neighbour.owner, neighbour.parent_id, TEXT_EXTENSION)
-    file = Entry("", neighbour.owner, neighbour.parent_id, name, backup_parent_id=neighbour.parent_id)
-    _put(history, file, _pick_key_folder(history, neighbour))
-    cleanup.check_largest_files(history, file.owner)
 
 
 @step(0, focused=6)
@@ -211,6 +202,8 @@ def _record_upload(history: ModelHistory, file: Entry, content: bytes, key_folde
     user = history.users[file.owner]
     stored = user.resolve(model.path(file)).file
     require(file.entry_id in {"", stored.file_id}, 1, f"{file.name} was replaced by a different file")
+    if not file.entry_id:
+        file.backup_parent_id = file.parent_id
     file.entry_id = stored.file_id
     numbers = eviction.list_version_numbers(history, file)
     replaced = file.versions.pop() if file.versions and file.versions[-1].number not in numbers else None
@@ -415,7 +408,6 @@ REQUIRED_STEPS = (
     delete_with_key,
     restore_kept_item,
     undo_overwrites,
-    create_with_key,
     rewind_past_backup,
     rewind_key_folder,
     fail_upload_and_delete,
