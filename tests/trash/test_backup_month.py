@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from cloudgrpc.core.accounts.backup_allowance import TOTAL_BYTES
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
 from support.clients.dav_client import DavClient
@@ -141,13 +142,16 @@ class Office:
 
 
 def fill_drive(office: Office) -> None:
-    """For one night, there's only room for restic's lock and none of the edited documents."""
+    """For one night, there's no room for the edited documents, or for a video that exceeds restic's allowance."""
     office.work_for_a_day(edited=DOCUMENTS, size_bytes=10 * DOCUMENT_BYTES)
     office.set_quota(office.ada.storage().used_bytes + 1000)
     with pytest.raises(AssertionError, match="quota_exceeded"):
         office.sync()
+    video = office.folder / "home/video"
+    video.write_bytes(random.Random(1).randbytes(TOTAL_BYTES))
     with pytest.raises(AssertionError, match="quota_exceeded"):
         office.back_up()
+    video.unlink()
     office.check_documents()
     office.set_quota(QUOTA_BYTES)
 
