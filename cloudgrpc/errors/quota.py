@@ -39,8 +39,9 @@ class QuotaExceeded(Limit):
             "{uploads}.]"
         ),
         (
-            "[{suggests_backup_key:if} Files that this access key deletes or replaces still use storage. Empty the "
-            "trash or delete previous versions, and use a backup key for backup apps, because it skips both.]"
+            "[{suggests_backup_key:if} Files that this access key deletes or replaces still use storage. To free up "
+            "space, empty the trash or delete previous versions. For backup apps, use a backup key, which doesn't move "
+            "files to the trash or keep previous versions.]"
         ),
         "[ Another {enough} of storage would be enough for all your files, including upcoming photo uploads.]",
     )

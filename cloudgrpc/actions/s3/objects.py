@@ -149,7 +149,7 @@ class S3Objects:
             source, validators = found.stored, found.validators
         write_operations.check_source(request.source, validators)
         if source.size_bytes:
-            reason = "An object whose key ends in a slash is a folder, so the source object must be empty."
+            reason = "A key that ends in a slash is a folder, so you can only copy an empty object to it."
             raise S3RequestInvalid(s3_code="InvalidArgument", reason=reason)
         headers = source.metadata.headers if request.headers is None else request.headers
         described = await self.put(request.destination, incoming.make_empty(request.algorithm), headers)

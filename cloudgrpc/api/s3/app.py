@@ -210,12 +210,14 @@ class S3App:
         if not self._policy.presigned_days:
             raise LinksOff
         if _is_loaded_by_own_page(signed.headers):
-            raise S3SignatureInvalid(s3_code="AccessDenied", reason="The web app can't load a presigned URL.")
+            reason = "Presigned URLs can't be embedded in the web app. Open the URL directly instead."
+            raise S3SignatureInvalid(s3_code="AccessDenied", reason=reason)
         url = presigned.parse(signed, clock.wall_us() // 10**6, self._policy.presigned_days)
         try:
             issuer = await self._accounts.find_s3_presigner(url.key_id, url.verify)
         except _PRIVATE_ERRORS as error:
-            raise S3SignatureInvalid(s3_code="AccessDenied", reason="This URL no longer works.") from error
+            reason = "This URL no longer works. Ask for a new one."
+            raise S3SignatureInvalid(s3_code="AccessDenied", reason=reason) from error
         plain = presigned.remove_signature(signed)
         return await self._run(
             operation, S3Request(request, issuer, bucket, key, plain.query, plain.headers, None, url.key_id)

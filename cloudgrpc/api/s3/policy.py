@@ -32,5 +32,5 @@ class S3Policy:
         """Reject BUCKET.HOST, whose key would be mistaken for a bucket and a key. Raises: S3RequestInvalid."""
         host = host_header.lower().partition(":")[0].removesuffix(".")
         if host not in self.hosts and any(host.endswith(f".{own}") for own in self.hosts):
-            reason = "The bucket must be in the URL's path, not its hostname. Turn on path-style addressing."
+            reason = "The bucket name must be in the URL's path, not its hostname. Turn on path-style addressing."
             raise S3RequestInvalid(s3_code="InvalidRequest", reason=reason)

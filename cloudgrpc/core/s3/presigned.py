@@ -59,9 +59,10 @@ def parse(request: SignedRequest, now_s: int, max_days: int) -> PresignedUrl:
         reason = f"A presigned URL can't be valid for more than {max_days * DAY_S} seconds."
         raise S3SignatureInvalid(s3_code="AccessDenied", reason=reason)
     if signed_at_s > now_s + signature.MAX_CLOCK_SKEW_S:
-        raise S3SignatureInvalid(s3_code="AccessDenied", reason="This URL isn't valid yet.")
+        reason = "This URL isn't valid yet. Check the clock on the device that created it."
+        raise S3SignatureInvalid(s3_code="AccessDenied", reason=reason)
     if now_s > expires_at_s:
-        raise S3SignatureInvalid(s3_code="AccessDenied", reason="This URL has expired.")
+        raise S3SignatureInvalid(s3_code="AccessDenied", reason="This URL has expired. Ask for a new one.")
     return url
 
 
@@ -105,5 +106,6 @@ def _verify_v2(request: SignedRequest, expiry: str, given: str, secret: str) -> 
 
 def _build_malformed_error() -> S3RequestInvalid:
     return S3RequestInvalid(
-        s3_code="AuthorizationQueryParametersError", reason="This presigned URL is incomplete or invalid."
+        s3_code="AuthorizationQueryParametersError",
+        reason="This presigned URL is incomplete or invalid. Check that you copied the whole URL.",
     )

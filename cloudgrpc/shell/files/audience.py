@@ -32,7 +32,9 @@ class ItemAudience:
 
 
 def add_reveal_flag(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--yes", action="store_true", help="don't ask before sharing files from a file request")
+    parser.add_argument(
+        "--yes", action="store_true", help="don't ask before sharing files received through a file request"
+    )
 
 
 def find(session: Session, place: RemotePlace) -> ItemAudience:
@@ -57,7 +59,7 @@ def confirm_revealing_uploads(session: Session, place: RemotePlace, email: str =
     report = sharing.get_audience(session, place)
     if not report.has_file_request or (email and any(grant.email == email.lower() for grant in report.audience.grants)):
         return True
-    risk = f"would reveal the files that people send to {place.path} through a file request"
+    risk = f"would reveal the files that people have sent or will send to {place.path} through a file request"
     if not terminal.can_ask():
         raise UsageWrong(reason=f"this {risk}; to share them anyway, add --yes")
     return terminal.confirm_change(render.printable(f"This {risk}. Continue?"))
