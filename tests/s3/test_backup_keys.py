@@ -55,7 +55,7 @@ def test_quota_error_names_backup_keys_only_if_history_is_the_cause(s3):
     s3.put("monday", bytes(dump_bytes))
     assert "backup key" not in get_message(s3, 1)
     s3.delete_object(Key="monday")
-    assert "Empty the trash or delete previous versions, and use a backup key" in get_message(s3, 1)
+    assert "empty the trash or delete previous versions. For backup apps, use a backup key" in get_message(s3, 1)
     assert "backup key" in DavClient(s3.user)("PUT", "/tuesday", 507, iter([b"dump"])).text
     assert "backup key" not in get_message(s3, dump_bytes + 1)
     assert "backup key" not in get_message(S3Client(s3.user, "data", for_backups=True), dump_bytes)
