@@ -17,7 +17,8 @@ def test_unsigned_read_never_gets_a_page(s3):
         for method, headers in (("GET", {}), ("HEAD", {}), ("GET", JAVA)):
             assert s3.send(method, path, headers).status_code == 403, (method, path, headers)
         assert "<!doctype html>" in s3.send("GET", path, BROWSER).text.lower()
-    assert "<Code>AccessDenied</Code>" in s3.send("GET", "/data/report.csv", {}).text
+    for method in ("GET", "PUT"):
+        assert "<Code>AccessDenied</Code>" in s3.send(method, "/data/report.csv", {}).text
 
 
 def test_monitors_get_each_of_the_web_apps_pages(s3):

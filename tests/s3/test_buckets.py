@@ -84,6 +84,7 @@ def test_copy_accepts_the_aws_clis_default_headers(s3):
 def test_requests_for_no_more_than_a_drive_does_are_accepted(s3):
     stored = s3.put_object(Key="a", ServerSideEncryption="AES256", StorageClass="STANDARD_IA")
     assert stored["ServerSideEncryption"] == s3.head_object(Key="a")["ServerSideEncryption"] == "AES256"
+    assert s3.complete_multipart_upload(**s3.send_parts("a", {1: b"part"}))["ServerSideEncryption"] == "AES256"
     assert s3.head_bucket()["BucketRegion"] == "us-east-1"
     path = "/data?list-type=2&metadata=true"
     assert "<Key>a</Key>" in s3.send("GET", path, s3.sign("GET", path)).text

@@ -57,6 +57,7 @@ def test_invalid_completion_keeps_the_parts_and_the_old_object(s3):
         ([second, second], "InvalidPartOrder"),
         ([first | {"ETag": second["ETag"]}], "InvalidPart"),
         ([second | {"PartNumber": 3}], "InvalidPart"),
+        ([first | {"ETag": "not an MD5"}], "InvalidPart"),
         ([], "MalformedXML"),
     ):
         with rejected(400, code):

@@ -44,7 +44,11 @@ def guard_page(serve_page: Endpoint) -> Endpoint:
         is_own_page = path == "/" or (path.strip("/") in PAGE_NAMES and not request.scope["query_string"])
         if is_own_page or _NAVIGATION_TYPES.match(request.headers.get("accept", "")):
             return await serve_page(request)
-        # Not 404, which tells a sync program that the object has been deleted.
-        return Response(_ACCESS_DENIED, 403, media_type="application/xml")
+        return build_unsigned_response()
 
     return respond
+
+
+def build_unsigned_response() -> Response:
+    # Not 404, which tells a sync program that the object has been deleted.
+    return Response(_ACCESS_DENIED, 403, media_type="application/xml")

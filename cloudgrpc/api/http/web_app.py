@@ -14,7 +14,7 @@ from starlette.routing import Route
 from cloudgrpc import __version__
 from cloudgrpc.api.http import branding, json_calls, origins
 from cloudgrpc.api.http.http_calls import build_error_response
-from cloudgrpc.api.http.page_requests import guard_page
+from cloudgrpc.api.http.page_requests import build_unsigned_response, guard_page
 from cloudgrpc.api.http.static_files import SERVICE_WORKER, StaticFiles
 from cloudgrpc.config.settings import is_home_url
 from cloudgrpc.core.accounts.email_topics import UNSUBSCRIBE_PATH
@@ -187,6 +187,9 @@ class SecurityMiddleware:
         is_sessionless = is_link or scope["path"] == UNSUBSCRIBE_PATH or scope["path"].startswith(forwarder.PATH)
         if is_sessionless or scope["method"] in {"GET", "HEAD"} or self._is_same_origin(Headers(scope=scope)):
             await self._app(scope, receive, send_with_headers)
+        elif scope["method"] == "PUT" and "origin" not in Headers(scope=scope):
+            # Browsers always send an origin with PUT, so this is probably an S3 program without its key.
+            await build_unsigned_response()(scope, receive, send_with_headers)
         else:
             await build_error_response(CrossSite())(scope, receive, send_with_headers)
 

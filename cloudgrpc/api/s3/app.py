@@ -77,6 +77,10 @@ class Operation:
     is_copy: bool = False
     can_presign: bool = False
 
+    @property
+    def is_upload(self) -> bool:
+        return self.level == "object" and self.method in {"PUT", "POST"}
+
     def matches(self, query: Mapping[str, str], *, is_copy: bool) -> bool:
         """Return whether the query has the selector and no unknown parameter. Any other might change its meaning."""
         is_known = query.keys() <= {self.selector, *self.parameters, *_IGNORED_PARAMETERS}
@@ -163,7 +167,7 @@ class S3App:
         await (upload.run(scope, run, send) if upload else run(send))
 
     def _watch_duckdb_upload(self, operation: Operation, signed: SignedRequest) -> WatchedUpload | None:
-        if not (is_duckdb(signed.headers) and operation.level == "object" and operation.method in {"PUT", "POST"}):
+        if not (is_duckdb(signed.headers) and operation.is_upload):
             return None
         try:
             authorization = signature.parse_authorization(signed.headers, clock.wall_us() // 10**6)
@@ -227,7 +231,7 @@ class S3App:
         features.check_headers(request.headers, is_encrypting=self._policy.is_encrypting)
         check_version_id(request.query.get("versionId"))
         response = await operation.handler(request)
-        if request.headers.get(features.ENCRYPTION_HEADER):
+        if self._policy.is_encrypting and operation.is_upload:
             response.headers[features.ENCRYPTION_HEADER] = features.SERVER_KEY_ENCRYPTION
         return response
 

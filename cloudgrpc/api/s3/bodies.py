@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import re
 from typing import TYPE_CHECKING, NoReturn
 
 from cloudgrpc.api.http.http_calls import read_body
@@ -25,8 +24,6 @@ MAX_BYTES = 4 << 20
 MAX_ELEMENTS = 10 * MAX_PART_NUMBER
 MAX_DELETIONS = 1000
 TIMEOUT_S = 120.0
-
-_MD5 = re.compile(r"[0-9a-f]{32}")
 
 
 async def read(request: S3Request, *, has_own_checksum: bool = True) -> bytes:
@@ -76,8 +73,6 @@ def check_bucket_configuration(body: bytes) -> None:
 def _to_part(fields: Mapping[str, str]) -> ListedPart:
     number = parse_number(fields.get("PartNumber", "").strip(), "PartNumber")
     etag = fields.get("ETag", "").strip().strip('"').lower()
-    if not _MD5.fullmatch(etag):
-        raise S3RequestInvalid(s3_code="InvalidPart", reason=f"The ETag for part {number} is missing or invalid.")
     listed = {name: fields.get(f"Checksum{name.upper()}", "").strip() for name in checksums.ALGORITHMS}
     return ListedPart(number, etag, {name: checksum for name, checksum in listed.items() if checksum})
 

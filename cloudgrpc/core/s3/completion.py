@@ -33,7 +33,7 @@ class ListedPart:
     """A part as the client lists it. `checksums` is keyed by algorithm."""
 
     number: int
-    # An MD5 in lower-case hex.
+    # In lower case, without quotes.
     etag: str
     checksums: Mapping[str, str]
 
@@ -50,7 +50,11 @@ class Completion:
 
     @property
     def etag(self) -> str:
-        md5s = b"".join(bytes.fromhex(part.etag) for part in self.parts)
+        """Raises: S3RequestInvalid."""
+        try:
+            md5s = b"".join(bytes.fromhex(part.etag) for part in self.parts)
+        except ValueError as error:
+            raise S3RequestInvalid(s3_code="InvalidPart", reason="A part's ETag is invalid.") from error
         return f"{hashlib.md5(md5s, usedforsecurity=False).hexdigest()}-{len(self.parts)}"
 
     def describe_object(self, upload: ObjectMetadata, stored: Mapping[int, StoredPart]) -> ObjectMetadata:
