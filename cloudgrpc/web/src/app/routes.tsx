@@ -9,7 +9,7 @@ import { chooseFiles } from "../features/transfers/index.ts";
 
 interface Route {
   title: Message;
-  view: () => JSX.Element;
+  view: (props: object) => JSX.Element;
   /** The navigation icon. Views that have an icon appear in the navigation, in the order of `ROUTES`. */
   icon?: string;
   /** Whether the view is left out of the tab bar on phones. */

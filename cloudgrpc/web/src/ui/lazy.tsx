@@ -43,11 +43,13 @@ function loadStyles(href: string): Promise<unknown> {
 }
 
 /** Return a view that is loaded when it's first opened. `Module` is the type of a `later.ts`. */
-export function lazyView<Module>(name: Extract<keyof Module, `${string}Page`>): () => JSX.Element {
-  return function Lazy() {
+export function lazyView<Module, Props extends object = object>(
+  name: Extract<keyof Module, `${string}${"Page" | "Notes"}`>,
+): (props: Props) => JSX.Element {
+  return function Lazy(props) {
     const loading = useLoaded(load);
-    const Page = later.value?.[name] as (() => JSX.Element) | undefined;
-    return Page ? <Page /> : <Shown of={loading}>{() => null}</Shown>;
+    const View = later.value?.[name] as ((props: Props) => JSX.Element) | undefined;
+    return View ? <View {...props} /> : <Shown of={loading}>{() => null}</Shown>;
   };
 }
 

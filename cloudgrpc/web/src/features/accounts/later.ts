@@ -6,3 +6,4 @@ export { OidcReviewPage } from "./oidc_review.tsx";
 export { RecoveryCodeStepPage } from "./recovery_code_step.tsx";
 export { StoragePage } from "./storage/storage.tsx";
 export { openAccountMenu } from "./account_menu.tsx";
+export { ConfirmOidcLinkPage } from "./confirm_oidc_link.tsx";

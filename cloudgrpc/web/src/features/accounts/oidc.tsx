@@ -6,17 +6,15 @@
  */
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
-import { useEffect, useState } from "preact/hooks";
-import { ApiError, call, isError } from "../../lib/api.ts";
+import { call } from "../../lib/api.ts";
 import { errorText } from "../../lib/errors.ts";
 import { t } from "../../lib/language.ts";
-import { navigate } from "../../lib/router.ts";
-import { distrustProviderCookie, OIDC_REAUTHENTICATE, startupData } from "../../lib/session.ts";
+import { OIDC_REAUTHENTICATE, startupData } from "../../lib/session.ts";
 import { hasUnfinishedWork } from "../../lib/unload_warning.ts";
 import { toast } from "../../ui/dialogs.tsx";
-import { submitHandler, useAsyncAction } from "../../ui/forms.ts";
+import { useAsyncAction } from "../../ui/forms.ts";
 import { Icon } from "../../ui/parts.tsx";
-import { clearStep, getStep, saveStep, sendCode } from "./code_step.ts";
+import { saveStep } from "./code_step.ts";
 import { currentPath } from "./sign_in_link.ts";
 
 /** localStorage key: set if the last sign-in on this device used the provider. */
@@ -55,6 +53,13 @@ export async function goToProvider(userId = "", path = currentPath()): Promise<v
   (newTab ?? globalThis).location.assign(url);
 }
 
+/** An identity that the signed-in account can link, and the page to return to. */
+export interface LinkOffer {
+  oidcToken: string;
+  identity: string;
+  path: string;
+}
+
 /** Link the signed-in account, and report the result. */
 export async function addLink(oidcToken: string): Promise<void> {
   await call("AuthService/AddOidcLink", { oidcToken }).then(
@@ -81,68 +86,4 @@ export function OidcButton(): JSX.Element | null {
       {!!error && <p class="error" role="alert">{errorText(error)}</p>}
     </>
   );
-}
-
-/** The page that the provider redirects to. It passes on the provider's response, then opens the next step. */
-export function OidcReturn(): JSX.Element {
-  const [offer, setOffer] = useState<LinkOffer | undefined>(undefined);
-  useEffect(() => void handleResponse(location.search.slice(1)).then(setOffer), []);
-  return offer ? <LinkQuestion {...offer} /> : <p role="status">{t("Signing in…")}</p>;
-}
-
-/** An identity that the signed-in account can link, and the page to return to. */
-interface LinkOffer {
-  oidcToken: string;
-  identity: string;
-  path: string;
-}
-
-/** Show whose identity the provider returned, and only link it if the user agrees. */
-function LinkQuestion({ oidcToken, identity, path }: LinkOffer): JSX.Element {
-  const work = useAsyncAction();
-  const provider = getProviderName();
-  const leave = () => navigate(path, { replace: true });
-  return (
-    <form onSubmit={submitHandler(() => work.run(() => addLink(oidcToken).then(leave)))}>
-      <h1>{t("Is this your {provider} account?", { provider })}</h1>
-      <p>
-        <b dir="auto">{identity}</b>
-      </p>
-      <p>{t("Anyone who can sign in to it will be able to open your files.")}</p>
-      <button type="submit" class="button main wide" aria-disabled={work.isBusy}>
-        {t("Link {provider}", { provider })}
-      </button>
-      <button type="button" class="button wide" onClick={leave}>{t("Cancel")}</button>
-    </form>
-  );
-}
-
-/** Open the next step, unless the user first has to agree to a link. */
-async function handleResponse(query: string): Promise<LinkOffer | undefined> {
-  const flow = getStep("oidc");
-  const path = flow?.path ?? "/";
-  if (flow) clearStep();
-  try {
-    const result = await call("AuthService/FinishOidc", { flowToken: flow?.flowToken ?? "", query });
-    const { nextStep, oidcToken = "", email = "", fullName = "", identity = "" } = result;
-    const step = { purpose: "signIn", email, path, fullName, identity } as const;
-    if (nextStep === "cancelled") {
-      throw new ApiError("oidc_cancelled", t("Sign-in was cancelled or denied. Try again, or ask the admin."));
-    }
-    if (nextStep === "reauthenticate") {
-      distrustProviderCookie();
-      await goToProvider("", path);
-      return;
-    }
-    if (flow?.isLinking) return { oidcToken, identity, path };
-    if (nextStep === "link" || nextStep === "confirm") await sendCode({ ...step, oidcTokenToLink: oidcToken });
-    else saveStep({ ...step, oidcToken, isNew: nextStep === "enroll" });
-  } catch (error) {
-    if (flow?.isLinking) toast(errorText(error));
-    else oidcError.value = error;
-    // Otherwise an identity that was turned away would come back on every attempt.
-    if (isError(error, "oidc_email_unverified") || isError(error, "not_invited")) distrustProviderCookie();
-  }
-  // "/signin" shows the next step even if an old session's cookie is still there.
-  navigate(getStep("signIn") ? "/signin" : path, { replace: true });
 }

@@ -29,7 +29,8 @@ import { rich } from "../../ui/rich_text.tsx";
 import { canUsePasskeys, passkeyChoice, PasskeyError, setPasskeyChoice, signInWithPasskey } from "../passkeys/index.ts";
 import { CAVEATS, CodeField, CodePrompt, ResendCode } from "./code_form.tsx";
 import { clearStep, getStep, saveStep, sendCode, type Step, verifyEmail, withVerification } from "./code_step.ts";
-import { addLink, getProviderName, OidcButton, oidcError, OidcReturn, recordSignIn, USES_OIDC } from "./oidc.tsx";
+import { addLink, getProviderName, OidcButton, oidcError, recordSignIn, USES_OIDC } from "./oidc.tsx";
+import { OidcReturn } from "./oidc_return.tsx";
 import { PublicPrices } from "./public_prices.tsx";
 import {
   type AdminLink,

@@ -13,7 +13,7 @@ import { backupSettings } from "./preferences.ts";
 import { countNewPhotos, rescanFolder } from "./folder.ts";
 import { deleteStoredItems, type Item, loadStoredItems, storeNextItems } from "./staged_files.ts";
 import { hideNoMediaFolders, hidePendingParents } from "./no_media.ts";
-import { notBackedUpCount } from "./backup_status.tsx";
+import { notBackedUpCount } from "./backup_status.ts";
 import { loadRemembered, markBackedUp } from "./saved_state.ts";
 import { backupRules } from "./rules.ts";
 import { compareForBackup, listBlankedPaths, type Photo, type State } from "./missing_files.ts";

@@ -4,7 +4,7 @@ import { withLater } from "../../ui/lazy.tsx";
 import type { UploadItem } from "../transfers/index.ts";
 import { isTakeout } from "./takeout/detection.ts";
 
-export { BackupReminder } from "./backup_status.tsx";
+export { BackupReminder } from "./backup_reminder.tsx";
 
 /** Resume any backup interrupted on an earlier visit, and look for new photos in the remembered folders. */
 export function resumeBackup(): void {

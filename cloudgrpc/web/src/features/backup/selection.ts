@@ -10,7 +10,7 @@ import { toast } from "../../ui/dialogs.tsx";
 import { openFilePicker } from "../transfers/index.ts";
 import { chooseFolder, type FolderScan, requestPermission, rescanFolder, sortNewestFirst, toItems } from "./folder.ts";
 import { deleteStoredItems, type Item, loadStoredItems } from "./staged_files.ts";
-import { notBackedUpCount } from "./backup_status.tsx";
+import { notBackedUpCount } from "./backup_status.ts";
 import { loadRemembered, rememberedFolders, rememberFolder, setUnwanted } from "./saved_state.ts";
 import { backUp, backUpLater, skippedFiles, tally } from "./active_backup.ts";
 import { compareForBackup, type Photo, type State } from "./missing_files.ts";

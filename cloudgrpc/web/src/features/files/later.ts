@@ -7,6 +7,7 @@ export { FavouritesPage, RecentPage, SearchPage } from "./browse/search.tsx";
 export { tileIds } from "./browse/listing.ts";
 export { readSearchResults } from "./browse/search_queries.ts";
 export { changeDate } from "./photo_dates/date.tsx";
+export { confirmExtension } from "./dialogs/extension_warning.tsx";
 export { askForFolder, foldersIn } from "./dialogs/folders.tsx";
 export { selectStem } from "./dialogs/name.tsx";
 export { askAboutEachName } from "./dialogs/name_conflicts.tsx";

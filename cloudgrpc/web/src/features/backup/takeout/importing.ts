@@ -9,7 +9,7 @@ import { signal } from "@preact/signals";
 import { UNFINISHED_IMPORT } from "../../../lib/offline.ts";
 import { navigate } from "../../../lib/router.ts";
 import { addFilesWithRules, type Upload, type UploadItem } from "../../transfers/index.ts";
-import { forgetImport, wasImportInterrupted } from "../backup_status.tsx";
+import { forgetImport, wasImportInterrupted } from "../backup_status.ts";
 import { createItem } from "../folder.ts";
 import { importRules } from "../rules.ts";
 import { FOLDER, toUpload } from "../active_backup.ts";

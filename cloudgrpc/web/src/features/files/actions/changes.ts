@@ -1,12 +1,13 @@
 /** File actions: create a folder, rename, mark as a favourite and delete. */
 import { call } from "../../../lib/api.ts";
 import { plural, t } from "../../../lib/language.ts";
+import { fileExtension } from "../../../lib/name_parts.ts";
 import { navigate } from "../../../lib/router.ts";
 import { toast } from "../../../ui/dialogs.tsx";
+import { loadLater } from "../../../ui/lazy.tsx";
 import { refresh, removeEntries, updateEntries } from "../browse/listing.ts";
 import { NO_SELECTION, selection } from "../browse/selection.ts";
 import { currentDestination } from "../destination.ts";
-import { confirmExtension } from "../dialogs/extension_warning.tsx";
 import { askForName } from "../dialogs/name.tsx";
 import { drive } from "../drive.ts";
 import { type Entry, withLiveVideos } from "../entries.ts";
@@ -31,7 +32,10 @@ export async function createFolder(): Promise<void> {
 
 /** Rename a file or folder, along with its Live Photo video if it has one. Raises: ApiError. */
 export async function rename(entry: Entry, typed: string): Promise<void> {
-  const name = await confirmExtension(entry, typed);
+  const ending = entry.isFolder ? "" : fileExtension(entry.name);
+  const name = typed.toLowerCase().endsWith(ending.toLowerCase())
+    ? typed
+    : await (await loadLater<typeof import("../dialogs/extension_warning.tsx")>()).confirmExtension(typed, ending);
   if (name === undefined || name === entry.name) return;
   const renameTo = ({ id }: Entry, newName: string) => call("FileService/RenameFile", { fileId: id, newName });
   await renameTo(entry, name);

@@ -1,14 +1,10 @@
 /** Warn before a rename removes or changes a file extension. */
 import { t } from "../../../lib/language.ts";
-import { fileExtension } from "../../../lib/name_parts.ts";
 import { openDialog } from "../../../ui/dialogs.tsx";
 import { submitHandler } from "../../../ui/forms.ts";
-import type { Entry } from "../entries.ts";
 
 /** Confirm a change of file extension. Return the name to use, or undefined if the user presses Escape. */
-export async function confirmExtension(entry: Entry, name: string): Promise<string | undefined> {
-  const ending = entry.isFolder ? "" : fileExtension(entry.name);
-  if (name.toLowerCase().endsWith(ending.toLowerCase())) return name;
+export async function confirmExtension(name: string, ending: string): Promise<string | undefined> {
   return await openDialog<string>((close) => (
     <form onSubmit={submitHandler(() => close(name + ending))}>
       <header>

@@ -2,65 +2,20 @@
 import type { JSX } from "preact";
 import { plural, t } from "../../../lib/language.ts";
 import { address } from "../../../lib/router.ts";
-import { openDialog } from "../../../ui/dialogs.tsx";
-import { submitHandler } from "../../../ui/forms.ts";
-import { FileName, IconButton } from "../../../ui/parts.tsx";
-import { discardInterrupted, interrupted, resumeInterrupted, topLevelNames } from "./unfinished_uploads.ts";
-
-const MAX_NAMES = 5;
+import { withLater } from "../../../ui/lazy.tsx";
+import { interrupted } from "./unfinished_uploads.ts";
 
 /** Show a one-line banner, only on folder pages. */
 export function InterruptedUploadsBanner(): JSX.Element | null {
   const n = interrupted.value.length;
   if (!n || !["files", "shared"].includes(address.value.place)) return null;
+  const view = () => withLater<typeof import("./resume_dialog.tsx")>((later) => later.offerToResume());
   return (
     <div class="note cut-off">
       <p>{t(plural("{n} upload was interrupted", "{n} uploads were interrupted"), { n })}</p>
-      <button type="button" class="button plain" onClick={() => openDialog((close) => <ResumeDialog close={close} />)}>
+      <button type="button" class="button plain" onClick={view}>
         {t("View")}
       </button>
     </div>
-  );
-}
-
-function ResumeDialog({ close }: { close: () => void }): JSX.Element {
-  const n = interrupted.value.length;
-  const names = topLevelNames(interrupted.value);
-  const closeThen = (run: () => unknown) => () => {
-    close();
-    run();
-  };
-  return (
-    <form onSubmit={submitHandler(closeThen(resumeInterrupted))}>
-      <header>
-        <h2>{t(plural("{n} upload was interrupted", "{n} uploads were interrupted"), { n })}</h2>
-        <IconButton icon="close" name={t("Close")} onClick={() => close()} />
-      </header>
-      <div class="body">
-        <p>
-          {t(
-            plural(
-              "Choose the same file again to resume the upload where it left off.",
-              "Choose the same files again to resume the uploads where they left off.",
-            ),
-            { n },
-          )}
-        </p>
-        <ul class="quiet">
-          {names.slice(0, MAX_NAMES).map((name) => (
-            <li key={name}>
-              <FileName name={name} />
-            </li>
-          ))}
-          {names.length > MAX_NAMES && (
-            <li>{t(plural("and {n} more", "and {n} more"), { n: names.length - MAX_NAMES })}</li>
-          )}
-        </ul>
-      </div>
-      <footer>
-        <button type="button" class="button" onClick={closeThen(discardInterrupted)}>{t("Remove")}</button>
-        <button type="submit" class="button main">{t("Choose files")}</button>
-      </footer>
-    </form>
   );
 }

@@ -1,27 +1,12 @@
-/** The reminders about backups and imports that other views show. */
-import { signal } from "@preact/signals";
+/** The reminders about unfinished backups and imports. */
 import type { JSX } from "preact";
 import { plural, t } from "../../lib/language.ts";
-import { UNFINISHED_IMPORT } from "../../lib/offline.ts";
-import { address } from "../../lib/router.ts";
 import { Link } from "../../ui/link.tsx";
 import { Icon, IconButton } from "../../ui/parts.tsx";
+import { forgetImport, notBackedUpCount, wasImportInterrupted } from "./backup_status.ts";
 
-/** The number of photos that are new in the remembered folders, or weren't uploaded before the page was closed. */
-export const notBackedUpCount = signal(0);
-
-/** Whether an import has stopped before all its photos and albums were in the drive. */
-export const wasImportInterrupted = signal(!!globalThis.localStorage?.getItem(UNFINISHED_IMPORT));
-
-export function BackupReminder(): JSX.Element | null {
-  const { place, parts } = address.value;
-  if (parts.length || !["files", "photos"].includes(place)) return null;
+export function BackupNotes(): JSX.Element {
   return <>{wasImportInterrupted.value && <ImportReminder />}{notBackedUpCount.value > 0 && <MissingPhotos />}</>;
-}
-
-export function forgetImport(): void {
-  localStorage.removeItem(UNFINISHED_IMPORT);
-  wasImportInterrupted.value = false;
 }
 
 function ImportReminder(): JSX.Element {
