@@ -32,7 +32,9 @@ class Phone:
         tab.context.on("response", self._record)
 
     def _record(self, response):
-        if response.ok and re.search(r"/files/\w{32}/.*version=\d+$", response.url):
+        # A player asks for the whole video, but only reads as much as it needs.
+        is_download = response.ok and response.request.resource_type != "media"
+        if is_download and re.search(r"/files/\w{32}/.*version=\d+$", response.url):
             sent = re.match(r"bytes (\d+)-(\d+)", response.headers.get("content-range", ""))
             start, last = map(int, sent.groups()) if sent else (0, int(response.headers["content-length"]) - 1)
             self.ranges[response.url].append(range(start, last + 1))

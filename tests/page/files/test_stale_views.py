@@ -134,8 +134,8 @@ def test_rewind_shows_new_preview_if_files_changed(visit, user):
 def test_console_keeps_account_that_changed_during_confirmation(console, idle_cluster):
     user = new_user(idle_cluster)
     tab = console(idle_cluster, f"/people/{user.email}", *HOW)
-    tab.press("Delete")
+    tab.press("Remove account")
     user.upload("unseen", b"x")
-    tab.answer("Delete", {"Type {name} to continue": user.email}, name=user.email)
+    tab.answer("Remove account")
     expect(tab.page.locator(".toast")).to_contain_text(user.email)
     assert user.names() == ["unseen"]

@@ -127,7 +127,8 @@ def test_touch_drag_selects_photos_and_trash_restores_them(visit, user):
     assert user.names() == sorted([names[0], *names[6:]])
 
     tab.page.goto("/trash")
-    expect(tab.link(f"/{names[1]}").locator("img")).not_to_have_js_property("naturalWidth", 0)
+    row = tab.page.get_by_role("listitem").filter(has_text=names[1])
+    expect(row.locator("img")).not_to_have_js_property("naturalWidth", 0)
     for chosen, button in ((names[1:3], "Restore"), (names[3:5], "Delete permanently")):
         for name in chosen:
             tab.press("Select {name}", "checkbox", name=name)
