@@ -60,4 +60,4 @@ def test_rejected_backup_sends_email_lists_missing_files_and_resumes_after_one_t
     tab.page.goto("/account")
     tab.sees("{n} files were rejected by the server and still aren't backed up", n=2)
     tab.page.goto("/storage")
-    expect(tab.page.locator(".note")).to_contain_text("vos prochaines photos")
+    expect(tab.page.locator(".note")).to_contain_text("Il vous manque 280")
