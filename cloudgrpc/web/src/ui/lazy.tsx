@@ -12,6 +12,11 @@ import { toast } from "./dialogs.tsx";
 /** Everything the features export from their `later.ts`, plus the `address` signal that the loaded code uses. */
 type LazyExports = Record<string, unknown>;
 
+/** The names of the components in a module. */
+type ViewName<Module, Props> = {
+  [Name in keyof Module]: Module[Name] extends (props: Props) => JSX.Element | null ? Name & string : never;
+}[keyof Module];
+
 const later = signal<LazyExports | undefined>(undefined);
 let styles: Promise<unknown> | undefined;
 
@@ -44,7 +49,7 @@ function loadStyles(href: string): Promise<unknown> {
 
 /** Return a view that is loaded when it's first opened. `Module` is the type of a `later.ts`. */
 export function lazyView<Module, Props extends object = object>(
-  name: Extract<keyof Module, `${string}${"Page" | "Notes"}`>,
+  name: ViewName<Module, Props>,
 ): (props: Props) => JSX.Element {
   return function Lazy(props) {
     const loading = useLoaded(load);

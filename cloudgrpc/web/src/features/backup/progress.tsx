@@ -7,16 +7,8 @@ import { fileKind } from "../../lib/kinds.ts";
 import { plural, t } from "../../lib/language.ts";
 import { useShortage } from "../../lib/storage_needed.ts";
 import { FileName, KindIcon } from "../../ui/parts.tsx";
-import {
-  changeCount,
-  failureText,
-  headline,
-  pace,
-  remove,
-  retry,
-  StorageOptions,
-  summarize,
-} from "../transfers/index.ts";
+import { changeCount, failureText, headline, pace, remove, retry, summarize } from "../transfers/index.ts";
+import { StorageOptions } from "../transfers/later.ts";
 import { sentToday } from "./allowance.ts";
 import { Button, Note, Progress } from "./parts.tsx";
 import { listBackupUploads, setPaused, type Tally } from "./active_backup.ts";

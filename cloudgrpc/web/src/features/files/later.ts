@@ -6,6 +6,7 @@ export { moveTo } from "./actions/file_placement.ts";
 export { FavouritesPage, RecentPage, SearchPage } from "./browse/search.tsx";
 export { tileIds } from "./browse/listing.ts";
 export { readSearchResults } from "./browse/search_queries.ts";
+export { selectWholeList } from "./browse/whole_list.ts";
 export { changeDate } from "./photo_dates/date.tsx";
 export { confirmExtension } from "./dialogs/extension_warning.tsx";
 export { askForFolder, foldersIn } from "./dialogs/folders.tsx";

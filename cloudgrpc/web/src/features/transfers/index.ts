@@ -9,7 +9,7 @@ export { changeCount, getUploads, pace } from "./list.ts";
 export { basename, dirname, reserveName, timestampedName } from "./names.ts";
 export { getNewVersionActions } from "./new_version/action.ts";
 export { addFilesWithRules, processQueue } from "./queue.ts";
-export { headline, Queue, StorageOptions } from "./queue_view.tsx";
+export { headline, Queue } from "./queue_view.tsx";
 export { deleteKeptFiles, keepAndUpload, storeKeptFiles, waitingChanges } from "./resuming/kept_uploads.ts";
 export { InterruptedUploadsBanner } from "./resuming/resume_banner.tsx";
 export { CHUNK_BYTES } from "./sending/piece_size.ts";

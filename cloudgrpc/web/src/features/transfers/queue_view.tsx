@@ -2,19 +2,19 @@
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
-import { call, isOnline } from "../../lib/api.ts";
+import { isOnline } from "../../lib/api.ts";
 import { duration, size } from "../../lib/format.ts";
 import { fileKind } from "../../lib/kinds.ts";
 import { language, type Message, msg, plural, t, translate } from "../../lib/language.ts";
-import { useLoaded } from "../../lib/loading.ts";
-import { type Shortage, useShortage } from "../../lib/storage_needed.ts";
-import { hasNoShop, isNearlyFull, isSelling, offer, storage } from "../../lib/session.ts";
-import { Link } from "../../ui/link.tsx";
+import { useShortage } from "../../lib/storage_needed.ts";
+import { isNearlyFull, offer, storage } from "../../lib/session.ts";
+import { lazyView } from "../../ui/lazy.tsx";
 import { FileName, Icon, IconButton, KindIcon } from "../../ui/parts.tsx";
 import { DropZone } from "./picker/drop.tsx";
 import { clearFinished, pause, remove, resume, retry } from "./controls.ts";
 import { failureText } from "./failures.ts";
 import { announcement, changeCount, getUploads, notifyChanged, pace, speed } from "./list.ts";
+import type { StorageOptionsProps } from "./storage_options.tsx";
 import { summarize, type Summary, visibleUploads } from "./summary.ts";
 import type { Upload, UploadState } from "./upload.ts";
 import { watchUploads } from "./event_listeners.ts";
@@ -25,6 +25,8 @@ type Openness = "auto" | "yes" | "no";
 const openness = signal<Openness>("auto");
 const wideScreen = globalThis.matchMedia?.("(min-width: 56rem)");
 if (wideScreen) wideScreen.onchange = notifyChanged;
+
+const StorageOptions = lazyView<typeof import("./storage_options.tsx"), StorageOptionsProps>("StorageOptions");
 
 export function Queue(): JSX.Element {
   useEffect(watchUploads, []);
@@ -63,7 +65,7 @@ function List({ uploads }: { uploads: readonly Upload[] }): JSX.Element {
           <Icon name="down" />
         </button>
       </header>
-      <StorageOptions sum={sum} shortage={shortage} />
+      {sum.full > 0 && <StorageOptions sum={sum} shortage={shortage} />}
       {sum.done < sum.all && <StitchProgressBar kept={sum.kept} sent={sum.sent} isWaiting={!sum.active} />}
       <ul tabIndex={0} aria-label={t("Uploads")}>
         {rows.map((upload) => <Row key={upload.id} upload={upload} state={upload.state} text={stateText(upload)} />)}
@@ -74,47 +76,6 @@ function List({ uploads }: { uploads: readonly Upload[] }): JSX.Element {
         )}
       </ul>
     </section>
-  );
-}
-
-/** Show how to make room when uploads are waiting for it. Freeing up space comes first if that would be enough. */
-export function StorageOptions(
-  { sum, shortage }: { sum: Summary; shortage: Shortage | undefined },
-): JSX.Element | null {
-  if (!sum.full || sum.active) return null;
-  // Until the gateway has responded, don't urge a purchase that may be unnecessary.
-  const mustBuy = isSelling.value && !!shortage && !shortage.isDeletingEnough;
-  return (
-    <>
-      <ReclaimableStorage key={storage.value?.usedBytes} />
-      {hasNoShop.value && <p class="past small">{t("The admin can give you more storage.")}</p>}
-      {!mustBuy && (
-        <Link class="button main wide" href="/storage">
-          {shortage?.isDeletingEnough ? t("Free up space") : t("View storage usage")}
-        </Link>
-      )}
-      {isSelling.value && (
-        <Link class={mustBuy ? "button main wide" : "button wide"} href={`/buy?need=${sum.fullBytes}`}>
-          {t("Buy storage")}
-        </Link>
-      )}
-    </>
-  );
-}
-
-/** Show the storage used by trash and previous versions, which the user can free up instead of buying more. */
-function ReclaimableStorage(): JSX.Element | null {
-  const { trashBytes, versionBytes } = useLoaded(() => call("StorageService/GetStorageUsage", {})).data ?? {};
-  if (!Number(trashBytes ?? 0) && !Number(versionBytes ?? 0)) return null;
-  return (
-    <p class="past small">
-      <Link href="/storage">
-        {t("Your trash is using {trash} and previous versions are using {versions}.", {
-          trash: size(trashBytes),
-          versions: size(versionBytes),
-        })}
-      </Link>
-    </p>
   );
 }
 

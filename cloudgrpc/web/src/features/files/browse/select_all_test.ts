@@ -6,8 +6,8 @@ import { startRouter } from "../../../lib/router.ts";
 import { planZips } from "../actions/download.ts";
 import { OWN_ROOT, toEntry } from "../entries.ts";
 import { listing, refresh, selectedEntries } from "./listing.ts";
-import { selectAll } from "./select_all.ts";
 import { NO_SELECTION, selection, selectOnly } from "./selection.ts";
+import { selectWholeList } from "./whole_list.ts";
 
 function makeFiles(from: number, to: number) {
   return Array.from({ length: to - from }, (_, at) => ({ fileId: `f${from + at}`, filename: `${from + at}.jpg` }));
@@ -42,8 +42,7 @@ async function openLoadingFolder(gateway: FakeGateway): Promise<(failure?: Respo
 
 browserTest("Select all selects nothing until the whole folder has loaded", async ({ gateway }) => {
   const finish = await openLoadingFolder(gateway);
-  selection.value = selectOnly("f1");
-  const selecting = selectAll();
+  const selecting = selectWholeList(listing.value.path);
   await settle();
   equal(selectedEntries.value.length, 0);
   await Promise.all([finish(), selecting]);
@@ -52,7 +51,7 @@ browserTest("Select all selects nothing until the whole folder has loaded", asyn
 
 browserTest("Select all gives way to a selection that the user makes in the meantime", async ({ gateway }) => {
   const finish = await openLoadingFolder(gateway);
-  const selecting = selectAll();
+  const selecting = selectWholeList(listing.value.path);
   selection.value = selectOnly("f1");
   await Promise.all([finish(), selecting]);
   equal(selectedEntries.value.length, 1);
@@ -60,7 +59,7 @@ browserTest("Select all gives way to a selection that the user makes in the mean
 
 browserTest("Select all says so if the rest of the folder fails to load", async ({ gateway }) => {
   const finish = await openLoadingFolder(gateway);
-  await Promise.all([selectAll(), finish(errorResponse("internal", 500))]);
+  await Promise.all([selectWholeList(listing.value.path), finish(errorResponse("internal", 500))]);
   equal([selection.value.picked.size, getToastText()], [0, "Couldn't load the whole list, so nothing was selected."]);
 });
 
@@ -72,7 +71,7 @@ browserTest("Select all continues a search that stopped at its limit", async () 
   }
   openList("/search?q=a");
   listing.value = { ...listing.value, isComplete: true, search: { contents: "stopped", resume } };
-  await selectAll();
+  await selectWholeList(listing.value.path);
   equal(selectedEntries.value.length, 3);
 });
 

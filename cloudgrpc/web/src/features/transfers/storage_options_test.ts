@@ -1,7 +1,7 @@
 import { deepStrictEqual as equal } from "node:assert";
 import type { JSX } from "preact";
 import { offer } from "../../lib/session.ts";
-import { StorageOptions } from "./queue_view.tsx";
+import { StorageOptions } from "./storage_options.tsx";
 import { summarize } from "./summary.ts";
 
 function getMainButtons(isDeletingEnough: boolean): string[] {
