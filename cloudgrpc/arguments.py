@@ -52,8 +52,8 @@ UTILITY_MODULES = {
     "move": "cloudgrpc.setup.server_move",
     "export": "cloudgrpc.export.role",
     "doctor": "cloudgrpc.doctor.role",
-    "completion": "cloudgrpc.about.completion.role",
-    "man": "cloudgrpc.about.manual.role",
+    "completion": "cloudgrpc.about.completion",
+    "man": "cloudgrpc.about.man_page",
     "config": "cloudgrpc.config.sample",
 }
 SANDBOX = "cloudgrpc.servers.demo.campay_sandbox"
@@ -190,6 +190,7 @@ def build_parser(*, only: str = "") -> argparse.ArgumentParser:
         prog="cloudgrpc",
         description=DESCRIPTION,
         epilog=EXIT_CODES,
+        formatter_class=argparse.RawDescriptionHelpFormatter,
         add_help=False,
     )
     roles = parser.add_subparsers(dest="role", metavar="COMMAND", required=True)

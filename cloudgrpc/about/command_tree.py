@@ -41,18 +41,13 @@ class CompletionValues:
 
 @dataclass(frozen=True)
 class CommandOption:
-    """A command-line option.
-
-    `metavar` is "" if the option takes no value. `may_lack` means that the value is optional, and `may_repeat` that the
-    option can be given more than once.
-    """
+    """A command-line option. `metavar` is "" if it takes no value, and `may_lack` means that its value is optional."""
 
     names: tuple[str, ...]
     meaning: str
     metavar: str
     values: CompletionValues
     may_lack: bool
-    may_repeat: bool
 
 
 @dataclass(frozen=True)
@@ -148,7 +143,6 @@ def _to_option(action: argparse.Action) -> CommandOption:
         "" if action.nargs == 0 else _metavar(action),
         _get_completion_values(action),
         may_lack=action.nargs in OPTIONAL_NARGS,
-        may_repeat=type(action).__name__ == "_AppendAction",
     )
 
 

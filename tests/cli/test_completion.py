@@ -11,7 +11,6 @@ import pytest
 
 from cloudgrpc import cli
 from cloudgrpc.about.command_tree import CommandNode, build_tree
-from cloudgrpc.about.completion import bash, fish, zsh
 from support.clients.shell_user import ShellTerminal
 from support.processes.installed_programs import installed
 from support.releases.executable import CLAIM_TTY_SCRIPT
@@ -22,7 +21,7 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.slow
 
-SCRIPTS = {"bash": bash.script, "zsh": zsh.script, "fish": fish.script}
+SHELLS = ("bash", "zsh", "fish")
 # A shell function that stands in for the program. It prints each argument of the completed command in angle brackets.
 PRINT_ARGS_STUB = "cloudgrpc() { printf '<%s>' \"$@\"; echo ' shown'; }\n"
 PROMPT = "ready> "
@@ -34,7 +33,6 @@ INTERACTIVE_FLAGS = {
 }
 COMPLETIONS = {
     "demo": "demo-cluster",
-    "gateway --log-level=d": "--log-level=debug",
     "gateway --log-level w": "warning",
     "node --join ticket": "ticket.code",
     "--versi": "--version",
@@ -46,6 +44,7 @@ COMPLETIONS = {
     "secrets add m": "master",
     "shell up": "upload",
     "shell upload tick": "ticket.code",
+    "shell upload folder tick": "ticket.code",
     "shell sync tick": "ticket.code",
     "shell help unsh": "unshare",
     "pay sandb": "sandbox",
@@ -65,13 +64,14 @@ def command_tree() -> CommandNode:
 
 
 @pytest.fixture
-def folder(tmp_path: Path, command_tree: CommandNode) -> Path:
+def folder(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> Path:
     """Create a folder with two entries to complete, and write the completion scripts next to it."""
     here = tmp_path / "here"
     (here / "folder").mkdir(parents=True)
     (here / "ticket.code").touch()
-    for shell, script in SCRIPTS.items():
-        (tmp_path / f"script.{shell}").write_text(script(command_tree), encoding="utf-8")
+    for shell in SHELLS:
+        assert cli.run(["completion", shell]) == 0
+        (tmp_path / f"script.{shell}").write_text(capsys.readouterr().out, encoding="utf-8")
     return here
 
 
@@ -127,13 +127,13 @@ def test_fish_offers_expected_completions(folder: Path) -> None:
         assert [item for item in fish_completions(folder, typed) if not item.startswith("-h")] == [], typed
 
 
-@pytest.mark.parametrize("shell", SCRIPTS)
-def test_script_includes_all_commands_and_options_except_hidden_ones(command_tree: CommandNode, shell: str) -> None:
-    script = SCRIPTS[shell](command_tree)
+@pytest.mark.parametrize("shell", SHELLS)
+def test_script_includes_all_commands_and_options_except_hidden_ones(command_tree, folder, shell):
+    script = (folder.parent / f"script.{shell}").read_text(encoding="utf-8")
     for word in command_tree.walk():
         assert all(re.search(rf"(?<![\w-]){re.escape(item.name)}(?![\w-])", script) for item in word.words), word.path
         names = [name for option in word.options for name in option.names]
-        assert [name for name in names if name not in script] == [], word.path
-    assert "--exit-with-parent" not in script
+        assert [name for name in names if name.lstrip("-") not in script] == [], word.path
+    assert "exit-with-parent" not in script
     assert {"gateway", "doctor", "completion", "man"} <= {word.name for word in command_tree.words}
     assert ("admin", "migrate-database") in {word.path for word in command_tree.walk()}

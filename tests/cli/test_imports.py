@@ -211,7 +211,7 @@ ROLES: list[tuple[Callable[[StartupProfiler], None], str, set[str], float]] = [
     (version_flag, "--version", set(), 1.5),
     # This command reports the OpenSSL, SQLite and schema versions.
     (version, "version", {"blake3", "msgspec", "peewee", "psycopg2"} | CRYPTO, 5),
-    (completion, "completion", PROTOCOL | {"blake3"}, 6),  # needs all the shell's commands
+    (completion, "completion", PROTOCOL | {"blake3", "shtab"}, 6),  # needs all the shell's commands
     (man, "man", PROTOCOL | {"blake3"}, 6),
     (shell_command, "ls", PROTOCOL, 4),
     (shell_prompt, "shell", PROTOCOL | INTERACTIVE_SHELL, 10),

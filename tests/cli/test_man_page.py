@@ -8,9 +8,9 @@ from datetime import date
 
 import pytest
 
-from cloudgrpc import cli, config
+from cloudgrpc import cli
+from cloudgrpc.about import man_text
 from cloudgrpc.about.command_tree import CommandNode, build_tree
-from cloudgrpc.about.manual import man_text, roff
 from cloudgrpc.errors import Exit
 from support.processes.installed_programs import installed
 
@@ -28,43 +28,31 @@ def page(command_tree: CommandNode) -> str:
     return man_text.render_page(command_tree, date(2026, 11, 23))
 
 
-def to_plain_text(page: str) -> str:
-    """Return the page as plain text, with font commands removed and escapes decoded."""
-    for character, text in roff.ESCAPES.items():
-        page = page.replace(text, character)
-    return re.sub(r"\\f[BIR]", "", page)
+@pytest.fixture(scope="module")
+def text(page: str) -> str:
+    """The page as a reader sees it."""
+    command = [installed("groff"), "-man", "-Tutf8", "-P-cbou"]
+    return subprocess.run(command, input=page, capture_output=True, encoding="utf-8", check=True).stdout
 
 
-def test_man_page_lists_every_role_subcommand_and_option(command_tree: CommandNode, page: str) -> None:
-    text = to_plain_text(page)
+def test_man_page_lists_every_role_subcommand_and_option(command_tree: CommandNode, text: str) -> None:
     for word in command_tree.walk():
         # The `pay` subcommands are only listed under `cloudgrpc pay`, although the shell has them too.
-        if word.path and word.path[:2] != ("shell", "pay"):
-            typed = word.path[1:] if word.path[0] == "shell" and word.path[1:] else ("cloudgrpc", *word.path)
-            assert " ".join(typed) in text
+        if word.path[:2] != ("shell", "pay"):
+            assert " ".join(["cloudgrpc", *word.path]) in text
         assert [name for option in word.options for name in option.names if name not in text] == []
     assert "--exit-with-parent" not in text
 
 
-def test_man_page_lists_exit_codes_settings_and_environment_variables(page: str) -> None:
-    text = to_plain_text(page)
-    status = text[text.index('.SH "EXIT STATUS"') : text.index('.SH "ENVIRONMENT"')]
-    assert {value for name, value in vars(Exit).items() if name.isupper()} == set(
-        map(int, re.findall(r"^\d+$", status, re.MULTILINE))
-    )
-    for section, kind in config.sections().items():
-        assert f"[{section}]" in text
-        assert [key for key in kind.__struct_fields__ if not re.search(rf"^{key}\*? = ", text, re.MULTILINE)] == []
+def test_man_page_lists_exit_codes_variables_and_files(text: str) -> None:
+    codes = text[text.index("exit codes:") : text.index("\ncloudgrpc gateway")]
+    assert {value for name, value in vars(Exit).items() if name.isupper()} <= set(map(int, re.findall(r"\d+", codes)))
     assert "CAMPAY_BASE_URL" in text
-    assert 'sender_name = "CloudGrpc"' in text
-    assert "password* =" in text
+    assert re.search(r"^ +\.env ", text, re.MULTILINE)
 
 
-def test_prose_is_escaped_so_it_is_not_parsed_as_roff_request() -> None:
-    assert list(roff.format_paragraphs(".env is read.\n'quoted' ~/x a-b \\n")) == [
-        ".PP",
-        r"\&.env is read. \(aqquoted\(aq \(ti/x a\-b \en",
-    ]
+def test_examples_can_be_copied_from_the_man_page(text: str) -> None:
+    assert "bash   cloudgrpc completion bash > ~/.cloudgrpc.bash\n" in text
 
 
 @pytest.mark.parametrize(

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import shutil
 import subprocess
 import sys
@@ -13,7 +12,7 @@ from typing import TYPE_CHECKING
 
 import cloudgrpc
 from cloudgrpc.about.command_tree import build_tree
-from cloudgrpc.about.manual.man_text import render_page
+from cloudgrpc.about.man_text import render_page
 
 if TYPE_CHECKING:
     import argparse
@@ -34,21 +33,7 @@ def _show(viewer: str, text: str) -> int:
         file = Path(folder) / "cloudgrpc.1"
         file.write_text(text, encoding="utf-8")
         # Pass a path containing "/", which every version of man opens as a file. Only man-db has the -l option.
-        return subprocess.run([viewer, str(file)], env=_get_system_environment(), check=False).returncode  # noqa: S603 - the program is the system's own man
-
-
-def _get_system_environment() -> dict[str, str]:
-    """Return the environment for running system programs.
-
-    PyInstaller adds the executable's own libraries to the search path, and system programs must not load them.
-    """
-    environment = dict(os.environ)
-    if getattr(sys, "frozen", False):
-        original = environment.pop("LD_LIBRARY_PATH_ORIG", None)
-        environment.pop("LD_LIBRARY_PATH", None)
-        if original:
-            environment["LD_LIBRARY_PATH"] = original
-    return environment
+        return subprocess.run([viewer, str(file)], check=False).returncode  # noqa: S603 - the program is the system's own man
 
 
 def _get_build_date() -> date:

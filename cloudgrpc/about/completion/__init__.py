@@ -1,1 +1,0 @@
-"""`cloudgrpc completion`: print shell completion scripts for bash, zsh and fish."""
