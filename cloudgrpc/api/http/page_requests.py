@@ -41,7 +41,9 @@ def guard_page(serve_page: Endpoint) -> Endpoint:
 
     async def respond(request: Request) -> Response:
         path = request.scope["path"]
-        is_own_page = path == "/" or (path.strip("/") in PAGE_NAMES and not request.scope["query_string"])
+        query = request.scope["query_string"]
+        # Email scanners follow the links that have a token. Any other query could be a listing's.
+        is_own_page = path == "/" or (path.strip("/") in PAGE_NAMES and (not query or query.startswith(b"token=")))
         if is_own_page or _NAVIGATION_TYPES.match(request.headers.get("accept", "")):
             return await serve_page(request)
         return build_unsigned_response()
