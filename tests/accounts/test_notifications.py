@@ -114,7 +114,7 @@ def test_plan_expiry_is_sent_on_all_channels_in_user_language_and_time_zone(driv
     app.ocs("DELETE", f"{NOTIFICATIONS}/{ending['notification_id']}")
     assert (app.ocs("GET", NOTIFICATIONS), list_notifications(user).unread) == ([receipt], 1)
 
-    cluster.change("UPDATE plan SET until_at = 1")
+    cluster.change(f"UPDATE plan SET until_at = until_at - {86400 * 10**6}")
     move_back(1)
     wait_for_email(cluster, server, "a expiré")
     cluster.change("UPDATE listed_notice SET created_at = created_at - 7200000000 WHERE kind = 'plan_ended'")

@@ -51,7 +51,7 @@ def test_gateway_prints_web_app_url(cluster: LocalCluster, page: WebClient) -> N
 
 @pytest.mark.parametrize("address", ["/", "/files/Boutique/Notes%202026", "/preview/x?in=/files/a", "/trash"])
 def test_every_client_side_route_serves_web_app(page: WebClient, address: str) -> None:
-    response = page.get(address)
+    response = requests.get(page.address + address, headers={"Accept": "text/html"}, timeout=CALL_S)
     assert response.headers["Content-Type"] == "text/html; charset=utf-8"
     assert "&quot;newAccountBytes&quot;: &quot;1073741824&quot;" in response.text
 
@@ -89,7 +89,7 @@ def test_files_outside_static_folder_are_not_served(cluster: LocalCluster, path:
     with socket.create_connection((HOST, int(str(cluster.settings["web_port"]))), timeout=CALL_S) as sock:
         sock.sendall(f"GET {path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n".encode())
         response = b"".join(iter(lambda: sock.recv(65536), b""))
-    assert response.startswith(b"HTTP/1.1 404") or b"<title>CloudGrpc</title>" in response
+    assert response.startswith((b"HTTP/1.1 403", b"HTTP/1.1 404"))
 
 
 def is_closed(sock: socket.socket) -> bool:

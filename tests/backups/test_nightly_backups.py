@@ -65,7 +65,7 @@ def read_files(folder):
 def test_restic_recipe_backs_up_and_restores_through_s3(user, tmp_path):
     installed("restic")
     s3 = S3Client(user, folder="/restic", for_backups=True)
-    _, settings, first_backup, cron_line, restore = (
+    _, settings, first_backup, cron_line, restore, prune = (
         block for _, block in code_blocks(section("docs/using/computer-backup.md", "With restic"))
     )
     settings = settings.replace("YOUR-ID", s3.credentials.access_key).replace("YOUR-SECRET", s3.credentials.secret_key)
@@ -78,6 +78,7 @@ def test_restic_recipe_backs_up_and_restores_through_s3(user, tmp_path):
         subprocess.run(["/bin/sh", "-ec", script], env={"HOME": str(tmp_path), "PATH": os.defpath}, check=True)
     assert [path.read_text() for path in (tmp_path / "Restored").rglob("diary")] == ["day 1"]
     assert user.resolve("/restic/laptop/config").file.file_id
+    subprocess.run(["/bin/sh", "-ec", prune], env={"HOME": str(tmp_path), "PATH": os.defpath}, check=True)
 
 
 @pytest.mark.release
