@@ -8,6 +8,7 @@ from contextlib import closing
 
 import pytest
 
+from cloudgrpc.core.accounts import backup_allowance
 from support.clients.dav_client import DavClient
 from support.clients.file_transfers import CHUNK, count_versions, limit_quota, new_user
 from support.clients.mounts import run
@@ -40,14 +41,15 @@ def test_rclone_copy_to_full_drive_keeps_the_files_it_could_not_replace(user, tm
     user.link(file_id)
 
     limit_quota(user, 10)
-    (local / "plan.txt").write_bytes(b"too long for the quota")
+    too_large = bytes(backup_allowance.MAX_FILE_BYTES + 1)
+    (local / "plan.txt").write_bytes(too_large)
     with pytest.raises(AssertionError, match="quota_exceeded"):
         run(tmp_path, *command)
     assert user.download(file_id) == b"old"
 
-    limit_quota(user, 1000)
+    limit_quota(user, 2 * len(too_large))
     run(tmp_path, *command)
-    assert user.download(file_id) == b"too long for the quota"
+    assert user.download(file_id) == too_large
     assert len(user.links()) == 1
 
 
