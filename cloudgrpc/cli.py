@@ -20,7 +20,7 @@ from cloudgrpc.arguments import MODULES, UTILITY_MODULES, parse_arguments
 from cloudgrpc.errors import CloudError, Exit, OutputFailed, SystemUnsupported, Unexpected
 from cloudgrpc.serve import container_user
 from cloudgrpc.setup import service_user
-from cloudgrpc.system import executable, late_imports
+from cloudgrpc.system import executable
 from cloudgrpc.system.invocation import Invocation
 from cloudgrpc.terminal import language, streams
 from cloudgrpc.terminal.home_paths import resolve_setting_path
@@ -95,9 +95,6 @@ def run(argv: Sequence[str]) -> int:
         config = _load_config(args)
         _set_up_log(config.logging.level)
         _set_up_grpc(args, config)
-        if args.module == MODULES["shell"]:
-            # Speed up startup by importing gRPC with placeholders for the modules that the shell doesn't use.
-            late_imports.import_grpc()
         role = importlib.import_module(args.module)
         _resume_gc()
         return role.run(config, args) or Exit.OK

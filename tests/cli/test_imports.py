@@ -246,22 +246,3 @@ def test_command_imports_only_what_it_needs_and_starts_quickly(
     else:
         pytest.fail(f"{report.words} took {report.cpu_s:.2f} s of CPU, import grpc {baseline.cpu_s:.2f} s")
     assert report.packages - baseline.packages - {"cloudgrpc"} == wanted
-
-
-def test_grpc_modules_skipped_by_shell_load_on_first_use(runner: StartupProfiler) -> None:
-    lines = [
-        "import sys, cloudgrpc.system.late_imports as late; late.import_grpc()",
-        "assert not sys.modules.keys() & late.DEFERRED_MODULES",
-        "import grpc; assert grpc.aio.Channel",
-        "import asyncio; asyncio.run(asyncio.sleep(0))",
-    ]
-    runner.run("-c", "\n".join(lines))
-
-
-def test_library_does_not_replace_modules_of_host_program(runner: StartupProfiler) -> None:
-    program = """
-from cloudgrpc import Drive
-import grpc, types
-assert type(grpc.aio) is types.ModuleType
-"""
-    runner.run("-c", program)

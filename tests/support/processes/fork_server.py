@@ -26,7 +26,6 @@ from pathlib import Path
 from typing import Any
 
 from cloudgrpc import cli
-from cloudgrpc.system import late_imports
 
 # Each request passes stdin, stdout, stderr and a control socket for the new process.
 FDS_PER_REQUEST = 4
@@ -37,8 +36,6 @@ def import_role(role: str) -> None:
     gc.disable()
     if role not in {"gateway", "node"}:
         os.environ["GRPC_VERBOSITY"] = "NONE"
-    if role == "shell":
-        late_imports.import_grpc()
     importlib.import_module("cloudgrpc.config")
     importlib.import_module((cli.MODULES | cli.UTILITY_MODULES)[role])
     if role == "node":
