@@ -96,6 +96,7 @@ def transfer(model: ClusterModel, original: Entry, recipient: str, name: str, ne
             entry_id=new_ids[entry.entry_id],
             owner=recipient,
             parent_id=new_ids.get(entry.parent_id, TOP_FOLDER),
+            backup_parent_id=new_ids[entry.parent_id] if entry.is_backup_file else None,
             versions=[] if entry.is_folder else [Version(1, entry.content)],
         )
         if (original.owner, entry.content) in model.blocked:

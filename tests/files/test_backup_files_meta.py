@@ -19,6 +19,7 @@ from cloudgrpc.meta.transfers.originals import DeviceFile, FileBackupState
 from support.metadata.backup_keys import add_backup_key
 from support.metadata.meta_database import KEEP, LIMITS
 from support.metadata.migrations import run_fill
+from support.metadata.office import Office
 from support.metadata.searched_drive import Documents
 
 pytestmark = pytest.mark.quick
@@ -90,6 +91,17 @@ def test_file_taken_out_of_backup_is_ordinary_until_it_is_put_back(database, ali
     move(database, alice, moved_id, folder_id, "a.jpg")
     move(database, key, moved_id, database.mkdir(key, "older", folder_id), "a.jpg")
     assert list_offered(database, alice) == ["/photos/copied.jpg", "/photos/restored.jpg"]
+
+
+def test_backup_stays_left_out_when_its_folder_is_transferred(database):
+    office = Office(database)
+    key = add_backup_key(database, office.owner, office.clients)
+    database.run(changes.trash, office.owner, office.quote)
+    database.put(key, "a.jpg", 5, parent_id=office.mbarga)
+    moved_id = database.put(key, "b.jpg", 5, parent_id=office.mbarga)
+    move(database, office.owner, moved_id, office.clients, "moved.jpg")
+    office.transfer()
+    assert list_offered(database, office.editor) == ["/Clients/moved.jpg"]
 
 
 def test_members_backup_key_hides_nothing_from_owner(database, alice, bob, folder_id):

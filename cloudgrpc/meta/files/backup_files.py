@@ -2,8 +2,8 @@
 
 A backup file is one that its owner's backup key created, and that is still in the folder where the key put it. That
 doesn't depend on the key, which may be revoked or replaced, or on where the folder is, because a repository can be
-moved as a whole. A file that someone moves or copies out is an ordinary one, and so is a file that a key has only
-replaced.
+moved or transferred as a whole. A file that someone moves or copies out is an ordinary one, and so is a file that a key
+has only replaced.
 
 This only decides what is offered. It never stops anyone from reading, moving or deleting a file.
 """

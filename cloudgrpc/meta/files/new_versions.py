@@ -9,10 +9,10 @@ from __future__ import annotations
 from dataclasses import dataclass, fields
 from typing import TYPE_CHECKING, Any
 
-from peewee import ModelInsert, Value, ValuesList, chunked, fn
+from peewee import Case, ModelInsert, Value, ValuesList, chunked, fn
 
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.files import provenance
+from cloudgrpc.meta.files import backup_files, provenance
 from cloudgrpc.meta.files.models import Entry, Extent, Version
 from cloudgrpc.meta.models import get_fields
 from cloudgrpc.meta.photos import captions, media
@@ -187,9 +187,9 @@ def _build_version_values(
 
 def _build_transfer_values() -> dict[Any, Any]:
     """Return the column values in which a transferred file differs from a copy."""
-    return _keep_values(
-        [Entry.modified_at, Version.made_by, Version.created_at, Version.is_hidden_on_arrival, Media.changed_at]
-    )
+    kept = [Entry.modified_at, Version.made_by, Version.created_at, Version.is_hidden_on_arrival, Media.changed_at]
+    is_backup_file = (Entry.kind == "file") & backup_files.is_backup_file()
+    return _keep_values(kept) | {Entry.backup_folder_id: Case(None, [(is_backup_file, Entry.backup_folder_id)], "")}
 
 
 def _keep_values(columns: Sequence[Any]) -> dict[Any, Any]:

@@ -13,6 +13,7 @@ from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import changes, rewinding, tree
 from cloudgrpc.meta.links import links
 from cloudgrpc.meta.sharing import folder_offers, folder_transfers, sharing
+from support.metadata.backup_keys import add_backup_key
 from support.metadata.backups import another_database, back_up, find_faults, journal_records, restore
 from support.metadata.meta_database import LIMITS
 
@@ -26,7 +27,7 @@ def rewind(database, person, folder_id, moment):
     plan = database.read(rewinding.plan, job)
     database.run(rewinding.apply_steps, plan, plan.steps, LIMITS)
     database.run(rewinding.finish, job, is_complete=True)
-    return sorted(change.path for change in previewed if change.action != "lost")
+    return sorted(change.path for change in previewed if change.action not in {"lost", "backup"})
 
 
 @pytest.mark.parametrize("is_purged", [False, True])
@@ -46,9 +47,12 @@ def test_rewind_does_not_bring_original_back_to_former_owner(office, database, i
         office.find(owner, "Office/Clients")
 
 
-@pytest.mark.parametrize("is_whole_drive", [False, True])
-def test_rewind_returns_received_folder_to_how_it_arrived(office, database, is_whole_drive):
+@pytest.mark.parametrize(("is_whole_drive", "is_backup"), [(False, False), (True, False), (True, True)])
+def test_rewind_returns_received_folder_to_how_it_arrived(office, database, is_whole_drive, is_backup):
     editor = office.editor
+    if is_backup:
+        database.run(changes.purge, office.owner, office.quote)
+        database.put(add_backup_key(database, office.owner), "quote.txt", 100, parent_id=office.mbarga)
     own = database.put(editor, "own.txt", 1)
     before = database.run(now)
     folder_id = office.transfer().entry_id
@@ -60,7 +64,7 @@ def test_rewind_returns_received_folder_to_how_it_arrived(office, database, is_w
 
     top_id = "" if is_whole_drive else folder_id
     previewed, _, _ = database.read(rewinding.preview, database.read(rewinding.prepare_job, editor, top_id, before))
-    assert {change.received_path for change in previewed} == {"/Clients"}
+    assert {change.received_path for change in previewed if change.action != "backup"} == {"/Clients"}
     assert set(rewind(database, editor, top_id, before)) == {
         "/Clients/Mbarga/quote.txt",
         "/Clients/ransom.txt",
