@@ -371,7 +371,7 @@ class LinkUploadReceived(PathEvent, SizeEvent):
     file_id: str
 class LinkModerated(EmailAddressEvent):
     code = "link.handled"
-    words = "action was taken on {email}'s link {link_id}: {action}[ ({reason})]"
+    words = "action was taken on {email}'s link[ {link_id}]: {action}[ ({reason})]"
     console_words = (
         "[{action:=review}A link shared by {email} was reviewed]",
         "[{action:=dismiss}No action was taken on a link shared by {email}]",

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 5405ece8a8ed749c5de3b5d016791504d277d33dcc885e1c2616ee2513cbc528
+# sha256 of the proto: 2bd216a3966878317a264338df6fbf0278f1d0c58bc6090760dae60d2f3352d8

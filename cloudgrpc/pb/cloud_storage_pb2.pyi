@@ -13958,7 +13958,7 @@ class HandleReportRequest(_message.Message):
     PATHS_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     link: _builtins.str
-    """the link's ID or URL"""
+    """The link's ID or URL. "suspend" and "resume" also accept a presigned S3 URL or the owner's email address."""
     action: _builtins.str
     """"review", "dismiss", "take_down" (undone by "restore") or "suspend" (undone by "resume")"""
     reason: _builtins.str

@@ -491,6 +491,21 @@ def test_presigned_url_respects_takedowns_suspensions_and_allowance(owner):
     assert requests.get(film).status_code == 503
 
 
+@pytest.mark.parametrize("version", ["s3", "s3v4"])
+def test_owner_of_presigned_url_can_be_suspended_without_having_a_link(owner, version):
+    s3 = S3Client(owner, "data")
+    owner.upload("bad", BAD, folder=owner.mkdir("data"))
+    url = s3.presign("bad", version=version, expires_s=7 * DAY_S)
+    admin(owner.cluster, "reports", "suspend", url, "--reason", "It asks for PINs")
+    assert requests.get(url).status_code == 403
+    assert "It asks for PINs" in notifications(owner)
+
+    # The URL names no one once its key has been revoked.
+    owner.revoke_key(s3.key_name)
+    admin(owner.cluster, "reports", "resume", owner.email)
+    assert requests.get(S3Client(owner, "data").presign("bad", expires_s=7 * DAY_S)).status_code == 200
+
+
 class InvitedMember:
     """A user who joined a folder through an invitation link, with helpers to fetch its photo in every possible way."""
 

@@ -16,6 +16,7 @@ from cloudgrpc.core.files.link_urls import JOIN_PATH, PATH, extract_token
 from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, LinksReported
 from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.core.paging import check_page_size
+from cloudgrpc.core.s3 import presigned
 from cloudgrpc.errors import InvalidField, LinkEnded, LinksOff, LinkUnknown
 from cloudgrpc.meta.links import invitation_links, links, reports, traffic
 from cloudgrpc.meta.links.links import LinkFilter, LinkTarget
@@ -148,12 +149,19 @@ class PublicLinks:
         return await self._db.read(lambda: (reports.list_reports(user), traffic.list_busiest(user)))
 
     async def handle_report(self, link: str, decision: ModerationDecision, operator: str) -> ModerationResult:
-        """Apply an admin's decision to the link with this ID or URL. Raises: see `reports.handle`."""
+        """Apply an admin's decision to the link with this ID or URL. Raises: see `reports.handle` and `handle_owner`.
+
+        A suspension applies to a whole account, so `link` can also be a presigned S3 URL or an email address.
+        """
         reason = decision.reason.strip()
         lacks_reason = decision.action in {"take_down", "suspend"} and not reason
         if lacks_reason or len(reason) > MAX_REASON_CHARS or not is_one_line(reason):
             raise InvalidField(field="reason", reason=field_errors.BadText(maximum=MAX_REASON_CHARS))
-        return await self._db.run(reports.handle, _build_filter("", link), replace(decision, reason=reason), operator)
+        decision = replace(decision, reason=reason)
+        key_id = presigned.extract_key_id(link)
+        if key_id or ("@" in link and not extract_token(link)):
+            return await self._db.run(reports.handle_owner, decision, operator, key_id=key_id, email=link)
+        return await self._db.run(reports.handle, _build_filter("", link), decision, operator)
 
     def get_review_url(self, link_id: str) -> str:
         """Return the URL where an admin can review a link, once `handle_report` has allowed the review."""

@@ -28,6 +28,8 @@ ACTIONS = {
     "resume": "Undo a suspension.",
 }
 ACTIONS_WITH_REASON = {"take-down", "suspend"}
+ACTIONS_ON_OWNER = {"suspend", "resume"}
+OWNER_HELP = "link ID or URL, presigned S3 URL, or the owner's email address"
 FILE_HELP = "file or folder in the link to block instead of the reported ones; / for all; can be repeated"
 
 
@@ -44,7 +46,7 @@ def build_parser(_subcommand: str) -> CommandParser:
             example += " --reason phishing"
         action = actions.add(name, _add_no_options, description, example)
         action.set_defaults(handler=_moderate, decision=name.replace("-", "_"), reason="", paths=[])
-        action.add_argument("link", metavar="LINK", help="link ID or URL")
+        action.add_argument("link", metavar="LINK", help=OWNER_HELP if name in ACTIONS_ON_OWNER else "link ID or URL")
         if name in ACTIONS_WITH_REASON:
             action.add_argument("--reason", metavar="TEXT", required=True, help="reason shown to the owner")
         if name == "take-down":

@@ -11,6 +11,7 @@ import re
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING
+from urllib.parse import parse_qsl
 
 from cloudgrpc.core.s3 import signature
 from cloudgrpc.errors import S3RequestInvalid, S3SignatureInvalid
@@ -42,6 +43,13 @@ class PresignedUrl:
 
 def is_presigned(query_string: bytes) -> bool:
     return _SIGNATURE_PARAMETER.search(query_string) is not None
+
+
+def extract_key_id(url: str) -> str:
+    """Return the access key ID in a presigned URL, whether or not the URL is valid. Return "" for any other text."""
+    query = dict(parse_qsl(url.partition("?")[2]))
+    key_id = query.get("X-Amz-Credential", query.get("AWSAccessKeyId", "")).partition("/")[0]
+    return key_id if _KEY_ID.fullmatch(key_id) else ""
 
 
 def remove_signature(request: SignedRequest) -> SignedRequest:

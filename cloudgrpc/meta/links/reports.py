@@ -17,7 +17,7 @@ from cloudgrpc.core.accounts.rate_limit import RateLimit, ceil_seconds
 from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.errors import InvalidField, LinkEnded, LinkUnknown, TooManyCalls
 from cloudgrpc.meta.accounts import notifications, rate_limits, users
-from cloudgrpc.meta.accounts.models import Account
+from cloudgrpc.meta.accounts.models import AccessKey, Account
 from cloudgrpc.meta.backups import revocations
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
@@ -140,6 +140,28 @@ def handle(link_filter: links.LinkFilter, decision: ModerationDecision, operator
     event = kinds.LinkModerated(link_id=link_id, email=email, action=decision.action, reason=decision.reason)
     events.record(event, operator=operator)
     return ModerationResult(link_id, takedowns.count(report.account_id, link_id))
+
+
+def handle_owner(decision: ModerationDecision, operator: str, *, key_id: str, email: str) -> ModerationResult:
+    """Suspend or resume the owner of a presigned URL's key or, without a key, the account with this email address.
+
+    Such an account may have no link. Raises: LinkUnknown, UserUnknown, InvalidField.
+    """
+    if decision.action not in {"suspend", "resume"} or decision.paths:
+        raise InvalidField(field="action", reason="must be suspend or resume for a presigned URL or an email address")
+    user = AccessKey.select(AccessKey.account).where(AccessKey.key_id == key_id).scalar() if key_id else email
+    if user is None:
+        raise LinkUnknown
+    tree.lock([users.find(user).account_id])
+    # Another admin may have decided while this transaction waited for the lock.
+    owner = users.find(user)
+    if decision.action == "suspend":
+        _suspend(owner, decision.reason)
+    else:
+        _resume(owner)
+    event = kinds.LinkModerated(link_id="", email=owner.email, action=decision.action, reason=decision.reason)
+    events.record(event, operator=operator)
+    return ModerationResult(link_id="", blocked_count=0)
 
 
 def sync_with_links() -> None:
