@@ -6,9 +6,14 @@ import zlib
 
 import pytest
 
+from cloudgrpc.errors import S3Conflict
+from cloudgrpc.meta.s3 import lookup, write_operations
+from cloudgrpc.meta.s3.lookup import ObjectRequest
+from cloudgrpc.meta.s3.write_operations import ObjectCopy, VersionChecksum
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.grpc_user import CALL_S
 from support.clients.s3_client import PART, S3Client, rejected
+from support.metadata.meta_database import LIMITS
 from support.processes.program import free_port
 
 CONTENT = b"encrypted"
@@ -99,6 +104,16 @@ def test_copy_gets_the_requested_checksum_of_its_whole_content(s3):
         head = s3.head_object(Key=key, ChecksumMode="ENABLED")
         assert result[f"Checksum{algorithm}"] == head[f"Checksum{algorithm}"] == expected[algorithm]
         assert (head["ChecksumType"], head["ETag"]) == ("FULL_OBJECT", etag)
+
+
+def test_copy_is_rejected_if_its_source_changed_after_the_checksum_was_computed(database, alice):
+    bucket_id = database.mkdir(alice, "data")
+    source, destination = (ObjectRequest(alice, "data", key) for key in "ab")
+    database.put(alice, "a", 1, parent_id=bucket_id)
+    checksum = VersionChecksum(database.run(lookup.find_file, source).version_id, "jNwWgw==")
+    database.put(alice, "a", 2, parent_id=bucket_id)
+    with pytest.raises(S3Conflict, match="changed during the copy"):
+        database.run(write_operations.copy, ObjectCopy(source, destination, None, "CRC32"), checksum, LIMITS)
 
 
 def test_copy_does_not_read_a_source_that_has_the_requested_checksum(make_cluster):

@@ -3,6 +3,7 @@
 from datetime import UTC, datetime
 
 import pytest
+from botocore.exceptions import ClientError
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.dav_client import DavClient
@@ -124,7 +125,8 @@ def test_folder_that_grants_access_is_never_removed_or_replaced(s3, how):
     for key in ("a/b/", "a/"):
         s3.delete_object(Key=key)
     for key in ("a/b", "a"):
-        with rejected(409, "KeyConflict"):
+        # S3 shows nothing with this name, so the error must explain it.
+        with pytest.raises(ClientError, match=r"KeyConflict.* is an empty folder that's still in use"):
             s3.put(key)
     assert (s3.list_keys(), list_children(s3, "a")) == ([], ["b/"])
 

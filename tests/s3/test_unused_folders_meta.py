@@ -7,11 +7,13 @@ import pytest
 from cloudgrpc.actions.s3 import unused_folders as sweeping
 from cloudgrpc.meta.files import changes, trash, tree
 from cloudgrpc.meta.files.changes import MoveTarget
+from cloudgrpc.meta.links import albums
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.s3 import lookup, targets, write_operations
 from cloudgrpc.meta.s3.lookup import ObjectRequest
 from support.metadata.large_folder import add_folders_statement
 from support.metadata.meta_database import HOUR, LIMITS
+from support.metadata.office import Office
 
 pytestmark = pytest.mark.quick
 
@@ -83,6 +85,22 @@ def test_folder_stays_during_an_upload(database, alice, folder_id):
     database.begin(alice, "file", 1, parent_id=folder_id)
     sweep(database)
     assert list_folders(database) == ["a", "b", "data"]
+
+
+def test_folder_stays_while_it_receives_an_albums_uploads(database, alice, folder_id):
+    database.run(albums.create, alice, "Trip", [])
+    database.sql(f"UPDATE album SET folder_id = '{folder_id}'")
+    sweep(database)
+    assert list_folders(database) == ["a", "b", "data"]
+
+
+def test_folder_stays_while_its_parent_is_being_transferred(database):
+    office = Office(database)
+    database.run(targets.prepare, ObjectRequest(office.owner, "Office", "Clients/unused/file"), LIMITS)
+    database.age("entry", "created_at", 48 * HOUR)
+    with office.transferring():
+        sweep(database)
+        assert office.find(office.owner, "Office/Clients/unused")
 
 
 def test_folder_in_the_trash_stays_with_its_parent(database, alice, folder_id):

@@ -61,6 +61,11 @@ def filter_with_objects(ids: Sequence[str]) -> ModelSelect[Entry]:
     return _select_with_objects(tree.subfolders_cte(Entry.entry_id.in_(ids)), counts_markers=True).distinct()
 
 
+def is_hidden(folder_id: str) -> bool:
+    prefer_indexes()
+    return not (has_marker(folder_id) or _has_objects(folder_id))
+
+
 def is_removable(folder_id: str) -> bool:
     """Return whether a folder can go to the trash without taking an object, an upload or anyone's access with it."""
     prefer_indexes()
