@@ -309,7 +309,8 @@ def _select_deleted(owner_id: str) -> ModelSelect[Entry]:
 
 @prepared.rows(tuple[str, str, int])
 def _list_all_trashed(owner_id: str) -> ModelSelect[Entry]:
-    return _select_deleted(owner_id).where(Entry.trashed_at.is_null(False))
+    # The order makes PostgreSQL use the index entry_trash, even if it planned this while the table was small.
+    return _select_deleted(owner_id).where(Entry.trashed_at.is_null(False)).order_by(Entry.trashed_at, Entry.entry_id)
 
 
 @prepared.rows(tuple[str, str, int])
