@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from cloudgrpc.core.accounts.backup_allowance import MAX_FILE_BYTES
 from cloudgrpc.errors import QuotaExceeded
 from cloudgrpc.meta.files import auto_free, changes, copying, storage_use, trash, versions
 from cloudgrpc.meta.sharing import sharing
@@ -85,7 +86,7 @@ def test_file_over_half_the_quota_can_be_overwritten_and_survives_failed_save(
     database.send(failing, 0, 35)
     database.run(uploads.abort, failing)
     with pytest.raises(QuotaExceeded):
-        database.begin(ada, "film", 101)
+        database.begin(ada, "film", MAX_FILE_BYTES + 1 if has_backup_key else 101)
     assert version_sizes(database, ada, file_id) == [60]
     database.put(ada, "film", 70)
     assert (version_sizes(database, ada, file_id), database.used(ada.account_id)) == ([70], (70, 0))
@@ -196,12 +197,18 @@ def test_overwrite_never_evicts_someone_elses_latest_version(
     ada, folder, file_id = create_edited_file(database, bob, is_on=is_on)
     writer = add_backup_key(database, ada) if has_backup_key else ada
     with pytest.raises(QuotaExceeded, match="room for both"):
-        database.begin(writer, "plan", 55, parent_id=folder)
+        database.begin(writer, "plan", MAX_FILE_BYTES + 1 if has_backup_key else 55, parent_id=folder)
     upload_id = database.begin(writer, "plan", 45, parent_id=folder)
     database.send(upload_id, 0, 45)
     assert database.commit(upload_id).dropped_versions == 1
     assert version_sizes(database, ada, file_id) == [50, 45]
     database.check_consistency(ada)
+
+
+def test_backup_key_uses_its_allowance_instead_of_evicting_someone_elses_latest_version(database: Meta, bob: Caller):
+    ada, folder, file_id = create_edited_file(database, bob, is_on=True)
+    database.put(add_backup_key(database, ada), "plan", 55, parent_id=folder)
+    assert version_sizes(database, ada, file_id)[-2:] == [50, 55]
 
 
 def test_upload_is_rejected_if_someone_else_saves_while_it_is_sent(database: Meta, bob: Caller) -> None:
