@@ -14,7 +14,6 @@ import tomlkit
 from tomlkit.exceptions import TOMLKitError
 
 from cloudgrpc import config
-from cloudgrpc.config import sample
 from cloudgrpc.config.pasted_values import clean_value
 from cloudgrpc.errors import SettingsWrong, UsageWrong
 from cloudgrpc.setup.service_user import HOME, as_user
@@ -26,18 +25,19 @@ if TYPE_CHECKING:
 
 PATH = HOME / "config.toml"
 MAX_LISTED_CHANGES = 5
+HEADER = "# Add each setting under its heading. To list all settings and their defaults, run: cloudgrpc config\n"
 
 
 class SettingsFile:
     """The editable text of a config.toml file.
 
-    If `text` is empty, it starts from the documented defaults. `dotenv` is the text of the .env file next to it.
+    If `text` is empty, it starts with just the section headings. `dotenv` is the text of the .env file next to it.
     `path` is where the file belongs, for use in error messages.
     """
 
     def __init__(self, text: str, dotenv: str = "", path: Path = PATH) -> None:
         self.path = path
-        self.text = text or sample.FILE.read_text(encoding="utf-8")
+        self.text = text or HEADER + "".join(f"\n[{section}]\n" for section in config.sections())
         self.dotenv = dotenv
         self._saved_text = self.text
         self._before = _parse_values(self.text, path)
@@ -55,8 +55,7 @@ class SettingsFile:
             before = _parse_values(self.text)
             expected = before | {(section, key): value}
             if expected != before:
-                text = self.text if (section, key) in before else _uncomment_default(self.text, section, key)
-                self.text = self._edit(text, section, key, expected)
+                self.text = self._edit(self.text, section, key, expected)
 
     def _edit(self, text: str, section: str, key: str, expected: dict[config.Key, object]) -> str:
         """Return `text` with the key set to its value in `expected`. Raises: SettingsWrong."""
@@ -145,7 +144,7 @@ def _parse_values(text: str, path: Path = PATH) -> dict[config.Key, object]:
 def _find_editable_spans(text: str, section: str) -> Iterator[tuple[int, int]]:
     """Yield the span of the section, and then of the whole text, in case the section is written in an unusual way.
 
-    tomlkit is too slow to parse the whole file for every key.
+    tomlkit is too slow to parse the whole file for every key, if it started as the sample with all its comments.
     """
     if match := re.search(rf"(?ms)^\[{section}\].*?(?=^\[|\Z)", text):
         yield match.span()
@@ -158,17 +157,6 @@ def _with_value(text: str, section: str, key: str, value: object) -> str:
         document[section] = tomlkit.table()
     document.get(section, {})[key] = _to_toml_item(value)
     return document.as_string()
-
-
-def _uncomment_default(text: str, section: str, key: str) -> str:
-    """Uncomment the default of an unset key, so that its value ends up below its explanation."""
-    # Several sections may have a key of this name.
-    for match in re.finditer(rf"(?m)^# (?={key} = )", text):
-        uncommented = text[: match.start()] + text[match.end() :]
-        with suppress(SettingsWrong):
-            if (section, key) in _parse_values(uncommented):
-                return uncommented
-    return text
 
 
 def _to_toml_item(value: object) -> object:

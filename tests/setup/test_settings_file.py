@@ -27,10 +27,12 @@ def test_password_round_trips_and_is_hidden_in_changes(password):
     assert settings.changes() == ["[mail] password = (hidden)"]
 
 
-def test_setting_replaces_its_commented_default():
+def test_new_file_has_only_headings_and_chosen_values():
     settings = SettingsFile("")
     settings.put_assignments(["drive.trash_days=7", "site.name=2026", "site.text=Bonjour à tous"])
-    assert "retention --confirm`.\ntrash_days = 7\n" in settings.text
+    lines = [line for line in settings.text.splitlines()[1:] if line and not line.startswith("[")]
+    assert sorted(lines) == ['name = "2026"', 'text = "Bonjour à tous"', "trash_days = 7"]
+    assert "\n[mail]\n" in settings.text
     assert (settings.load().site.name, settings.load().site.text) == ("2026", "Bonjour à tous")
 
 
