@@ -192,6 +192,11 @@ def test_outgoing_payment_garbled_by_copying_is_not_incoming(text):
     assert parse_incoming(text) == []
 
 
+@pytest.mark.parametrize("name", ["Hélène", "He\u0301le\u0300ne"])
+def test_payer_name_keeps_its_accents_in_either_unicode_form(name):
+    assert parties.find_name(f"670000001 {name}") == "HÉLÈNE"
+
+
 def test_reversal_copied_without_balance_is_parsed():
     row = "ULTAB7Q2XN 2026-12-28 09:12:00 Send Money Reversal via API to - 254712***111 PAYER Completed -150.00"
     (entry,) = read_statement(row, "KES")

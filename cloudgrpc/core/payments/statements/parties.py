@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import unicodedata
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -38,7 +39,8 @@ def find_numbers(text: str) -> list[str]:
 
 def find_name(text: str) -> str:
     """Return the name that comes before or after a number, in upper case, or ""."""
-    match = _NAME.search(_NUMBER.sub("|", text))
+    # A separate accent isn't a letter, so it would end the name.
+    match = _NAME.search(_NUMBER.sub("|", unicodedata.normalize("NFC", text)))
     return match[0].upper()[:MAX_NAME_LENGTH] if match else ""
 
 
