@@ -1,4 +1,9 @@
-"""Make requests and urllib3 use a socket that we can abort, and report when it's connected. For `http_transport`."""
+"""Make requests and urllib3 use a socket that we can abort, and report when it's connected. For `http_transport`.
+
+The public API of requests can't do this. Its timeout applies to each read, so a server that trickles its headers holds
+a request for ever, and nothing can abort one at shutdown. Its errors also don't say whether a payment may have been
+sent.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +40,8 @@ class SingleConnectionAdapter(HTTPAdapter):
         # Must be set first, because the base class's constructor creates the pools.
         self._connection = connection
         self._tls_context = trusted_cas if isinstance(trusted_cas, ssl.SSLContext) else None
-        self.verify = trusted_cas if isinstance(trusted_cas, str) else True
+        # To requests, "" would mean that nothing is verified.
+        self.verify = trusted_cas if trusted_cas and isinstance(trusted_cas, str) else True
         super().__init__(pool_connections=1, pool_maxsize=1, max_retries=0)
 
     def cert_verify(self, conn: Any, *args: Any, **kwargs: Any) -> None:

@@ -20,16 +20,14 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 import requests
-from requests.utils import DEFAULT_CA_BUNDLE_PATH, get_environ_proxies
+from requests.utils import get_environ_proxies
 
 from cloudgrpc import __version__
 from cloudgrpc.integrations.http_adapter import RequestConnection, SingleConnectionAdapter
+from cloudgrpc.network import system_cas
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
-
-# The file with the public CAs that come with requests.
-PUBLIC_CAS: str = DEFAULT_CA_BUNDLE_PATH
 
 READ_BYTES = 1 << 16
 DEFAULT_HEADERS = {"User-Agent": f"cloudgrpc/{__version__}", "Accept": "*/*", "Connection": "close"}
@@ -83,7 +81,7 @@ class HttpTransport:
     """Sends blocking requests. Thread-safe.
 
     `timeout_s` limits a whole request, although it can't interrupt name resolution. `trusted_cas` is a file or folder
-    of CAs, or a TLS context. By default it's `REQUESTS_CA_BUNDLE`, `CURL_CA_BUNDLE` or `PUBLIC_CAS`. `use_proxy` says
+    of CAs, or a TLS context. By default it's `REQUESTS_CA_BUNDLE`, `CURL_CA_BUNDLE` or `system_cas`. `use_proxy` says
     whether to follow variables such as `HTTPS_PROXY` and `NO_PROXY`.
     """
 
@@ -97,7 +95,7 @@ class HttpTransport:
     ) -> None:
         self._timeout_s = timeout_s
         self._max_response_bytes = max_response_bytes
-        self._trusted_cas = trusted_cas or _find_default_cas()
+        self._trusted_cas = trusted_cas or os.environ.get("REQUESTS_CA_BUNDLE") or os.environ.get("CURL_CA_BUNDLE")
         self._use_proxy = use_proxy
         self._connections: set[RequestConnection] = set()
         self._lock = threading.Lock()
@@ -176,8 +174,11 @@ class HttpTransport:
         """
         prepared = request.prepare()
         proxies = get_environ_proxies(str(prepared.url)) if self._use_proxy else {}
+        # Loading the CAs takes 50 ms, so it waits until they're needed.
+        if not self._trusted_cas and any(url.startswith("https:") for url in (str(prepared.url), *proxies.values())):
+            self._trusted_cas = system_cas.create_default_context()
         with (
-            contextlib.closing(SingleConnectionAdapter(connection, self._trusted_cas)) as adapter,
+            contextlib.closing(SingleConnectionAdapter(connection, self._trusted_cas or "")) as adapter,
             adapter.send(
                 prepared, stream=True, timeout=self._timeout_s, verify=adapter.verify, proxies=proxies
             ) as reply,
@@ -200,10 +201,6 @@ class HttpTransport:
         if isinstance(cause, OSError) and not isinstance(cause, requests.RequestException):
             return cause.strerror or str(cause) or type(cause).__name__
         return type(cause).__name__
-
-
-def _find_default_cas() -> str:
-    return os.environ.get("REQUESTS_CA_BUNDLE") or os.environ.get("CURL_CA_BUNDLE") or PUBLIC_CAS
 
 
 def _find_root_cause(error: BaseException, callers_error: BaseException | None) -> BaseException:

@@ -9,7 +9,6 @@ import contextlib
 import errno
 import ipaddress
 import json
-import os
 import re
 import socket
 import sys
@@ -139,8 +138,6 @@ CHANNEL_OPTIONS = [
 # Options for channels within the cluster. On a saturated 0.5 Mbit/s connection, a handshake takes 4 s, plus another 3 s
 # if a packet is lost.
 CLUSTER_CHANNEL_OPTIONS = [*(dict(CHANNEL_OPTIONS) | {"grpc.min_reconnect_backoff_ms": 15_000}).items()]
-# Paths of the system CA bundle on Debian, Fedora and macOS.
-SYSTEM_ROOTS = ("/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/cert.pem")
 
 _M_TRIM_THRESHOLD = -1
 _M_MMAP_THRESHOLD = -3
@@ -269,22 +266,17 @@ def _build_certificate_config(tls: Tls, requires_client_cert: bool) -> grpc.Serv
 
 
 def channel_credentials(tls: Tls) -> grpc.ChannelCredentials:
-    return grpc.ssl_channel_credentials(tls.roots or system_roots(), tls.key or None, tls.certificate or None)
+    return grpc.ssl_channel_credentials(read_roots(tls), tls.key or None, tls.certificate or None)
 
 
-def system_roots() -> bytes | None:
-    """Return the system's trusted CA certificates.
+def read_roots(tls: Tls) -> bytes:
+    """Return the CAs that a channel trusts."""
+    if tls.roots:
+        return tls.roots
+    # Imported lazily, because it slows down every start.
+    from cloudgrpc.network import system_cas
 
-    Return None if they aren't in any of the known files, in which case gRPC uses its built-in list.
-    """
-    import ssl
-
-    # On Windows, any user could create an \etc folder.
-    for path in (ssl.get_default_verify_paths().cafile, *(SYSTEM_ROOTS if os.name == "posix" else ())):
-        with contextlib.suppress(OSError):
-            if path:
-                return Path(path).read_bytes()
-    return None
+    return Path(system_cas.find_ca_file()).read_bytes()
 
 
 def as_named(host: str) -> tuple[str, str]:

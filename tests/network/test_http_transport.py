@@ -125,6 +125,14 @@ def test_ca_bundle_variable_applies_to_all_but_campay(
         CampayTransport(Campay(base_url=url)).exchange("GET", "/")
 
 
+def test_private_ca_in_ssl_cert_file_works_for_every_service(tls_server, certificate, monkeypatch):
+    url = tls_server.url_for("/")
+    monkeypatch.setenv("SSL_CERT_FILE", str(certificate.file))
+    alert_hooks.ping(Alerts(ping_url=url))
+    assert "HTTP 500" in discover(url)
+    CampayTransport(Campay(base_url=url)).exchange("GET", "/")
+
+
 def test_unknown_ca_is_available_as_the_cause(tls_server: HTTPServer) -> None:
     with pytest.raises(HttpFailure) as failure:
         make_transport().send("GET", tls_server.url_for("/"))

@@ -25,27 +25,25 @@ def empty_default(tmp_path, monkeypatch):
     monkeypatch.setenv("HOME", str(tmp_path))
 
 
-def count_trusted(context):
-    return context.cert_store_stats()["x509"]
+def list_trusted(context):
+    return set(context.get_ca_certs(binary_form=True))
 
 
 @pytest.mark.parametrize("has_system_bundle", [True, False])
-def test_email_probes_and_postgres_fall_back_to_system_bundle_then_certifi(tmp_path, monkeypatch, has_system_bundle):
+def test_system_bundle_is_found_and_public_cas_are_the_last_resort(tmp_path, monkeypatch, has_system_bundle):
     bundle = str(SelfSignedCertificate.make(tmp_path).file) if has_system_bundle else certifi.where()
-    monkeypatch.setattr(rpc, "SYSTEM_ROOTS", [str(tmp_path / "absent.pem"), str(tmp_path / "mail.pem")])
-    contexts = [
-        email_sender._create_tls_context(""),
-        address_probe._create_tls_context(config.Config()),
-        tls_diagnosis._create_client_context(rpc.Tls(b"", b"", b"")),
-    ]
-    assert {count_trusted(context) for context in contexts} == {
-        count_trusted(ssl.create_default_context(cafile=bundle))
-    }
+    monkeypatch.setattr(system_cas, "SYSTEM_BUNDLES", [str(tmp_path / "absent.pem"), str(tmp_path / "mail.pem")])
+    found = ssl.create_default_context(cafile=bundle)
+    assert tls_diagnosis._create_client_context(rpc.Tls(b"", b"", b"")).cert_store_stats() == found.cert_store_stats()
     settings = config.Database(host="db.example.org", sslmode="verify-full")
     assert connection.build_parameters(settings, "test")["sslrootcert"] == bundle
+    found.load_verify_locations(certifi.where())
+    for context in (email_sender._create_tls_context(""), address_probe._create_tls_context(config.Config())):
+        assert context.cert_store_stats() == found.cert_store_stats()
 
 
-@pytest.mark.parametrize(("name", "count"), [("cert.pem", 1), ("certs/1a2b3c4d.0", 0)])
-def test_nothing_is_added_if_default_has_a_certificate(tmp_path, name, count):
-    SelfSignedCertificate.make(tmp_path).file.rename(tmp_path / name)
-    assert count_trusted(system_cas.create_default_context()) == count
+def test_private_ca_does_not_replace_the_public_ones(tmp_path):
+    SelfSignedCertificate.make(tmp_path).file.rename(tmp_path / "cert.pem")
+    assert list_trusted(system_cas.create_default_context()) >= list_trusted(
+        ssl.create_default_context(cafile=certifi.where())
+    )

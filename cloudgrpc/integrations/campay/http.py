@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.errors import SettingsWrong
 from cloudgrpc.integrations.campay.responses import CampayResponse, NoCampayResponse
-from cloudgrpc.integrations.http_transport import PUBLIC_CAS, HttpFailure, HttpTransport
+from cloudgrpc.integrations.http_transport import HttpFailure, HttpTransport
+from cloudgrpc.network import system_cas
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -35,7 +36,7 @@ class CampayTransport:
         self._http = HttpTransport(
             timeout_s=settings.timeout_s,
             max_response_bytes=MAX_RESPONSE_BYTES,
-            trusted_cas=_resolve_ca_bundle(settings.ca_file),
+            trusted_cas=_resolve_ca_bundle(settings),
             # The sandbox runs on this machine, so requests to it must not go through a proxy.
             use_proxy=settings.mode != "sandbox",
         )
@@ -73,11 +74,12 @@ def _parse_json(text: str) -> Any:
         return None
 
 
-def _resolve_ca_bundle(ca_file: str) -> str:
-    """Return the path of the CA file. Raises: SettingsWrong."""
+def _resolve_ca_bundle(settings: Settings) -> str | ssl.SSLContext:
+    """Return the CAs to trust. Raises: SettingsWrong."""
+    ca_file = settings.ca_file
     if not ca_file:
         # Not REQUESTS_CA_BUNDLE. If that only lists the private CA of another service, payments would stop.
-        return PUBLIC_CAS
+        return "" if settings.mode == "sandbox" else system_cas.create_default_context()
     try:
         ssl.create_default_context(cafile=ca_file)
     except OSError as error:
