@@ -94,7 +94,7 @@ def run(argv: Sequence[str]) -> int:
             return importlib.import_module(args.module).run(partial(_load_config, args), args) or Exit.OK
         config = _load_config(args)
         _set_up_log(config.logging.level)
-        _set_up_grpc(args, config)
+        _set_up_grpc(args)
         role = importlib.import_module(args.module)
         _resume_gc()
         return role.run(config, args) or Exit.OK
@@ -222,18 +222,14 @@ def _collect_setting_overrides(args: argparse.Namespace, served_folder: Path | N
     return flags
 
 
-def _set_up_grpc(args: argparse.Namespace, config: Config) -> None:
+def _set_up_grpc(args: argparse.Namespace) -> None:
     """Choose which messages gRPC's C core writes to stderr.
 
-    gRPC reads these environment variables only once, when a role imports it.
+    gRPC reads its environment variables only once, when a role imports it.
     """
-    if args.role not in {"gateway", "node", "demo-cluster"}:
-        # The remaining roles print their own message when a connection fails.
-        os.environ.setdefault("GRPC_VERBOSITY", "NONE")
-    elif args.role != "demo-cluster" and ((config.data_folder / "certs").is_dir() or getattr(args, "join", None)):
-        # This gateway or node uses TLS: it has certificates, or is about to get one with --join.
-        # gRPC reports failed TLS handshakes only in this trace, which servers/tls_failures.py reads.
-        os.environ.setdefault("GRPC_TRACE", "handshaker")
+    # A server would otherwise log every failed handshake, which anyone can cause. Clients explain their own failures.
+    is_server = args.role in {"gateway", "node", "demo-cluster"}
+    os.environ.setdefault("GRPC_VERBOSITY", "ERROR" if is_server else "NONE")
 
 
 def _set_up_log(level: str) -> None:

@@ -151,6 +151,8 @@ class PortInUse(NotNow):
 
 
 class HandshakeRefused(NotSignedIn):
+    """Only in the events that 0.10.0 and earlier recorded."""
+
     code = "handshake_refused"
     words = "TLS handshake from {peer} to {place} failed: {reason}."
     hint = "If the connection came from one of your machines, check the error message on that machine."

@@ -164,21 +164,17 @@ def test_upload_download_and_node_to_node_repair_work_over_tls(tls: TlsCluster) 
 
 
 @pytest.mark.parametrize(
-    ("kind", "ours", "theirs"),
+    ("kind", "reason"),
     [
-        ("none", "no certificate was presented", "the client didn't present a certificate"),
-        (
-            "stranger",
-            "doesn't trust the certificate authority",
-            "the client's certificate isn't signed by this cluster's certificate authority",
-        ),
-        ("expired", "it expired on", "the client's certificate has expired"),
+        ("none", "no certificate was presented"),
+        ("stranger", "doesn't trust the certificate authority"),
+        ("expired", "it expired on"),
     ],
 )
 @pytest.mark.parametrize("where", ["gateway", "node1"])
 @pytest.mark.sample
-def test_bad_client_certificate_is_rejected_and_explained_on_both_sides(
-    tls: TlsCluster, tmp_path: Path, where: str, kind: str, ours: str, theirs: str
+def test_bad_client_certificate_is_rejected_and_explained(
+    tls: TlsCluster, tmp_path: Path, where: str, kind: str, reason: str
 ) -> None:
     bundle, port = tls.authority.bundle, tls.cluster_port if where == "gateway" else tls.node_port("node1")
     other_ca = CertificateAuthority.create(tmp_path / "stranger")
@@ -188,11 +184,9 @@ def test_bad_client_certificate_is_rejected_and_explained_on_both_sides(
         "expired": lambda: issue_expired(tls, tmp_path, node_identity("node2")),
     }[kind]()
     expected = GATEWAY_IDENTITY if where == "gateway" else node_identity(where)
-    with pytest.raises(CloudError, match=ours) as raised:
+    with pytest.raises(CloudError, match=reason) as raised:
         call_rpc(tls, port, presented, expected, "ListChunks", pb.ListChunksRequest())
     assert raised.value.code == "certificate_refused"
-    wait_for_log(tls, where, f"(port {port}) failed: {theirs}")
-    wait_for_event(tls, "refused.handshake_refused", f"(port {port})", theirs)
 
 
 @pytest.mark.sample
@@ -293,17 +287,14 @@ def test_call_to_node_presenting_another_nodes_certificate_explains_why_it_fails
         asyncio.run(fetched())
 
 
-def test_plaintext_call_to_tls_port_is_explained_and_recorded(tls: TlsCluster) -> None:
+def test_plaintext_call_to_tls_port_is_explained(tls: TlsCluster) -> None:
     result = tls.run("admin", "--gateway", tls.address, "--status", admin_key=admin_key(tls))
     assert result.returncode == Exit.NOT_NOW
     assert result.stderr.count("\n") == 2, result.stderr
     assert f"{tls.address} requires TLS" in result.stderr
     assert "--ca FILE" in result.stderr
-    wait_for_log(tls, "gateway", f"the gateway (port {tls.port}) failed: the client used plaintext")
-    wait_for_event(tls, "refused.handshake_refused", f"(port {tls.port})", "the client used plaintext")
     with pytest.raises(TlsExpected):
         register_node(tls, None)
-    wait_for_event(tls, "refused.handshake_refused", f"(port {tls.cluster_port})", "the client used plaintext")
     assert ".cc:" not in tls.gateway.err.read_text()  # gRPC's own log messages would contain this
 
 

@@ -42,7 +42,6 @@ from cloudgrpc.servers.gateway.schema_watch import watch_schema
 from cloudgrpc.servers.gateway.tasks import build_maintenance
 from cloudgrpc.servers.process import create_stop_event, run_async, run_until_stopped, stop_on_parent_exit
 from cloudgrpc.servers.renewal import keep_renewed, make_gateway_renewer
-from cloudgrpc.servers.tls_failures import METHOD, watch_handshakes
 from cloudgrpc.system.machine_clocks import can_call_adjtimex
 from cloudgrpc.trust import private_files, secrets_backup
 from cloudgrpc.trust.gateway_credentials import open_authority
@@ -71,7 +70,6 @@ if TYPE_CHECKING:
     from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
     from cloudgrpc.integrations.campay.client import CampayClient
     from cloudgrpc.integrations.email_sender import EmailSender
-    from cloudgrpc.servers.tls_failures import FailedHandshake
 
 log = logging.getLogger(__name__)
 
@@ -162,8 +160,6 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
         if not config.database.host:
             # With SQLite, no other gateway needs the heartbeat times, so keep them in memory to reduce disk wear.
             liveness.begin_deferring()
-        # From here on, failed TLS handshakes go to the audit log.
-        cleanup.enter_context(watch_handshakes(lambda failed: _audit_failed_handshake(components, config, failed)))
         user_rpcs = build_services(components)
         server = build_client_server(components, config, secret, user_rpcs, serves_nodes=certificates is None)
         client_credentials = rpc.server_credentials(certificates.people, demand=False) if certificates else None
@@ -323,12 +319,6 @@ async def _prepare_database(
         failures += 1
         await run_until_stopped(stop, asyncio.sleep(CONNECT_BACKOFF.delay_s(failures)))
     return None
-
-
-def _audit_failed_handshake(components: GatewayComponents, config: Config, failed: FailedHandshake) -> None:
-    _, cluster_port = config.own_cluster_endpoint
-    listener = "the gateway's cluster listener" if failed.port == cluster_port else "the gateway"
-    components.audit.record_rejection(METHOD, failed.error(listener), failed.visitor)
 
 
 async def _load_keys(config: Config, database: db.Database) -> None:

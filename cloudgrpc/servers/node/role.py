@@ -28,7 +28,6 @@ from cloudgrpc.servers.node.membership import ClusterMembership, NodeProfile, No
 from cloudgrpc.servers.node.tunnel_dialer import TunnelDialer
 from cloudgrpc.servers.process import create_stop_event, run_async, run_until_stopped, stop_on_parent_exit
 from cloudgrpc.servers.renewal import keep_renewed, make_node_renewer, renew_if_due
-from cloudgrpc.servers.tls_failures import METHOD, watch_handshakes
 from cloudgrpc.system.meters import ProcessMetrics
 from cloudgrpc.trust.credentials import CERTS_FOLDER
 from cloudgrpc.trust.identity import node_identity
@@ -44,7 +43,6 @@ if TYPE_CHECKING:
     from cloudgrpc.core.encryption.rotation import AnySecret
     from cloudgrpc.core.nodes.upgrades import Upgrader
     from cloudgrpc.servers.http_listener import HttpListener
-    from cloudgrpc.servers.tls_failures import FailedHandshake
     from cloudgrpc.trust.credentials import Credentials
 
 SHUTDOWN_GRACE_S = 1.0
@@ -105,95 +103,89 @@ async def serve(
     """
     _check_usage(node_id, port, capacity_gb, zone, http_port)
     await storage.wait_for_disk(config, node_id, store_url)
-    rejection_log = RejectedRequestLog()
+    if code is not None:
+        await joining.join(config, node_id, code)
+    credentials = joining.load_credentials(config, node_id)
+    trust = NodeTrustState(credentials, RejectedRequestLog()) if credentials else None
+    _check_plaintext(config, host, http_port, trust)
+    secret = ensure_cluster_secret(config)
+    stop = create_stop_event()
+    if credentials and credentials.expires_at < time.time():
+        await run_until_stopped(stop, _rejoin(config, credentials))
+    store = await storage.open_store(config, node_id, store_url, int(capacity_gb * GIB), stop)
+    if store is None:
+        return
+    try:
+        readiness = NodeReadyInterceptor(node_id)
+        metrics = ProcessMetrics()
+        health = HealthReporter(readiness.check_readiness, full_service_names("NodeService"))
+        direct = DirectServer(store, config.node, metrics, trust.tls if trust else None)
+        server = _build_server(store, readiness, secret, config, metrics, trust=trust, direct=direct)
+        health.add_to(server)
+        port = _listen(server, direct, host, port, trust)
+        http = _build_http_listener(metrics, store, readiness, host, http_port) if http_port else None
+        if http is not None:
+            await http.start()
+        await server.start()
+        gateway = config.node.gateways or rpc.address(*_get_gateway_address(config, trust))
+        http_address = rpc.address(host, http_port) if http_port else ""
+        _print_startup_summary(
+            store, rpc.address(host, port), gateway, http_address, (await store.usage()).read_only_reason
+        )
+        profile = NodeProfile(
+            host,
+            port,
+            cpus,
+            zone,
+            http_port,
+            config.node.address,
+            storage.reserve_bytes(config, store),
+            storage.get_disk_share(config, store),
+            stores_on_disk=storage.is_disk(store),
+            given_bytes=int(capacity_gb * GIB),
+        )
+        dialer = TunnelDialer(
+            (node_id, store.identity.instance_id), (host, port), gateway, secret, trust.tls if trust else None
+        )
 
-    def on_failed_handshake(failed: FailedHandshake) -> None:
-        rejection_log.record(METHOD, failed.error(f"node {node_id}"), failed.visitor.host)
+        def on_joined(pool_bytes: int) -> None:
+            readiness.open()
+            print(
+                f"{node_id} joined the gateway at {gateway}; the pool size is now {format_size(pool_bytes)}",
+                flush=True,
+            )
 
-    with watch_handshakes(on_failed_handshake):
-        if code is not None:
-            await joining.join(config, node_id, code)
-        credentials = joining.load_credentials(config, node_id)
-        trust = NodeTrustState(credentials, rejection_log) if credentials else None
-        _check_plaintext(config, host, http_port, trust)
-        secret = ensure_cluster_secret(config)
-        stop = create_stop_event()
-        if credentials and credentials.expires_at < time.time():
-            await run_until_stopped(stop, _rejoin(config, credentials))
-        store = await storage.open_store(config, node_id, store_url, int(capacity_gb * GIB), stop)
-        if store is None:
-            return
+        membership = ClusterMembership(
+            store,
+            profile,
+            gateway,
+            secret,
+            on_joined,
+            trust=trust,
+            dialer=dialer,
+            on_renamed=_make_rename_callback(config, trust),
+            upgrader=upgrader,
+        )
         try:
-            readiness = NodeReadyInterceptor(node_id)
-            metrics = ProcessMetrics()
-            health = HealthReporter(readiness.check_readiness, full_service_names("NodeService"))
-            direct = DirectServer(store, config.node, metrics, trust.tls if trust else None)
-            server = _build_server(store, readiness, secret, config, metrics, trust=trust, direct=direct)
-            health.add_to(server)
-            port = _listen(server, direct, host, port, trust)
-            http = _build_http_listener(metrics, store, readiness, host, http_port) if http_port else None
-            if http is not None:
-                await http.start()
-            await server.start()
-            gateway = config.node.gateways or rpc.address(*_get_gateway_address(config, trust))
-            http_address = rpc.address(host, http_port) if http_port else ""
-            _print_startup_summary(
-                store, rpc.address(host, port), gateway, http_address, (await store.usage()).read_only_reason
+            # This event is never set, so that tunnels stay open while the node waits for the last segment.
+            await run_until_stopped(
+                asyncio.Event(),
+                _wait_until_free_to_stop(stop, membership, exit_with_parent=exit_with_parent),
+                membership.run(),
+                dialer.run(),
+                health.run(),
+                *storage.create_background_work(store, config),
+                *([_keep_renewed(config, credentials, membership, secret)] if credentials else []),
+                direct.run(),
+                *([upgrader.run()] if upgrader else []),
             )
-            profile = NodeProfile(
-                host,
-                port,
-                cpus,
-                zone,
-                http_port,
-                config.node.address,
-                storage.reserve_bytes(config, store),
-                storage.get_disk_share(config, store),
-                stores_on_disk=storage.is_disk(store),
-                given_bytes=int(capacity_gb * GIB),
-            )
-            dialer = TunnelDialer(
-                (node_id, store.identity.instance_id), (host, port), gateway, secret, trust.tls if trust else None
-            )
-
-            def on_joined(pool_bytes: int) -> None:
-                readiness.open()
-                print(
-                    f"{node_id} joined the gateway at {gateway}; the pool size is now {format_size(pool_bytes)}",
-                    flush=True,
-                )
-
-            membership = ClusterMembership(
-                store,
-                profile,
-                gateway,
-                secret,
-                on_joined,
-                trust=trust,
-                dialer=dialer,
-                on_renamed=_make_rename_callback(config, trust),
-                upgrader=upgrader,
-            )
-            try:
-                # This event is never set, so that tunnels stay open while the node waits for the last segment.
-                await run_until_stopped(
-                    asyncio.Event(),
-                    _wait_until_free_to_stop(stop, membership, exit_with_parent=exit_with_parent),
-                    membership.run(),
-                    dialer.run(),
-                    health.run(),
-                    *storage.create_background_work(store, config),
-                    *([_keep_renewed(config, credentials, membership, secret)] if credentials else []),
-                    direct.run(),
-                    *([upgrader.run()] if upgrader else []),
-                )
-            finally:
-                await health.stop()
-                if http is not None:
-                    await http.stop()
-                await server.stop(SHUTDOWN_GRACE_S)
         finally:
-            store.close()
+            await health.stop()
+            if http is not None:
+                await http.stop()
+            await server.stop(SHUTDOWN_GRACE_S)
+    finally:
+        store.close()
 
 
 async def _wait_until_free_to_stop(

@@ -34,8 +34,7 @@ FDS_PER_REQUEST = 4
 def import_role(role: str) -> None:
     """Import what `cli.run` imports for this role."""
     gc.disable()
-    if role not in {"gateway", "node"}:
-        os.environ["GRPC_VERBOSITY"] = "NONE"
+    os.environ["GRPC_VERBOSITY"] = "ERROR" if role in {"gateway", "node"} else "NONE"
     importlib.import_module("cloudgrpc.config")
     importlib.import_module((cli.MODULES | cli.UTILITY_MODULES)[role])
     if role == "node":
@@ -127,7 +126,5 @@ def become_program(request: dict[str, Any]) -> None:
 
 
 if __name__ == "__main__":
-    if "--tls" in sys.argv:
-        os.environ["GRPC_TRACE"] = "handshaker"
     import_role(sys.argv[1])
     become_program(serve())

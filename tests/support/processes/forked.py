@@ -73,7 +73,7 @@ def start(
     entry = [str(launcher)] if launcher else ["-m", "cloudgrpc"]
     arguments = [*entry, *words]
     if may_fork and not prefix and _can_fork(words, env):
-        return ForkedProcess(_choose_server(words), arguments, env=env, **options)
+        return ForkedProcess(SERVER_BY_ROLE[words[0]], arguments, env=env, **options)
     return subprocess.Popen([*prefix, sys.executable, *arguments], env=env, start_new_session=True, **options)
 
 
@@ -91,23 +91,7 @@ def _can_fork(words: Sequence[str], environment: Mapping[str, str]) -> bool:
     # On macOS, system libraries that are already loaded may crash after a fork.
     if sys.platform != "linux" or not words or words[0] not in SERVER_BY_ROLE:
         return False
-    # Without the data folder, we can't tell whether a server uses TLS.
-    if words[0] in {"gateway", "node"} and "--data-dir" not in words:
-        return False
     return _startup_variables(environment) == _startup_variables(_SERVER_ENVIRONMENT)
-
-
-def _choose_server(words: Sequence[str]) -> str:
-    """Return the arguments of the fork server for this command.
-
-    A gateway or node with TLS needs its own, because gRPC's handshake tracing must be enabled before the import.
-    """
-    server = SERVER_BY_ROLE[words[0]]
-    if server not in {"gateway", "node"}:
-        return server
-    data_folder = Path(words[words.index("--data-dir") + 1])
-    has_tls = "--join" in words or (data_folder / "certs").is_dir()
-    return f"{server} --tls" if has_tls else server
 
 
 def _startup_variables(environment: Mapping[str, str]) -> dict[str, str]:
@@ -129,7 +113,7 @@ def _start_server(role: str) -> socket.socket:
     ours, theirs = socket.socketpair()
     with theirs:
         server = subprocess.Popen(
-            [sys.executable, str(SERVER), *role.split()],
+            [sys.executable, str(SERVER), role],
             cwd="/",
             env={**_SERVER_ENVIRONMENT, **reaper.mark()},
             stdin=theirs,
