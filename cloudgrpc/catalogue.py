@@ -15,14 +15,14 @@ mypy type-checks the facts in `NodeFull(node_id="n1")`. Programs use the code an
 """
 
 import json
-import re
-from collections.abc import Callable, Mapping
 from enum import Flag, auto
 from typing import Any, ClassVar, Literal, Self, dataclass_transform
+lazy import re
+lazy from collections.abc import Callable, Mapping
 
-from cloudgrpc.deployment import Installation
 from cloudgrpc.languages import placeholders
 from cloudgrpc.languages.placeholders import OPTIONAL_PART, PLACEHOLDER, is_condition
+lazy from cloudgrpc.deployment import Installation
 
 Gravity = Literal["good", "info", "warning", "critical"]
 

@@ -146,7 +146,7 @@ def _find_data_folder(args: argparse.Namespace) -> Path | None:
         if chosen := args.data_dir or os.environ.get("CLOUDGRPC_DATA_FOLDER"):
             return Path(resolve_setting_path(chosen)).absolute()
         return _load_config(args, tolerated=[]).data_folder.absolute()
-    except (CloudError, OSError):
+    except CloudError, OSError:
         return None
 
 

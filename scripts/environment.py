@@ -35,7 +35,7 @@ IS_WINDOWS = sys.platform == "win32"
 PYTHON = VENV / "Scripts" / "python.exe" if IS_WINDOWS else VENV / "bin" / "python"
 SETUP_RECORD = VENV / "cloudgrpc-setup.json"
 UNFINISHED = VENV / "cloudgrpc-unfinished"
-MIN_PYTHON = (3, 11)
+MIN_PYTHON = (3, 15)
 
 # Each flavour includes the packages of the previous ones.
 FLAVOURS = ("run", "build", "dev")
@@ -67,7 +67,10 @@ def ensure(flavour: str) -> None:
 
 
 def require_python() -> None:
+    """Start this script again with a supported Python if `python3` is older, as it is under sudo. Exit without one."""
     if sys.version_info < MIN_PYTHON:
+        if not IS_WINDOWS and (newer := shutil.which("python{}.{}".format(*MIN_PYTHON))):
+            os.execv(newer, [newer, *sys.argv])
         current = ".".join(map(str, sys.version_info[:3]))
         _fail(
             f"CloudGrpc needs Python {MIN_PYTHON[0]}.{MIN_PYTHON[1]} or newer, but found {current} ({sys.executable})."
@@ -182,8 +185,7 @@ def _set_up(flavour: str, lock: int) -> None:
     SETUP_RECORD.unlink(missing_ok=True)
     # -I ignores PYTHONPATH. Otherwise pip would treat the packages in it as installed.
     pip = [str(PYTHON), "-I", "-m", "pip", "--disable-pip-version-check", "--no-input"]
-    # --no-deps works around pip 23.2 and older, which request the newest version of a package with an extra even if
-    # it's pinned.
+    # The lock file lists every package, so pip has nothing to resolve.
     pinned = ["install", "--quiet", "--no-deps", "--require-hashes", "-r", str(lock_path(flavour))]
     if flavour == "dev":
         # Compiling takes half of pip's time, and the tests import few of these modules.

@@ -20,7 +20,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.11"
+          python-version: "3.15"
       - run: python3 scripts/manual.py
       - uses: actions/upload-pages-artifact@v5
         with:

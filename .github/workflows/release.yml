@@ -37,7 +37,7 @@ jobs:
     container:
       # The executable needs a C library at least as new as the one it was built with, and Debian 12's is older than the
       # runner's.
-      image: python:3.11-bookworm
+      image: python:3.15-bookworm
       # Run as the checkout's owner. Git won't give any other user the commit and its date, which the build records.
       options: --user 1001
     steps:

@@ -22,7 +22,7 @@ jobs:
     timeout-minutes: ${{ inputs.part == 'setup' && 180 || 90 }}
     container:
       # .ci/run uses Debian 12 package names. This image includes git, which is needed for a checkout with history.
-      image: python:3.11-bookworm
+      image: python:3.15-bookworm
       # The tests use namespaces to simulate machines, and they mount drives. They also kill processes, so init has to
       # reap the orphans.
       options: --privileged --init --shm-size 2g
@@ -57,7 +57,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.11"
+          python-version: "3.15"
       - run: python3 scripts/run.py demo-cluster --self-test
       # Without CI, a test that needs a missing program is skipped, as it is for a new contributor.
       - run: env -u CI python3 scripts/test.py

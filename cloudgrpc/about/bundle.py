@@ -51,7 +51,7 @@ def _get_commit() -> str:
     try:
         commit = _run_git("rev-parse", "--short=12", "HEAD")
         return f"{commit}+" if _run_git("status", "--porcelain", "--untracked-files=no") else commit
-    except (OSError, subprocess.SubprocessError):
+    except OSError, subprocess.SubprocessError:
         return ""
 
 

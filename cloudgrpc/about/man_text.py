@@ -83,8 +83,7 @@ def _format_commands(root: CommandNode) -> Iterator[str]:
 def _format_help(command: CommandNode) -> list[str]:
     parser = command.parser
     parser.formatter_class = partial(parser.formatter_class, width=HELP_WIDTH)  # type: ignore[call-arg]
-    # From Python 3.14, help is coloured in a terminal.
-    parser.color = False  # type: ignore[attr-defined]
+    parser.color = False
     # Descriptions are already wrapped for an 80-column terminal, which leaves no room for man's usual indentation.
     return [".nf", ".in 1n", *map(_escape, parser.format_help().splitlines()), ".in", ".fi"]
 

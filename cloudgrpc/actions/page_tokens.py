@@ -25,7 +25,7 @@ def read_token(token: str, *shape: type) -> Any:
         return None
     try:
         values = json.loads(base64.urlsafe_b64decode(token.encode()))
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         values = None
     if (
         not isinstance(values, list)

@@ -3,17 +3,15 @@
 from __future__ import annotations
 
 import math
-from typing import TYPE_CHECKING, Generic, TypeVar
+from typing import TYPE_CHECKING
 
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-T = TypeVar("T")
 
-
-class ReadCache(Generic[T]):
+class ReadCache[T]:
     """Caches the result of `read` in `value`, which stays fresh for `fresh_s` seconds.
 
     Reads can finish out of order. A result is therefore discarded if, since its read started, `invalidate` was called

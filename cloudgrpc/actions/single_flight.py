@@ -3,17 +3,15 @@
 from __future__ import annotations
 
 import asyncio
-from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.system.shielding import retrieve_error
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Coroutine
 
-T = TypeVar("T")
 
-
-class SingleFlight(Generic[T]):
+class SingleFlight[T]:
     """Runs a slow call once on behalf of all concurrent callers.
 
     `work` is the slow call, and `seconds` is how long each caller waits for it.

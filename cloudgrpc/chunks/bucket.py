@@ -128,7 +128,7 @@ def _create_client(url: str, settings: Store) -> ObjectStore:
         client: ObjectStore = from_url(
             url, client_options=_build_http_options(settings), retry_config=retries, **options
         )
-    except (BaseError, ValueError):
+    except BaseError, ValueError:
         # Hide obstore's error message, which may include the secret.
         raise StoreUnusable(url=url, reason="the credentials or ca_file are incomplete or malformed") from None
     return client

@@ -49,7 +49,6 @@ if TYPE_CHECKING:
 
     from cloudgrpc.chunks.folder import StoreIdentity
 
-Item = TypeVar("Item")
 Answer = TypeVar("Answer")
 
 log = logging.getLogger(__name__)
@@ -282,7 +281,7 @@ class BucketStore:
     async def _write(self, chunk: ChunkData) -> None:
         try:
             await self._bucket.write(_key(chunk.chunk_id), _pack_header(chunk) + chunk.data)
-        except (BucketError, asyncio.CancelledError):
+        except BucketError, asyncio.CancelledError:
             self._is_probe_due = True
             raise
 
@@ -359,7 +358,7 @@ class BucketStore:
         return NodeUnavailable(node_id=self.name, reason=f"its object store failed: {reason.rstrip('.')}")
 
 
-async def _run_concurrently(
+async def _run_concurrently[Item, Answer](
     work: Callable[[Item], Awaitable[Answer]], items: Sequence[Item]
 ) -> list[Answer | CloudError]:
     """Run `work` on the items concurrently, and return the result or CloudError for each.

@@ -159,7 +159,7 @@ def write_durably(disk: DiskOperations, file: NewFile) -> None:
         raise failure
 
 
-def run_sequentially(work: Callable[[T], None], items: Sequence[T]) -> None:
+def run_sequentially[T](work: Callable[[T], None], items: Sequence[T]) -> None:
     for item in items:
         work(item)
 

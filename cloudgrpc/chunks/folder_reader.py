@@ -35,7 +35,7 @@ class FolderReader:
         """Return the node's identity, or None if identity.json is missing or damaged."""
         try:
             return msgspec.json.decode((self._path / "identity.json").read_bytes(), type=StoreIdentity)
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return None
 
     def cluster_id(self) -> str | None:

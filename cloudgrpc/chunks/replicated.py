@@ -77,7 +77,7 @@ class ReplicatedStore:
         for store in candidates:
             try:
                 return await store.put(chunk)
-            except (ChunkRefused, InvalidField):
+            except ChunkRefused, InvalidField:
                 # The data we sent is invalid, so no other store would accept it either.
                 raise
             except CloudError as error:
@@ -122,7 +122,7 @@ class ReplicatedStore:
         return sorted({chunk_id for ids in pages for chunk_id in ids})[:limit]
 
 
-async def get_first_intact(
+async def get_first_intact[Store: ChunkStore, Result](
     stores: Iterable[Store],
     chunk_id: str,
     get: Callable[[Store], Awaitable[Result]],
@@ -176,7 +176,7 @@ def _rank_error(error: CloudError) -> int:
     return [NodeUnavailable, ChunkCorrupt, ChunkMissing].index(type(error))
 
 
-async def _gather(work: Iterable[Coroutine[Any, Any, Result]]) -> list[Result]:
+async def _gather[Result](work: Iterable[Coroutine[Any, Any, Result]]) -> list[Result]:
     """Run coroutines concurrently. If one fails or the caller is cancelled, cancel and await the rest."""
     tasks = [asyncio.create_task(coroutine) for coroutine in work]
     try:
@@ -185,7 +185,7 @@ async def _gather(work: Iterable[Coroutine[Any, Any, Result]]) -> list[Result]:
         await _cancel([task for task in tasks if not task.done()])
 
 
-async def _cancel(tasks: Collection[asyncio.Future[Result]]) -> None:
+async def _cancel[Result](tasks: Collection[asyncio.Future[Result]]) -> None:
     for task in tasks:
         task.cancel()
     if tasks:

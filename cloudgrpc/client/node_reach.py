@@ -102,7 +102,7 @@ class NodeConnectivity:
     def _list_and_probe(self, token: str) -> None:
         try:
             self._probe_all(self._list_nodes(token))
-        except (CloudError, OSError, ValueError):
+        except CloudError, OSError, ValueError:
             # The transfer itself will report the error.
             self._known_until = time.monotonic() + SKIP_S
         finally:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from itertools import islice
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.client.session import CALL_TIMEOUT_S, Reply, Request
 
@@ -13,8 +13,6 @@ if TYPE_CHECKING:
     import grpc
 
     from cloudgrpc.client.session import Gateway, Session
-
-T = TypeVar("T")
 
 
 def iter_pages(
@@ -33,7 +31,7 @@ def iter_pages(
         paged_request.page_token = page.next_page_token
 
 
-def limit_items(lists: Iterable[Iterable[T]], wanted: int) -> Iterator[list[T]]:
+def limit_items[T](lists: Iterable[Iterable[T]], wanted: int) -> Iterator[list[T]]:
     """Yield the lists, truncated to `wanted` items in total. 0 means no limit."""
     remaining = wanted or None
     for items in lists:

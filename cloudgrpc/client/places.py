@@ -269,7 +269,7 @@ class Places:
             literal = self.without_drive_prefix()
             try:
                 self._is_existing_name[name] = bool(literal.expand([name]))
-            except (Missing, InvalidField):
+            except Missing, InvalidField:
                 self._is_existing_name[name] = False
         return not self._is_existing_name[name]
 
@@ -368,7 +368,7 @@ class Places:
             return [self.find(word)]
         try:
             return [self.at(address)]
-        except (Missing, InvalidField):
+        except Missing, InvalidField:
             # Nothing has this literal name, or the pattern isn't a valid name.
             matches = self._find_matches(address, patterns[0])
         if not matches:

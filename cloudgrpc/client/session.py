@@ -241,7 +241,7 @@ class Gateway:
         try:
             self.call(stub.Check, health_pb2.HealthCheckRequest(service=service), timeout_s)
             health = self.call(stub.Check, health_pb2.HealthCheckRequest(), timeout_s)
-        except (Missing, NotOffered):
+        except Missing, NotOffered:
             return None
         return bool(health.status == health_pb2.HealthCheckResponse.SERVING)
 
@@ -388,7 +388,7 @@ class SessionStore:
         """Return the address of the gateway last signed in to, or "" if unknown. Raises: LocalFile."""
         try:
             address = self._last.read_text(encoding="utf-8").strip()
-        except (FileNotFoundError, UnicodeDecodeError):
+        except FileNotFoundError, UnicodeDecodeError:
             return ""
         except OSError as error:
             raise _to_local_file_error(error, self._last) from error
@@ -411,7 +411,7 @@ class SessionStore:
     def _read_device_tokens(self) -> dict[str, str]:
         try:
             return msgspec.json.decode(self._devices.read_bytes(), type=dict[str, str])
-        except (OSError, msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
+        except OSError, msgspec.MsgspecError, UnicodeDecodeError, RecursionError:
             return {}
 
     def forget_gateway(self, address: str) -> None:
@@ -426,7 +426,7 @@ class SessionStore:
             return msgspec.json.decode(self._file.read_bytes(), type=dict[str, SignIn])
         except FileNotFoundError:
             return {}
-        except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
+        except msgspec.MsgspecError, UnicodeDecodeError, RecursionError:
             # Sessions can't be recovered from a corrupt file. Treat it as signed out; the next sign-in replaces it.
             return {}
         except OSError as error:

@@ -296,7 +296,7 @@ def _select_variables(variables: Mapping[str, str], scope: ClientScope | None) -
 def _from_dotenv(path: Path, environment: Mapping[str, str], errors: list[str], scope: ClientScope | None) -> Raw:
     try:
         text = text_files.read(path)
-    except (FileNotFoundError, IsADirectoryError):
+    except FileNotFoundError, IsADirectoryError:
         # The path may be a folder, because some people name their virtual environment .env.
         return {}
     except (OSError, ValueError) as error:

@@ -4,8 +4,8 @@ An event's type is the part of its code before any slash, and the type's severit
 entry. An event's fields are stored as its details, so they must not contain secrets or be renamed once released.
 """
 
-from collections.abc import Iterable
 from typing import ClassVar
+lazy from collections.abc import Iterable
 
 from cloudgrpc.catalogue import Entry, Shown
 from cloudgrpc.config import DEFAULT_CURRENCY

@@ -98,7 +98,7 @@ def is_encrypted(file: BinaryIO) -> bool:
     try:
         with zipfile.ZipFile(io.BytesIO(content)) as archive, archive.open("META-INF/manifest.xml") as manifest:
             return b":encryption-data" in manifest.read(MAX_MANIFEST_BYTES)
-    except (zipfile.BadZipFile, KeyError):
+    except zipfile.BadZipFile, KeyError:
         return ENCRYPTED_XLSX in content or bool(ENCRYPTED_XLS.search(content))
 
 

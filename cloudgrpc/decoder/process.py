@@ -269,7 +269,7 @@ async def _receive_text(request: TextRequest | ScanRequest, reader: asyncio.Stre
     return document if document and len(document.text) <= request.max_letters else None
 
 
-async def _receive_json(
+async def _receive_json[T](
     reader: asyncio.StreamReader, response_type: type[T], max_bytes: int, timeout_s: float = DECODE_TIMEOUT_S
 ) -> T | None:
     """Read the child's JSON response, stopping after `max_bytes`. Return None on a timeout or malformed data."""
@@ -282,7 +282,7 @@ async def _receive_json(
                     break
                 response += data
         return msgspec.json.decode(response, type=response_type)
-    except (OSError, ValueError, RecursionError, msgspec.MsgspecError):
+    except OSError, ValueError, RecursionError, msgspec.MsgspecError:
         return None
 
 
@@ -299,6 +299,6 @@ async def _receive_file(request: Conversion, take: ChunkWriter, reader: asyncio.
             return None
         for offset in range(0, length, CHUNK_BYTES):
             await take(await asyncio.wait_for(reader.readexactly(min(CHUNK_BYTES, length - offset)), DECODE_TIMEOUT_S))
-    except (OSError, EOFError):
+    except OSError, EOFError:
         return None
     return length

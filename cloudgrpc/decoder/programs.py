@@ -46,7 +46,7 @@ def find_tesseract() -> Tesseract | None:
         listing = subprocess.run(  # noqa: S603 - fixed arguments
             [path, "--list-langs"], env={}, capture_output=True, text=True, timeout=LIST_LANGUAGES_TIMEOUT_S, check=True
         ).stdout
-    except (OSError, subprocess.SubprocessError):
+    except OSError, subprocess.SubprocessError:
         return None
     folder = re.search(r'"(/.+)"', listing)
     missing = tuple(name for name in (*OCR_LANGUAGES, ORIENTATION_DATA) if name not in listing.splitlines())

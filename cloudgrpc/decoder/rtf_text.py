@@ -20,8 +20,7 @@ def read_rtf(content: bytes) -> str:
     content = _OPTIONAL_STYLE.sub(b"", content)
     # striprtf's pattern for links is greedy, and takes quadratic time on a long line. Line breaks mean nothing in RTF.
     content = _move_asides_to_end(content).replace(b"{\\field", b"{\n\\field")
-    text: str = rtf_to_text(content.decode("cp1252", errors="replace"), errors="replace")  # type: ignore[no-untyped-call]
-    return text
+    return rtf_to_text(content.decode("cp1252", errors="replace"), errors="replace")
 
 
 def _move_asides_to_end(content: bytes) -> bytes:

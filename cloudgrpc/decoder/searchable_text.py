@@ -25,7 +25,7 @@ from cloudgrpc.text import text_files
 
 try:
     import office_oxide
-except (ImportError, OSError):
+except ImportError, OSError:
     HAS_DOC_READER = False
 else:
     HAS_DOC_READER = True

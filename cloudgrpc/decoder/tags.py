@@ -256,7 +256,7 @@ def _parse_movie_header(moov: bytes) -> _MovieHeader:
         version = moov[start]
         layout = ">Q8xIQ" if version else ">I4xII"
         return _MovieHeader(*struct.unpack_from(layout, moov, start + 4))
-    except (ValueError, IndexError, struct.error):
+    except ValueError, IndexError, struct.error:
         return _MovieHeader()
 
 

@@ -22,7 +22,6 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
     from cloudgrpc.doctor.findings import DoctorFinding
 
-MIN_PYTHON_VERSION = (3, 11)
 
 # Warning thresholds. A gateway opens 20 connections to the database and 2 to each node.
 MIN_OPEN_FILES = 256
@@ -75,8 +74,6 @@ def _check_python() -> DoctorFinding:
     name = f"{platform.python_implementation()} {platform.python_version()}"
     bits = sys.maxsize.bit_length() + 1
     message = tr("{name}, {bits}-bit", name=name, bits=bits)
-    if sys.version_info < MIN_PYTHON_VERSION:
-        return make_problem("python", message, tr("CloudGrpc requires Python 3.11 or later."))
     return make_ok("python", message)
 
 

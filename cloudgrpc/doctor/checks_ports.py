@@ -227,7 +227,7 @@ def _check_gateway(config: Config, address: str) -> Iterator[DoctorFinding]:
     try:
         with connect_to_gateway(config) as gateway:
             is_serving = gateway.is_serving(TIMEOUT_S)
-    except (GatewayUnreachable, CallTooSlow, GrpcNotForwarded):
+    except GatewayUnreachable, CallTooSlow, GrpcNotForwarded:
         is_serving = None
     except CloudError as error:
         yield from_error(GATEWAY, error)

@@ -1,10 +1,10 @@
 """Check that a production server has terms for customers to accept, and that they identify the seller."""
 
-from collections.abc import Iterator
+lazy from collections.abc import Iterator
 
 from cloudgrpc.doctor.findings import DoctorFinding, make_note, make_ok, make_problem
-from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.terminal.language import tr
+lazy from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 # The site settings required to complete the terms template.
 REQUIRED_SETTINGS = ("server_countries", "seller_name", "seller_address", "contact_email")

@@ -39,7 +39,7 @@ def is_verifiable(task: ExportTask, keys: ContentKeys) -> bool:
     """Return whether the file has a digest to check a copy against. One that a client only claimed may be wrong."""
     try:
         return bool(keys.digest(task.account_id, task.entry)) and not task.entry.claimed_by
-    except (KeyDamaged, MasterKeyMissing):
+    except KeyDamaged, MasterKeyMissing:
         return False
 
 
@@ -53,5 +53,5 @@ def has_same_content(target: ExportTarget, path: str, task: ExportTask, keys: Co
                 return False
             digest = keys.digest(task.account_id, task.entry)
             return has_content(existing, task.entry.size_bytes, digest, on_read=lambda _: None)
-    except (OSError, KeyDamaged, MasterKeyMissing):
+    except OSError, KeyDamaged, MasterKeyMissing:
         return False

@@ -91,7 +91,7 @@ class GatewaySource:
             batch = owners[start : start + BATCH_FILES]
             self._client.announce_export(self._proof, [owner.account_id for owner in batch])
 
-    def read(self, requests: Sequence[ChunkRequest]) -> Generator[ChunkResult, None, None]:
+    def read(self, requests: Sequence[ChunkRequest]) -> Generator[ChunkResult]:
         for start in range(0, len(requests), BATCH_FILES):
             batch = requests[start : start + BATCH_FILES]
             chunk_ids = [request.extent.chunk_id for request in batch]

@@ -69,5 +69,5 @@ def is_for_windows(folder: Path) -> bool:
 def _load_mount_points() -> list[str]:
     try:
         return [str(point) for point in json.loads((config_folder() / MOUNT_POINTS_FILE).read_bytes())]
-    except (OSError, ValueError, TypeError):
+    except OSError, ValueError, TypeError:
         return []

@@ -133,7 +133,7 @@ class NodeDisks:
     def announce(self, owners: Sequence[SnapshotAccount]) -> None:
         """Do nothing, because there's no gateway to notify anyone."""
 
-    def read(self, requests: Sequence[ChunkRequest]) -> Generator[ChunkResult, None, None]:
+    def read(self, requests: Sequence[ChunkRequest]) -> Generator[ChunkResult]:
         for request in requests:
             yield self._read_intact_copy(request)
 
@@ -145,7 +145,7 @@ class NodeDisks:
                 return request.decrypt(reader.read(request.extent.chunk_id))
             except ChunkMissing:
                 continue
-            except (ChunkCorrupt, DiskFailed):
+            except ChunkCorrupt, DiskFailed:
                 error_code = ChunkCorrupt.code
         return error_code
 

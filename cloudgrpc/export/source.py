@@ -51,7 +51,7 @@ class ExportSource(Protocol):
     def announce(self, owners: Sequence[SnapshotAccount]) -> None:
         """Notify these owners that their files are being copied, if the server can still send notifications."""
 
-    def read(self, requests: Sequence[ChunkRequest]) -> Generator[ChunkResult, None, None]:
+    def read(self, requests: Sequence[ChunkRequest]) -> Generator[ChunkResult]:
         """Yield a result for each request, in order, after trying all copies. This must be thread-safe."""
 
 

@@ -47,7 +47,7 @@ class ProbeResult:
         """The gateway's response to `probe`, or None if the request didn't reach a gateway."""
         try:
             return msgspec.json.decode(self.body, type=ProxyCheck)
-        except (msgspec.DecodeError, UnicodeDecodeError):
+        except msgspec.DecodeError, UnicodeDecodeError:
             return None
 
     @property

@@ -316,7 +316,7 @@ def _get_authentication_age_s(claims: dict[str, Any]) -> float | None:
     """Compare two of the provider's own timestamps, so that it doesn't matter if its clock differs from ours."""
     try:
         return float(claims["iat"]) - float(claims["auth_time"])
-    except (KeyError, TypeError, ValueError, OverflowError):
+    except KeyError, TypeError, ValueError, OverflowError:
         return None
 
 

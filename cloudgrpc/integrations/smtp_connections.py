@@ -69,7 +69,7 @@ class SmtpConnectionPool:
         client = await self._take_idle() or await self._open_client(report)
         try:
             yield client
-        except (SMTPRecipientsRefused, SMTPNotSupported):
+        except SMTPRecipientsRefused, SMTPNotSupported:
             # Keep the connection, so that a bad email address doesn't cost another sign-in.
             self._release(client)
             raise
@@ -130,8 +130,7 @@ class SmtpConnectionPool:
             # Without this, the client would look up this machine's hostname, which can be slow, and send it to the
             # server.
             local_hostname=self._domain,
-            # The caller's deadline covers every step. The library's own timeout uses asyncio.wait_for, which in Python
-            # 3.11 swallows a cancellation that arrives at the same time as a response.
+            # The caller's deadline covers every step.
             timeout=None,
         )
         report(f"{CONNECTING} {mail.host}:{mail.port}")

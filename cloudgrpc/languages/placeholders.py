@@ -5,7 +5,7 @@ Translations come from outside the code, so they never go through `str.format`, 
 
 import re
 import shlex
-from collections.abc import Callable, Mapping
+lazy from collections.abc import Callable, Mapping
 
 from cloudgrpc.deployment import Installation, detect_installation
 from cloudgrpc.remedies import REMEDIES

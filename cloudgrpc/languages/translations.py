@@ -48,7 +48,7 @@ class Translations:
         """Return the correct plural form of a message for `count`."""
         try:
             return self.forms(singular, context)[self.plural_index(count)]
-        except (IndexError, ZeroDivisionError):
+        except IndexError, ZeroDivisionError:
             return singular if count == 1 else plural
 
     def _add(self, catalog: Catalog) -> None:

@@ -9,7 +9,7 @@ import itertools
 import threading
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, Self, TypeVar
+from typing import TYPE_CHECKING, Any, Concatenate, Self, TypeVar
 
 from cloudgrpc.client.transfers.retries import STOP
 from cloudgrpc.library.drive import Drive
@@ -20,14 +20,13 @@ if TYPE_CHECKING:
 
     from cloudgrpc.library.paths import StrPath
 
-P = ParamSpec("P")
 T = TypeVar("T")
 
 # AsyncDrive has its own thread pool, so that long transfers don't hold up the event loop's DNS lookups.
 THREADS = 16
 
 
-def _make_async_method(
+def _make_async_method[**P, T](
     method: Callable[Concatenate[Drive, P], T],
 ) -> Callable[Concatenate[AsyncDrive, P], Coroutine[Any, Any, T]]:
     async def call(self: AsyncDrive, /, *args: P.args, **kwargs: P.kwargs) -> T:
@@ -37,7 +36,7 @@ def _make_async_method(
     return call
 
 
-def _make_async_iterator(
+def _make_async_iterator[**P, T](
     method: Callable[Concatenate[Drive, P], Iterator[T]], step: int = 100
 ) -> Callable[Concatenate[AsyncDrive, P], AsyncIterator[T]]:
     """Wrap a Drive method that returns an iterator, so that it can be used with `async for`.

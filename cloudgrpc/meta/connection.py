@@ -49,11 +49,6 @@ TRANSIENT_ERRORS = re.compile("too many connections|not currently accepting")
 
 FULL_ERRORS = re.compile("too many (connections|clients)|connection slots are reserved|no more connections allowed")
 
-UNREADABLE_REJECTION = (
-    "the server rejected the connection with a message in an encoding that this Python installation can't read; check "
-    "the user, password and database name, or find the reason in the PostgreSQL log"
-)
-
 
 class PostgresConnection(psycopg2.extensions.connection):
     """A connection that raises readable errors even if the server doesn't respond in UTF-8, as on Windows."""
@@ -63,11 +58,6 @@ class PostgresConnection(psycopg2.extensions.connection):
             super().__init__(*args)
         except UnicodeDecodeError as error:
             raise psycopg2.OperationalError(error.object.decode("cp1252", errors="replace")) from None
-        except psycopg2.OperationalError as error:
-            # Before 3.11.5, Python drops a message that it can't decode, leaving an error with no text.
-            # Set the message on the original error, because callers report the first exception in the chain.
-            error.args = error.args or (UNREADABLE_REJECTION,)
-            raise
 
 
 def is_pooled(conn: psycopg2.extensions.connection) -> bool:
@@ -178,7 +168,7 @@ def _is_public(host: str) -> bool:
         return False
     try:
         addresses = socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)
-    except (OSError, UnicodeError):
+    except OSError, UnicodeError:
         return True
     return any(ipaddress.ip_address(address[0]).is_global for *_, address in addresses)
 

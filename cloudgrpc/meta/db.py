@@ -47,7 +47,6 @@ if TYPE_CHECKING:
 
 P = ParamSpec("P")
 T = TypeVar("T")
-M = TypeVar("M", bound=peewee.Model)
 
 SQLITE_READER_THREADS = 4
 
@@ -397,7 +396,9 @@ def prefer_indexes(*, for_order: bool = False) -> None:
         transaction.planning = "in_order" if for_order else "by_index"
 
 
-def locked(query: peewee.ModelSelect[M], only: type[peewee.Model] | None = None) -> peewee.ModelSelect[M]:
+def locked[M: peewee.Model](
+    query: peewee.ModelSelect[M], only: type[peewee.Model] | None = None
+) -> peewee.ModelSelect[M]:
     """Lock the query's rows until the transaction ends. SQLite has a single writer, so it needs no locks.
 
     `FOR NO KEY UPDATE` still lets other transactions insert rows that reference the locked ones. With a stronger lock,
@@ -411,7 +412,7 @@ def rows(query: Any) -> list[Any]:
     return list(query.tuples())
 
 
-async def _wait_until_done(future: Future[T]) -> T:
+async def _wait_until_done[T](future: Future[T]) -> T:
     """Await a database thread's result. Even if the task is cancelled, wait for the call to finish.
 
     The transaction can't be interrupted, so the caller's cleanup would otherwise run while it could still commit.
@@ -461,7 +462,7 @@ def _read_snapshot(engine: peewee.SqliteDatabase, calls: list[Call]) -> None:
             call.resolve(result, None)
 
 
-def _run_on_snapshot(engine: peewee.SqliteDatabase, work: Callable[[], T]) -> T:
+def _run_on_snapshot[T](engine: peewee.SqliteDatabase, work: Callable[[], T]) -> T:
     """Run a read-only function in its own transaction, so that all its queries see the same state."""
     try:
         conn: sqlite3.Connection = engine.connection()  # type: ignore[no-untyped-call]

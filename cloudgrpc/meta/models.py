@@ -14,7 +14,7 @@ one-to-many relationship from left to right.
 from __future__ import annotations
 
 import secrets
-from typing import Any, TypeAlias
+from typing import Any
 
 from peewee import (
     BigIntegerField,
@@ -32,7 +32,7 @@ from peewee import (
 DATABASE = DatabaseProxy()
 
 # New values keyed by column, for an update that's built up in steps. mypy can check keys such as `Entry.name`.
-Columns: TypeAlias = "dict[Field[Any], object]"
+type Columns = dict[Field[Any], object]
 
 # The number of rows per table that one step of a large operation changes.
 ROWS_PER_STEP = 1000

@@ -48,7 +48,8 @@ def find_problem(settings: config.Database) -> PoolerProblem | None:
 
 def _connect(settings: config.Database) -> connection:
     # libpq's check for a writable server may run a query, which would wait too.
-    parameters = build_parameters(settings, "doctor") | {"target_session_attrs": "any", "connect_timeout": WAIT_S}
+    parameters = build_parameters(settings, "doctor")
+    parameters.update(target_session_attrs="any", connect_timeout=WAIT_S)
     client: connection = psycopg2.connect(**parameters, dbname=settings.name)
     return client
 

@@ -77,7 +77,7 @@ class TransactionRunner:
 
         try:
             self._run_with_retries(run_once, SNAPSHOT, self._pool.read_timeouts)
-        except (peewee.PeeweeException, psycopg2.Error):
+        except peewee.PeeweeException, psycopg2.Error:
             if not is_delivered:
                 raise
 

@@ -29,7 +29,7 @@ from dataclasses import fields, is_dataclass
 from decimal import Decimal
 from operator import methodcaller
 from types import UnionType
-from typing import TYPE_CHECKING, Any, Generic, ParamSpec, TypeVar, get_origin, is_typeddict
+from typing import TYPE_CHECKING, Any, ParamSpec, get_origin, is_typeddict
 
 import peewee
 
@@ -39,12 +39,9 @@ from cloudgrpc.meta.postgres_statements import SqlStatement
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
-
-    from typing_extensions import TypeForm
+    from typing import TypeForm
 
 P = ParamSpec("P")
-Row = TypeVar("Row")
-Result = TypeVar("Result")
 
 # SUM returns an integer on SQLite, a decimal on PostgreSQL, and None for no rows.
 Sum = int | Decimal | None
@@ -63,14 +60,14 @@ MAX_PREPARED_ROWS = 4
 _INSERT = re.compile(r"(?!.* ON CONFLICT)(INSERT .* VALUES )(\(.*?\))(?: RETURNING .*)?")
 
 
-def rows(kind: TypeForm[Row]) -> Callable[[Callable[P, peewee.Query]], PreparedQuery[P, list[Row]]]:
+def rows[Row](kind: TypeForm[Row]) -> Callable[[Callable[P, peewee.Query]], PreparedQuery[P, list[Row]]]:
     """Prepare a query that returns all its rows."""
     if (convert := _make_converter(kind)) is None:
         return lambda build: PreparedQuery(build, methodcaller("fetchall"), list, kind)
     return lambda build: PreparedQuery(build, lambda cursor: convert(cursor, cursor.fetchall()), list, kind)
 
 
-def row(kind: TypeForm[Row]) -> Callable[[Callable[P, peewee.Query]], PreparedQuery[P, Row | None]]:
+def row[Row](kind: TypeForm[Row]) -> Callable[[Callable[P, peewee.Query]], PreparedQuery[P, Row | None]]:
     """Prepare a query that returns its first row, or None if there is none."""
     if (convert := _make_converter(kind)) is None:
         return lambda build: PreparedQuery(build, methodcaller("fetchone"), kind=kind)
@@ -82,22 +79,22 @@ def row(kind: TypeForm[Row]) -> Callable[[Callable[P, peewee.Query]], PreparedQu
     return lambda build: PreparedQuery(build, fetch, kind=kind)
 
 
-def number(build: Callable[P, peewee.Query]) -> PreparedQuery[P, int]:
+def number[**P](build: Callable[P, peewee.Query]) -> PreparedQuery[P, int]:
     """Prepare a query that always returns a single number. NULL (the sum of no rows) becomes 0."""
     return PreparedQuery(build, lambda cursor: int(cursor.fetchone()[0] or 0), int, int)
 
 
-def exists(build: Callable[P, peewee.Query]) -> PreparedQuery[P, bool]:
+def exists[**P](build: Callable[P, peewee.Query]) -> PreparedQuery[P, bool]:
     """Prepare a query that returns whether it found a row."""
     return PreparedQuery(build, lambda cursor: cursor.fetchone() is not None)
 
 
-def change(build: Callable[P, peewee.Query]) -> PreparedQuery[P, int]:
+def change[**P](build: Callable[P, peewee.Query]) -> PreparedQuery[P, int]:
     """Prepare an INSERT, UPDATE or DELETE that returns the number of changed rows."""
     return PreparedQuery(build, lambda cursor: cursor.rowcount, int)
 
 
-def deferred(build: Callable[P, peewee.Query]) -> PreparedQuery[P, None]:
+def deferred[**P](build: Callable[P, peewee.Query]) -> PreparedQuery[P, None]:
     """Prepare a write that PostgreSQL may only receive with the next statement or the COMMIT, to save a round trip.
 
     Later queries see its effect. But it fails late, so use `change` if the caller handles its error, or relies on its
@@ -116,7 +113,7 @@ def update_row(key: peewee.Field[Any], which: str, /, **values: object) -> None:
     _update_query(key.model, key.name, *values)(which, *values.values())
 
 
-def fetch_records(kind: Callable[..., Row], query: Any) -> list[Row]:
+def fetch_records[Row](kind: Callable[..., Row], query: Any) -> list[Row]:
     """Run an unprepared query and return its rows as `kind` instances, matching fields to column names."""
     cursor = DATABASE.execute(query)
     return _make_named_converter(kind)(cursor, cursor.fetchall())
@@ -145,7 +142,7 @@ def batch_inserts(*inserts: PreparedQuery[..., int]) -> Iterator[None]:
         _held.rows = {}
 
 
-class PreparedQuery(Generic[P, Result]):
+class PreparedQuery[**P, Result]:
     """A query that's compiled the first time it's called.
 
     `read` extracts the result from the cursor, and is None for a deferred write. `nothing` returns the result for an

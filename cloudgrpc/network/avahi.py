@@ -20,6 +20,6 @@ def _call_method(method: str) -> str:
     command = ["busctl", "--json=short", "--auto-start=no", "call", *SERVER, method]
     try:
         reply = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, timeout=TIMEOUT_S, check=True)  # noqa: S603
-    except (OSError, subprocess.SubprocessError):
+    except OSError, subprocess.SubprocessError:
         return ""
     return str(json.loads(reply.stdout)["data"][0])

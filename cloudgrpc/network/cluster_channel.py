@@ -8,7 +8,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import time
-from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import grpc
 
@@ -23,7 +23,6 @@ if TYPE_CHECKING:
 
     Channel = grpc.aio.Channel
 
-Calls = TypeVar("Calls")
 log = logging.getLogger(__name__)
 
 # How often to check whether this machine's certificate has changed.
@@ -36,7 +35,7 @@ CLOSE_GRACE_S = 900.0
 DIAGNOSIS_CACHE_S = 10.0
 
 
-class ClusterChannel(Generic[Calls]):
+class ClusterChannel[Calls]:
     """A gRPC channel to one machine in the cluster. Must be created inside a running event loop.
 
     `calls(channel)` returns an object with a method for each RPC, such as a stub.

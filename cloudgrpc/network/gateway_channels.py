@@ -104,7 +104,7 @@ class GatewayChannels:
             await channel.reconnect()
 
 
-async def _call(
+async def _call[Request, Response](
     channel: ClusterChannel[NodeServiceAsyncStub],
     method: NodeRpc[Request, Response],
     request: Request,

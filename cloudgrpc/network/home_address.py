@@ -49,7 +49,7 @@ def read_record(config: Config) -> str:
     """Return the configured address that the machine has or once had, or ""."""
     try:
         return (config.data_folder / RECORD_FILENAME).read_text(encoding="ascii")
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return ""
 
 

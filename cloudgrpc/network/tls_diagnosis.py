@@ -161,7 +161,7 @@ def _fetch_certificate_names(host: str, port: int) -> str:
         extension = x509.load_der_x509_certificate(presented or b"").extensions.get_extension_for_class(
             x509.SubjectAlternativeName
         )
-    except (x509.ExtensionNotFound, ValueError):
+    except x509.ExtensionNotFound, ValueError:
         return "nobody"
     names = [
         *extension.value.get_values_for_type(x509.DNSName),

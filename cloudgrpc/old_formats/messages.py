@@ -9,8 +9,8 @@ Migration 0037 calls this module, so its results must never change.
 import functools
 import json
 import re
-from collections.abc import Mapping
 from typing import Any, NamedTuple
+lazy from collections.abc import Mapping
 
 from cloudgrpc.old_formats import message_templates
 

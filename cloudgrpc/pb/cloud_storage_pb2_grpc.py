@@ -5,7 +5,7 @@ import warnings
 
 from cloudgrpc.pb import cloud_storage_pb2 as cloudgrpc_dot_pb_dot_cloud__storage__pb2
 
-GRPC_GENERATED_VERSION = '1.85.5'
+GRPC_GENERATED_VERSION = '1.86.1'
 GRPC_VERSION = grpc.__version__
 _version_not_supported = False
 

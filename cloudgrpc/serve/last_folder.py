@@ -63,7 +63,7 @@ def find_other(data_folder: Path) -> Path | None:
     """Return the last data folder, unless it's this one. It may no longer exist."""
     try:
         last = Path(os.fsdecode((files.config_folder() / RECORD_FILE).read_bytes()))
-    except (CloudError, OSError):
+    except CloudError, OSError:
         return None
     return last if last.is_absolute() and last != data_folder else None
 

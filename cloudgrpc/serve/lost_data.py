@@ -97,7 +97,7 @@ def check_disks_are_unclaimed(folders: list[Path], data_folder: Path) -> None:
         state = read_state(other)
         config = settings.load(other, tolerated=[])
         is_intact = has_keys(config) and has_database(config)
-    except (CloudError, OSError):
+    except CloudError, OSError:
         return
     if is_intact and any(Path(disk.folder) in folders and disks.is_present(disk, state) for disk in state.disks):
         raise ServeFailed(

@@ -142,7 +142,7 @@ class Server:
             try:
                 config = self._configure()
                 self._start_gateway(config)
-            except (ServeFailed, SetupFailed):
+            except ServeFailed, SetupFailed:
                 if not recovery_damage.is_database_damaged(settings.load(self._folder, tolerated=[])):
                     if self._log and self._gateway.exit_reason:
                         report(self._gateway.describe_failure())

@@ -51,9 +51,9 @@ def check_database(path: Path, without: str) -> None:
     Raises: LocalFile.
     """
     try:
-        # Avoid `is_file`, which suppresses all errors as of Python 3.14.
+        # Avoid `is_file`, which suppresses all errors.
         exists = stat.S_ISREG(path.stat().st_mode)
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         exists = False
     except OSError as error:
         # For example, the folder may be owned by another user.

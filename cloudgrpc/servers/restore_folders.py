@@ -42,7 +42,7 @@ def remove_leftovers(data_folder: Path) -> None:
         try:
             with locks.lock_folder(data_folder):
                 shutil.rmtree(folder)
-        except (BlockingIOError, FileNotFoundError):
+        except BlockingIOError, FileNotFoundError:
             # A test restore is running, or another process has already removed the folder.
             continue
         except OSError as error:

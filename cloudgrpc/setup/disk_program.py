@@ -61,6 +61,6 @@ def _copy_release(release: Path, copy: Path) -> None:
         shutil.rmtree(copy, ignore_errors=True)
         staging.rename(copy)
         machine.write(copy / RELEASE_FILE, release.name.encode())
-    except (OSError, LocalFile):
+    except OSError, LocalFile:
         shutil.rmtree(staging, ignore_errors=True)
         print(tr("Warning: couldn't write to {path}. Check the disk, then run setup again.", path=copy))

@@ -15,7 +15,7 @@ from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass, field
 from functools import cache, partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from dotenv import dotenv_values
 
@@ -35,7 +35,6 @@ if TYPE_CHECKING:
     import argparse
     from collections.abc import Callable, Iterator, Mapping, Sequence
 
-T = TypeVar("T")
 
 FILES = Path(__file__).with_name("files")
 UNITS = system_files.UNITS
@@ -254,7 +253,7 @@ def _run_cli(words: Sequence[str]) -> subprocess.CompletedProcess[str]:
     return subprocess.CompletedProcess(["cloudgrpc", *words], process.returncode, stdout, stderr)
 
 
-def wait_for(message: str, poll: Callable[[], T], timeout_s: float) -> T:
+def wait_for[T](message: str, poll: Callable[[], T], timeout_s: float) -> T:
     """Call `poll` every second until it returns a truthy value or `timeout_s` elapses.
 
     Return the last result; a timeout doesn't raise. `message` is only shown if the first result is falsy.

@@ -461,9 +461,10 @@ def join(node_id: str, values: dict[str, str], code: str, *, is_quiet: bool = Fa
     """
     command = [str(PROGRAM), "node", node_id, values["PORT"], values["CAPACITY_GB"], *values["OPTIONS"].split()]
     machine.try_run("systemctl", "stop", service := _service_name(node_id))
-    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
+    options = build_process_options()
+    options.update(stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     buffered_lines = []
-    with subprocess.Popen([*command, "--join", "-"], text=True, **(pipes | build_process_options())) as node:  # noqa: S603
+    with subprocess.Popen([*command, "--join", "-"], text=True, **options) as node:  # noqa: S603
         timer = threading.Timer(JOIN_TIMEOUT_S, node.terminate)
         timer.start()
         try:

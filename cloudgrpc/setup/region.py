@@ -1,13 +1,13 @@
 """Ask the admin for the server's country, suggest its currency and time zone, and save them in `[site]`."""
 
 import os
-from collections.abc import Callable
+lazy from collections.abc import Callable
 
 from cloudgrpc.core.accounts import countries
 from cloudgrpc.errors import SetupFailed
 from cloudgrpc.meta.accounts import locales
-from cloudgrpc.setup.settings_file import SettingsFile
 from cloudgrpc.terminal.language import tr
+lazy from cloudgrpc.setup.settings_file import SettingsFile
 
 
 def ask(answer: Callable[[str, str, str], str], settings: SettingsFile) -> None:

@@ -50,7 +50,7 @@ def explain_full_disk() -> Iterator[None]:
     """Report a full disk if the block fails while one is full, as the error often shows only a symptom."""
     try:
         yield
-    except (CloudError, OSError):
+    except CloudError, OSError:
         _report_full_disk()
         raise
 

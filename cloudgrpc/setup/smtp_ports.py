@@ -62,7 +62,7 @@ def find_reachable(host: str, port: int) -> int:
 def _is_open(host: str, port: int) -> bool:
     try:
         socket.create_connection((host, port), CONNECT_S).close()
-    except (socket.gaierror, UnicodeError):
+    except socket.gaierror, UnicodeError:
         raise SetupFailed(reason=tr("couldn't find the mail server {host}; check the hostname", host=host)) from None
     except OSError:
         return False

@@ -1,9 +1,9 @@
 """Ask the admin for the details that go into the terms of service template, and save them in `[site]`."""
 
-from collections.abc import Callable
+lazy from collections.abc import Callable
 
-from cloudgrpc.setup.settings_file import SettingsFile
 from cloudgrpc.terminal.language import tr
+lazy from cloudgrpc.setup.settings_file import SettingsFile
 
 
 def ask(answer: Callable[[str, str, str], str], settings: SettingsFile) -> None:

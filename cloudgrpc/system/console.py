@@ -7,12 +7,11 @@ import io
 import os
 import signal
 import sys
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from concurrent.futures import Future
 
-T = TypeVar("T")
 
 if sys.platform == "win32":
     from cloudgrpc.system import windows
@@ -55,7 +54,7 @@ def configure_streams() -> bool:
     return False
 
 
-def wait_for_result(future: Future[T]) -> T:
+def wait_for_result[T](future: Future[T]) -> T:
     """Wait for a future in a way that Ctrl-C can interrupt. Windows only delivers Ctrl-C between waits."""
     if sys.platform == "win32":
         from concurrent.futures import wait

@@ -205,7 +205,7 @@ def is_link(what: Path | os.stat_result) -> bool:
     """Return whether this is a symlink or a Windows junction, which otherwise looks like a folder."""
     try:
         file_stat = what.lstat() if isinstance(what, Path) else what
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return False
     return stat.S_ISLNK(file_stat.st_mode) or bool(getattr(file_stat, "st_reparse_tag", 0) & NAME_SURROGATE)
 

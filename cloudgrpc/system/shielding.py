@@ -7,12 +7,10 @@ error.
 from __future__ import annotations
 
 import asyncio
-from typing import Any, TypeVar
-
-T = TypeVar("T")
+from typing import Any
 
 
-async def run_shielded(work: asyncio.Future[T]) -> T:
+async def run_shielded[T](work: asyncio.Future[T]) -> T:
     """Return the result of `work` or raise its exception. If the caller is cancelled, discard the outcome."""
     if not work.done():
         work.add_done_callback(retrieve_error)

@@ -120,7 +120,7 @@ class TcpCounters:
                 borrowed.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, TCP_INFO.size)
             )
             return (descriptor, borrowed.getsockname()[1] << 16 | peer[1]), (received, acknowledged)
-        except (OSError, struct.error):
+        except OSError, struct.error:
             return None
         finally:
             borrowed.detach()

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.terminal import terminal
@@ -10,10 +10,8 @@ from cloudgrpc.terminal import terminal
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-T = TypeVar("T")
 
-
-def disambiguate(text: str, candidates: Mapping[str, T]) -> T:
+def disambiguate[T](text: str, candidates: Mapping[str, T]) -> T:
     """Return the intended value of `text`, asking the user if there is more than one possibility.
 
     `candidates` maps an unambiguous spelling of each possible value to that value.

@@ -43,8 +43,7 @@ class CommandParser(argparse.ArgumentParser):
             option for action in self._actions if action.type is sizes.parse_size for option in action.option_strings
         }
         args = args and sizes.join_units(args, size_options)
-        # In Python 3.11, `parse_intermixed_args` drops a "--" between arguments, so avoid it if there is one.
-        if self._subparsers is not None or "--" in (args or ()):
+        if self._subparsers is not None:
             return super().parse_args(args, namespace)
         return self.parse_intermixed_args(args, namespace)
 

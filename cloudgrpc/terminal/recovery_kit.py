@@ -92,7 +92,7 @@ def open_newest(places: Sequence[Path]) -> dict[str, bytes]:
     return ask_code(unseal_newest)
 
 
-def ask_code(callback: Callable[[str], T]) -> T:
+def ask_code[T](callback: Callable[[str], T]) -> T:
     """Read the recovery code from standard input, pass it to `callback`, and return the result.
 
     At a terminal, the user can retry until they enter an empty line.

@@ -63,7 +63,7 @@ def find_issuer(certificate: Certificate, trusted: Iterable[Certificate]) -> Cer
     for ca in trusted:
         try:
             certificate.verify_directly_issued_by(ca)
-        except (InvalidSignature, ValueError, TypeError):
+        except InvalidSignature, ValueError, TypeError:
             continue
         return ca
     return None

@@ -83,6 +83,6 @@ def read_dns_names(certificate: Certificate) -> list[str]:
 
     try:
         extension = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
-    except (x509.ExtensionNotFound, ValueError):
+    except x509.ExtensionNotFound, ValueError:
         return []
     return extension.get_values_for_type(x509.DNSName)

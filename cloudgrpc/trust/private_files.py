@@ -35,7 +35,7 @@ def read(path: Path, *, is_secret: bool = True) -> bytes | None:
                     f"other users can read this secret; to fix this, run: chmod 600 {shlex.quote(str(path))}",
                 )
             return file.read()
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return None
     except OSError as error:
         raise LocalFile(path=path, reason=describe_os_error(error)) from error

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 import time
-from typing import TYPE_CHECKING, Generic, TypeVar
+from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import CloudError
 
@@ -14,13 +14,12 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-Value = TypeVar("Value")
 
 # The minimum interval between checks of the file. `secret_files.SETTLED_S` depends on this value.
 CHECK_INTERVAL_S = 0.5
 
 
-class WatchedFile(Generic[Value]):
+class WatchedFile[Value]:
     """A cached result of `read` that is refreshed when a file changes. `path` is None if the value can't change.
 
     The file is only checked when the value is accessed, so nothing runs in the background.

@@ -28,7 +28,7 @@ backup_file.write(Path(sys.argv[1]), pieces())
 def test_killed_backup_leaves_only_previous_file(tmp_path):
     try:
         os.close(os.open(tmp_path, os.O_TMPFILE | os.O_WRONLY))
-    except (AttributeError, OSError):
+    except AttributeError, OSError:
         pytest.skip("this file system has no files without a name")
     path = tmp_path / "drive.backup"
     path.write_bytes(b"earlier")

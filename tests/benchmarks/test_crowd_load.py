@@ -9,7 +9,7 @@ import socket
 import ssl
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 import pytest
 
@@ -22,7 +22,6 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.quick
 
-T = TypeVar("T")
 HOST = "127.0.0.1"
 PATIENCE_S = 20
 
@@ -40,7 +39,7 @@ def test_failed_thumbnail_batch_counts_one_failure_per_thumbnail() -> None:
     assert (server.totals.answers, server.totals.failures) == (0, 12)
 
 
-def call_in_thread(function: Callable[[], T]) -> T:
+def call_in_thread[T](function: Callable[[], T]) -> T:
     """Call a function as `Namespace.call` does, but without a namespace, which would need root."""
     with ThreadPoolExecutor(1) as thread:
         return thread.submit(function).result()

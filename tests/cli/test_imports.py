@@ -36,7 +36,6 @@ IGNORED_PREFIXES = ("_cython_", "_sysconfigdata_")  # depend on how Python and p
 PROTOCOL = {"google", "msgspec"}  # in addition to the packages that gRPC imports
 CRYPTO = {"_cffi_backend", "_openssl", "cryptography"}
 SERVER = {"prometheus_client", "uvloop", "xxhash"}
-ZSTD = {"backports"} if sys.version_info < (3, 14) else set()
 DATABASE = {"peewee", "playhouse", "psycopg2"}  # peewee imports psycopg2 even when SQLite is used
 INTERACTIVE_SHELL = {"attr", "cmd2", "prompt_toolkit", "pygments", "pyperclip", "rich", "rich_argparse", "wcwidth"}
 
@@ -220,7 +219,7 @@ ROLES: list[tuple[Callable[[StartupProfiler], None], str, set[str], float]] = [
     (admin_dashboard, "admin", PROTOCOL | {"platformdirs", "rich", "textual"}, 10),
     # The node needs Babel to translate the README that it leaves on its disk for the admin's heirs.
     (node, "node", PROTOCOL | SERVER | {"babel"}, 7),
-    (gateway, "gateway", PROTOCOL | SERVER | CRYPTO | DATABASE | ZSTD | {"anycrc", "blake3", "fido2", "pyotp"}, 22),
+    (gateway, "gateway", PROTOCOL | SERVER | CRYPTO | DATABASE | {"anycrc", "blake3", "fido2", "pyotp"}, 22),
     (demo_cluster, "demo-cluster", PROTOCOL, 4),
     (certs, "certs", CRYPTO | {"msgspec"}, 5),
     (secrets, "secrets", CRYPTO | {"msgspec", "rich"}, 5),

@@ -86,7 +86,7 @@ def collect_templates() -> set[str]:
 def is_valid(*words: str) -> bool:
     try:
         parse_program([SAMPLES.get(word, word) for word in words], Path())
-    except (SystemExit, errors.CloudError):
+    except SystemExit, errors.CloudError:
         return False
     return "--data-dir" not in words or cli.parse_arguments(words).data_dir == DATA
 

@@ -3,7 +3,6 @@ messages.
 """
 
 import subprocess
-import sys
 from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
@@ -22,7 +21,6 @@ pytestmark = pytest.mark.slow
 # Servers on Windows send messages in their code page, which isn't valid UTF-8.
 WRONG_PASSWORD_MESSAGES = {"fr_FR.UTF-8": "échouée", "fr_FR.CP1252": "échouée", "de_DE.UTF-8": "fehlgeschlagen"}
 # These Python versions, including Debian 12's, drop an error message that isn't valid UTF-8.
-DROPS_NON_UTF8_ERRORS = sys.version_info < (3, 11, 5)
 
 
 class TranslatedPostgres(Postgres):
@@ -56,13 +54,6 @@ def server(request, postgres):
     server.stop()
 
 
-@pytest.fixture
-def readable_server(server):
-    if DROPS_NON_UTF8_ERRORS and server.locale.endswith("CP1252"):
-        pytest.skip("this Python cannot read the server's reason")
-    return server
-
-
 def get_startup_error(make_cluster, database):
     cluster = make_cluster(start=False)
     cluster.database = database
@@ -81,30 +72,30 @@ def test_wrong_password_error_gives_cause_on_every_python_version(server, make_c
     cluster.wait(lambda: any(cause in gateway.err.read_text() for cause in causes), what="a cause")
 
 
-def test_gateway_exits_with_server_message_on_wrong_password(readable_server, make_cluster):
-    database = replace(readable_server.fresh_database(), user="anna", password="wrong")
-    assert WRONG_PASSWORD_MESSAGES[readable_server.locale] in get_startup_error(make_cluster, database)
+def test_gateway_exits_with_server_message_on_wrong_password(server, make_cluster):
+    database = replace(server.fresh_database(), user="anna", password="wrong")
+    assert WRONG_PASSWORD_MESSAGES[server.locale] in get_startup_error(make_cluster, database)
 
 
 @pytest.mark.parametrize("wrong", [{"name": "absent"}, {"user": "absent"}])
-def test_gateway_exits_on_unknown_database_or_user(readable_server, make_cluster, wrong):
-    assert "absent" in get_startup_error(make_cluster, replace(readable_server.fresh_database(), **wrong))
+def test_gateway_exits_on_unknown_database_or_user(server, make_cluster, wrong):
+    assert "absent" in get_startup_error(make_cluster, replace(server.fresh_database(), **wrong))
 
 
-def test_gateway_waits_for_stopping_server_and_starts_when_it_returns(readable_server, make_cluster):
+def test_gateway_waits_for_stopping_server_and_starts_when_it_returns(server, make_cluster):
     cluster = make_cluster(start=False)
-    cluster.database = readable_server.fresh_database()
-    data = readable_server.folder / "data"
+    cluster.database = server.fresh_database()
+    data = server.folder / "data"
     with closing(
-        psycopg2.connect(host=readable_server.host, port=readable_server.port, user=readable_server.user)
+        psycopg2.connect(host=server.host, port=server.port, user=server.user)
     ):  # an open connection delays the shutdown
-        readable_server._run("pg_ctl", "stop", "-D", data, "-m", "smart", "-W")
+        server._run("pg_ctl", "stop", "-D", data, "-m", "smart", "-W")
         cluster.wait(lambda: "stopping" in (data / "postmaster.pid").read_text(), what="the server's shutdown")
         gateway = cluster.start_gateway(ready=False)
         cluster.wait(lambda: "waiting for" in gateway.err.read_text(), what="a gateway that waits")
         assert "FATAL" in gateway.err.read_text()
     cluster.wait(lambda: not (data / "postmaster.pid").exists(), what="the server's end")
-    readable_server.start()
+    server.start()
     cluster.wait_ready(gateway, cluster.port)
 
 

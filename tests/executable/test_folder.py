@@ -36,7 +36,6 @@ without_x265 = pytest.mark.skipif(not x265.is_replaceable(), reason="this system
 def workspace(tmp_path: Path) -> ExecutableSandbox:
     """Unpack the program's archive outside the build folder."""
     with tarfile.open(ARCHIVE) as archive:
-        archive.extraction_filter = getattr(tarfile, "data_filter", None)  # since Python 3.11.4
         archive.extractall(tmp_path)
     return ExecutableSandbox(tmp_path, tmp_path / FOLDER.name / "cloudgrpc")
 

@@ -21,7 +21,7 @@ NOW = 1000 * DAY_US
 def is_accepted(check, *arguments, **options):
     try:
         check(*arguments, **options)
-    except (InvalidField, LinkTooLong):
+    except InvalidField, LinkTooLong:
         return False
     return True
 

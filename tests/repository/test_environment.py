@@ -1,7 +1,8 @@
-"""Test setting up .venv, using the oldest supported pip and a temporary package index."""
+"""Test setting up .venv, using a temporary package index."""
 
 from __future__ import annotations
 
+import ensurepip
 import hashlib
 import os
 import shutil
@@ -10,19 +11,12 @@ import subprocess
 import sys
 import zipfile
 from contextlib import closing
+from functools import partial
 from pathlib import Path
 
 import pytest
 
-from support.processes.program import ROOT, package_index_environment
-
-# The version and wheel digest of the pip that `python -m venv` installs in the first release of each Python version.
-OLDEST_PIP = {
-    (3, 11): ("22.3", "1daab4b8d3b97d1d763caeb01a4640a2250a0ea899e257b1e44b9eded91e15ab"),
-    (3, 12): ("23.2.1", "7ccf472345f20d35bdc9d1841ff5f313260c2c33fe417f48c30ac46cccabf5be"),
-    (3, 13): ("24.2", "2cd581cf58ab7fcfca4ce8efa6dcacd0de5bf8d0a3eb9ec927e07405f4d9e2a2"),
-    (3, 14): ("25.2", "6d67a2b4e7f14d8b31b8b52648866fa717f45a1eb70e83002f4331d07e953717"),
-}
+from support.processes.program import ROOT
 
 pytestmark = [
     pytest.mark.slow,
@@ -86,7 +80,7 @@ class ProjectCheckout:
 
 @pytest.fixture
 def checkout(tmp_path: Path, unpacked_pip: Path) -> ProjectCheckout:
-    """A checkout whose .venv contains only the oldest pip."""
+    """A checkout whose .venv contains only pip."""
     checkout = ProjectCheckout(tmp_path)
     venv = checkout.folder / ".venv"
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", str(venv)], check=True)
@@ -96,35 +90,18 @@ def checkout(tmp_path: Path, unpacked_pip: Path) -> ProjectCheckout:
 
 
 @pytest.fixture(scope="module")
-def unpacked_pip(oldest_pip: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The oldest pip, unpacked and compiled once for all tests."""
+def unpacked_pip(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Python's own pip, unpacked and compiled once for all tests."""
     folder = tmp_path_factory.mktemp("pip")
-    with zipfile.ZipFile(oldest_pip) as wheel:
+    (bundled,) = Path(ensurepip.__file__).parent.glob("_bundled/pip-*.whl")
+    with zipfile.ZipFile(bundled) as wheel:
         wheel.extractall(folder)
     subprocess.run([sys.executable, "-Em", "pip", "install", "--help"], cwd=folder, capture_output=True, check=True)
     return folder
 
 
-@pytest.fixture(scope="module")
-def oldest_pip() -> Path:
-    """The oldest pip's wheel, downloaded once from this machine's package index and cached in .venv."""
-    version, digest = OLDEST_PIP.get(sys.version_info[:2], OLDEST_PIP[max(OLDEST_PIP)])
-    folder = Path(sys.prefix) / "oldest-pip"
-    wheel = folder / f"pip-{version}-py3-none-any.whl"
-    if not wheel.exists():
-        folder.mkdir(exist_ok=True)
-        requirements = folder / "wanted.txt"
-        requirements.write_text(f"pip=={version} --hash=sha256:{digest}\n")
-        command = [sys.executable, "-m", "pip", "download", "--quiet", "--no-deps", "--require-hashes"]
-        subprocess.run(
-            [*command, "--dest", str(folder), "-r", str(requirements)], env=package_index_environment(), check=True
-        )
-    return wheel
-
-
 @pytest.mark.parametrize("others", ["", "abcd"], ids=["one pip", "several pips"])
 def test_newer_release_of_locked_package_is_ignored(checkout: ProjectCheckout, others: str) -> None:
-    """Old versions of pip request the newest version of a package if another package requires it with an extra."""
     extra = ("Provides-Extra: links", "Requires-Dist: linker; extra == 'links'")
     checkout.lock(
         *(checkout.publish(name, "1.0") for name in others),
@@ -213,3 +190,14 @@ def test_doc_reader_is_installed_only_where_it_has_a_wheel(tmp_path: Path, has_w
     assert result.returncode == 0, result.stderr
     assert any(checkout.folder.glob(".venv/lib/*/site-packages/reader.py")) == has_wheel
     assert ("won't read .doc files" in result.stderr) != has_wheel
+
+
+def test_script_hands_over_to_a_supported_python(tmp_path: Path) -> None:
+    newer = tmp_path / "python3.15"
+    newer.write_text('#!/bin/sh\necho "$@"\n')
+    newer.chmod(0o755)
+    as_older = "import environment, sys; sys.version_info = (3, 11, 2); sys.argv = ['run.py', 'setup']; "
+    command = [sys.executable, "-c", as_older + "environment.require_python()"]
+    run = partial(subprocess.run, command, cwd=ROOT / "scripts", capture_output=True, text=True, check=False)
+    assert run(env={"PATH": str(tmp_path)}).stdout == "run.py setup\n"
+    assert "needs Python 3.15 or newer, but found 3.11.2" in run(env={"PATH": str(tmp_path / "none")}).stderr

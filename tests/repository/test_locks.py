@@ -49,14 +49,13 @@ def test_package_pins_match_across_lock_files() -> None:
     assert run.items() <= build.items() <= dev.items()
 
 
-@pytest.mark.parametrize("python", ["3.11", "3.12", "3.13", "3.14", "3.15"])
 @pytest.mark.parametrize("flavour", FLAVOURS)
-def test_lock_file_includes_every_dependency_for_every_python_version(flavour: str, python: str) -> None:
+def test_lock_file_includes_every_dependency(flavour: str) -> None:
     """pip installs only what the lock file lists, so the list must be complete.
 
     `pip check` ignores the requirements of extras.
     """
-    machine = {**default_environment(), "python_version": python, "python_full_version": f"{python}.0", "extra": ""}
+    machine = {**default_environment(), "extra": ""}
     pinned = [Requirement(entry) for entry in read_lock_file(flavour)]
     versions = {
         package.name: package.specifier for package in pinned if not package.marker or package.marker.evaluate(machine)
@@ -85,15 +84,14 @@ def test_lock_file_includes_every_dependency_for_every_python_version(flavour: s
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("python", ["3.11", "3.15"])
 @pytest.mark.parametrize("system", SYSTEMS)
-def test_every_package_has_a_wheel_for_every_system(system: str, python: str, tmp_path: Path) -> None:
+def test_every_package_has_a_wheel_for_every_system(system: str, tmp_path: Path) -> None:
     """Without a wheel, pip needs a compiler.
 
     Only the largest lock file is checked, because it includes the others. This test queries the package index.
     """
     command = [Path(sys.executable).with_name("uv"), "pip", "install", "--dry-run", "--quiet", "--target", tmp_path]
-    command += ["--no-deps", "--only-binary", ":all:", "--python-platform", system, "--python-version", python]
+    command += ["--no-deps", "--only-binary", ":all:", "--python-platform", system]
     command += ["--requirement", ROOT / "scripts" / "locks" / "dev.txt"]
     command += ["--default-index", os.environ["PIP_INDEX_URL"]] if os.environ.get("PIP_INDEX_URL") else []
     environment = {**os.environ, "MACOSX_DEPLOYMENT_TARGET": OLDEST_MACOS}

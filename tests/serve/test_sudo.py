@@ -18,15 +18,14 @@ from support.runs.waiting import wait_until
 from support.servers.served import PATIENCE_S, served_server
 
 NOBODY = 65534
-# The tests' own interpreter may be in root's home folder.
-SYSTEM_PYTHON = Path(f"/usr/bin/python3.{sys.version_info.minor}")
+PYTHON = Path(sys.executable).resolve()
 LIBRARIES = [Path(cloudgrpc.__file__).parents[1], Path(site.getsitepackages()[0])]
-IS_PUBLIC = all(folder.stat().st_mode & 0o001 for path in LIBRARIES for folder in (path, *path.parents))
+IS_PUBLIC = all(folder.stat().st_mode & 0o001 for path in (PYTHON, *LIBRARIES) for folder in (path, *path.parents))
 
 pytestmark = [
     pytest.mark.slow,
     pytest.mark.skipif(os.geteuid() != 0, reason="only root can change its user"),
-    pytest.mark.skipif(not (SYSTEM_PYTHON.exists() and IS_PUBLIC), reason="other users can't run this program"),
+    pytest.mark.skipif(not IS_PUBLIC, reason="other users can't run this program"),
 ]
 
 
@@ -38,7 +37,7 @@ def server():
             path.mkdir(mode=0o700, exist_ok=True)
             os.chown(path, NOBODY, NOBODY)
         with served_server(folder, [folder / "disk"]) as server:
-            server.program = [str(SYSTEM_PYTHON), "-m", "cloudgrpc"]
+            server.program = [str(PYTHON), "-m", "cloudgrpc"]
             server.environment["PYTHONPATH"] = os.pathsep.join(map(str, LIBRARIES))
             yield server
 

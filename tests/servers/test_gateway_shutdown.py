@@ -197,7 +197,11 @@ def test_rolling_restart_on_22_connections_fails_no_transfer(small_pair: Pair) -
 
     def wait_for_every_client() -> None:
         before = counts.copy()
-        wait_until(lambda: all(map(operator.gt, counts, before)) or any(job.done() for job in jobs), "transfers", 60)
+        wait_until(
+            lambda: all(map(operator.gt, counts, before, strict=False)) or any(job.done() for job in jobs),
+            "transfers",
+            60,
+        )
 
     with ThreadPoolExecutor(CLIENTS + 1) as threads:
         jobs = [threads.submit(transfer, number) for number in range(CLIENTS)]

@@ -8,7 +8,7 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 import grpc
 import pytest
@@ -37,7 +37,6 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.slow
 
-T = TypeVar("T")
 
 SILENCE_S = 1.0
 MAX_RETRIES = 5
@@ -68,7 +67,7 @@ def crowd(lenient_cluster: LocalCluster) -> list[GrpcUser]:
     return [new_user(lenient_cluster) for _ in range(7)]
 
 
-def retry_if_silent(action: Callable[[], T]) -> T:
+def retry_if_silent[T](action: Callable[[], T]) -> T:
     """Return the result of `action`, retrying if the gateway drops the client for being silent.
 
     This can happen on a busy machine.

@@ -28,9 +28,8 @@ def archive_path(step: str, engine: str) -> Path:
 def unpack(step: str, engine: str, folder: Path, database: Database | None = None) -> dict[str, Any]:
     """Unpack an archive into `folder`, load its dump into the empty `database`, and return the expected data."""
     with tarfile.open(archive_path(step, engine)) as packed:
-        # This filter preserves folder permissions. Extraction filters were added in Python 3.11.4.
-        packed.extraction_filter = getattr(tarfile, "tar_filter", None)
-        packed.extractall(folder)
+        # This filter preserves folder permissions.
+        packed.extractall(folder, filter="tar")
     if database is not None:
         load_dump(folder / "database.sql", database)
     expected: dict[str, Any] = json.loads((folder / "truth.json").read_text())

@@ -189,7 +189,7 @@ class Accounts:
         elif grant is EmailGrant.MAIL:
             try:
                 await self._deliver_code(address, code, link, mail_id, language)
-            except (CloudError, asyncio.CancelledError):
+            except CloudError, asyncio.CancelledError:
                 await self._db.run(accounts.discard_code, address, digest, resend_limit.name, peer)
                 raise
         # The third outcome, NO_MAIL, sends nothing, but must look the same to the client as RESERVE.

@@ -11,7 +11,7 @@ from contextlib import closing, suppress
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import islice
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.backups import spool
 from cloudgrpc.actions.backups.sealed_files import SealedFiles
@@ -33,7 +33,6 @@ if TYPE_CHECKING:
     from cloudgrpc.core.backups.node_backups import BackupManifest
     from cloudgrpc.core.backups.timelines import History, LogPoint
 
-T = TypeVar("T")
 
 DAMAGED_REASON = "it's damaged on every disk that has it"
 MISSING_KEY_REASON = "it was encrypted with a master key that this gateway doesn't have"
@@ -381,7 +380,7 @@ def _find_restore_points(base: SealedFile, segments: Sequence[SealedFile]) -> di
     }
 
 
-async def run_in_thread(step: Callable[[], T]) -> T:
+async def run_in_thread[T](step: Callable[[], T]) -> T:
     """Run `step` in a thread. If cancelled, wait for it to finish, since the caller then closes its files."""
     task = asyncio.ensure_future(asyncio.to_thread(step))
     try:

@@ -88,7 +88,7 @@ class Backups:
                 backup_id = await self._db.run(recent_backups.begin)
                 try:
                     backup_info = await self._db.read(_check_and_write, file, with_keys=with_keys, is_last=is_last)
-                except (OSError, DatabaseDamaged):
+                except OSError, DatabaseDamaged:
                     await self._db.run(recent_backups.delete, backup_id)
                     raise
                 await self._db.run(recent_backups.finish, backup_id, backup_info.made_at)

@@ -243,7 +243,7 @@ class NodeBackups:
             await self._db.run(node_backups.release_chunks, name)
             if series.base and series.base.failure:
                 await self._test_restore(name)
-        except (DriveMoving, DriveRestored):
+        except DriveMoving, DriveRestored:
             # The server became read-only during this run, so the backup is no longer due.
             return
         except CloudError:

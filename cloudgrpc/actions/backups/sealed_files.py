@@ -272,7 +272,7 @@ class SealedFiles:
             try:
                 if not others:
                     await self._fetch_and_decrypt(piece, store)
-            except (ChunkCorrupt, ChunkMissing):
+            except ChunkCorrupt, ChunkMissing:
                 suspects.add(store.name)
                 return False
             except CloudError:

@@ -64,7 +64,7 @@ class Exports:
         for account_id in account_ids:
             await self._db.run(records.announce, account_id, admin.name)
 
-    async def read(self, proof: str, chunk_ids: Sequence[str]) -> AsyncGenerator[ChunkPart, None]:
+    async def read(self, proof: str, chunk_ids: Sequence[str]) -> AsyncGenerator[ChunkPart]:
         """Yield the parts of these chunks in order. Raises: ExportNeedsSecrets, InvalidField."""
         self._check_request(proof, "chunk_ids", len(chunk_ids))
         pieces = await self._db.read(records.find_stored_chunks, [check_id(chunk_id) for chunk_id in chunk_ids])
@@ -84,7 +84,7 @@ class Exports:
         self._check_request(proof, "restore_point", count=1)
         return self._others.read(name)
 
-    async def search(self, proof: str, chunk_ids: Sequence[str]) -> AsyncGenerator[ChunkPart, None]:
+    async def search(self, proof: str, chunk_ids: Sequence[str]) -> AsyncGenerator[ChunkPart]:
         """Like `read`, but for a restore point's chunks, which the database may not list."""
         self._check_request(proof, "chunk_ids", len(chunk_ids))
         for chunk_id in list(map(check_id, chunk_ids)):
@@ -96,7 +96,7 @@ class Exports:
             for offset in range(0, len(data) or 1, PIECE_BYTES):
                 yield ChunkPart(data[offset : offset + PIECE_BYTES], is_last=offset + PIECE_BYTES >= len(data))
 
-    async def _stream_chunk(self, chunk: VersionChunk) -> AsyncGenerator[ChunkPart, None]:
+    async def _stream_chunk(self, chunk: VersionChunk) -> AsyncGenerator[ChunkPart]:
         """Yield the parts of one chunk, refetching it if the gateway evicted it because the caller was slow."""
         offset = 0
         while offset < chunk.length:

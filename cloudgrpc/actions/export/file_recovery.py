@@ -118,7 +118,7 @@ class FileRecovery:
                 except BackupUnreadable as error:
                     log.warning("couldn't copy the files of timeline %s: %s", timeline.name, error)
 
-    async def recover(self, name: str, operator: str) -> AsyncGenerator[list[DriveRecovery], None]:
+    async def recover(self, name: str, operator: str) -> AsyncGenerator[list[DriveRecovery]]:
         """Store the files that only this timeline has. A file that fails doesn't stop the others.
 
         Yield the totals regularly, and at the end.
@@ -210,7 +210,7 @@ class FileRecovery:
         drive.folder_ids |= destination.folder_ids
         return True
 
-    async def _read(self, source: TimelineSnapshot, file: TimelineFile) -> AsyncGenerator[memoryview, None]:
+    async def _read(self, source: TimelineSnapshot, file: TimelineFile) -> AsyncGenerator[memoryview]:
         """Yield a file's content and then an empty view. The digest is checked before the last chunk is yielded."""
         cipher = file.get_seal(sealing.keyring())
         digest = file.get_verified_digest(sealing.keyring())

@@ -36,7 +36,7 @@ class ExportSchedule(msgspec.Struct, frozen=True):
 def read(data_folder: Path) -> ExportSchedule | None:
     try:
         return msgspec.json.decode((data_folder / RECORD_FILE).read_bytes(), type=ExportSchedule)
-    except (OSError, msgspec.DecodeError):
+    except OSError, msgspec.DecodeError:
         return None
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from cloudgrpc.chunks import sealed_store
 from cloudgrpc.errors import ChunkMissing, CloudError
@@ -17,8 +17,6 @@ if TYPE_CHECKING:
     from cloudgrpc.chunks.base import ChunkData
     from cloudgrpc.core.encryption.sealing import ContentCipher
     from cloudgrpc.meta.export.snapshot import StoredExtent
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True)
@@ -33,7 +31,7 @@ class ChunkRequest:
         return sealed_store.decrypt_chunk(self.cipher, self.extent.position, chunk, self.extent.length, PIECE_BYTES)
 
 
-async def search_nodes(nodes: NodeRegistry, chunk_id: str, decode: Callable[[ChunkData], T]) -> T:
+async def search_nodes[T](nodes: NodeRegistry, chunk_id: str, decode: Callable[[ChunkData], T]) -> T:
     """Decode the first intact copy on any online node. Raises: as `ChunkStore.get`."""
     failure: CloudError = ChunkMissing.with_message("Part of a file wasn't found on any online node.")
     for node in (await nodes.view()).values():

@@ -73,5 +73,5 @@ def _sum_last_day(records: list[dict[int, TransferredBytes]], now_s: float) -> d
 def _read(path: Path) -> dict[int, TransferredBytes]:
     try:
         return msgspec.json.decode(path.read_bytes(), type=dict[int, TransferredBytes])
-    except (OSError, ValueError, msgspec.DecodeError):
+    except OSError, ValueError, msgspec.DecodeError:
         return {}

@@ -69,7 +69,7 @@ class PaymentAdmin:
         try:
             async with asyncio.timeout(BALANCE_TIMEOUT_S):
                 return await self._campay.get_balance() if self._campay else None
-        except (CampayDown, TimeoutError):
+        except CampayDown, TimeoutError:
             return None
 
     async def reconcile(self, admin: AdminIdentity, payment_id: str) -> Payment:

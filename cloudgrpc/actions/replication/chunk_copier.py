@@ -157,7 +157,7 @@ class ChunkCopier:
                 continue
             try:
                 await self._nodes.copy(order.chunk_id, order.checksum, nodes_by_id[source], nodes_by_id[order.target])
-            except (ChunkMissing, ChunkCorrupt, ChunkRefused):
+            except ChunkMissing, ChunkCorrupt, ChunkRefused:
                 # In each case the source didn't supply an intact chunk, so mark its copy as bad and try the next.
                 self._nodes.report(source, order.chunk_id, ChunkCorrupt(chunk_id=order.chunk_id))
             except DiskFull as error:

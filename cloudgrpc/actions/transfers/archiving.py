@@ -103,7 +103,7 @@ class ArchiveSource:
                     return _unpack_pages(iter(pages))
                 spool = stack.enter_context(open_spool(self._spool_folder, MIN_RESERVE_BYTES))
                 await spool.write(*pages)
-                return _unpack_pages(map(spool.read_at, accumulate(lengths, initial=0), lengths))
+                return _unpack_pages(map(spool.read_at, accumulate(lengths, initial=0), lengths, strict=False))
 
     @asynccontextmanager
     async def _take_turn(self, principal: Principal) -> AsyncIterator[None]:

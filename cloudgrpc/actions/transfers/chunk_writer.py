@@ -122,7 +122,7 @@ class ChunkWriter:
         """
         try:
             placement = await self._nodes.place(length)
-        except (NodesTooFew, PoolFull):
+        except NodesTooFew, PoolFull:
             return None
         return placement if len(placement.stores) >= placement.wanted else None
 

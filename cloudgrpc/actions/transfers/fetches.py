@@ -160,7 +160,7 @@ class ChunkFetches:
             raise first_error
         try:
             return await self._fetch_from(untried, record, on_verified)
-        except (ChunkMissing, ChunkCorrupt):
+        except ChunkMissing, ChunkCorrupt:
             # The original nodes may only be unreachable, so bad new copies don't prove that the chunk is lost.
             raise first_error from None
 

@@ -67,7 +67,7 @@ class OrderedUploads:
                 part.rewind()
         try:
             await self._put_tail(principal, session, part)
-        except (UploadMoved, TooManySlow):
+        except UploadMoved, TooManySlow:
             # Ignore the error if the upload has advanced. The client will continue from the new offset.
             if (await self.find(principal, session.upload_id)).offset <= offset:
                 raise

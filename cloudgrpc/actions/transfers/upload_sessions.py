@@ -225,7 +225,7 @@ class UploadSessions:
                 keep=self._limits.keep_versions,
                 attributes=attributes,
             )
-        except (UploadDiffers, InvalidField):
+        except UploadDiffers, InvalidField:
             await self._db.run(uploads.abort, upload_id)
             self._digests.discard(upload_id)
             raise

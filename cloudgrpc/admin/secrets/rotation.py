@@ -201,7 +201,7 @@ def _release_master_key(config: Config, key_id: str, role_args: argparse.Namespa
             _back_up_without_key(client, key_id)
             # The backup may have taken a long time.
             _check_unused(client, key_id)
-    except (SecretInUse, RemovalUnchecked, FilesNotRecovered):
+    except SecretInUse, RemovalUnchecked, FilesNotRecovered:
         raise
     except CloudError as error:
         raise RemovalUnchecked(key_id=key_id, reason=str(error).rstrip(".")) from error

@@ -110,7 +110,7 @@ def parse_date_s(text: str) -> int | None:
     """Parse an HTTP date into a Unix timestamp in seconds. Return None if it's invalid."""
     try:
         date = parsedate_to_datetime(text)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return None
     return int(date.replace(tzinfo=date.tzinfo or UTC).timestamp())
 

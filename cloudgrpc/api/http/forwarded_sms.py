@@ -57,6 +57,6 @@ def build_routes(runner: HttpRequestRunner, incoming: IncomingTransactions) -> l
 def _parse_sms(body: bytes) -> ForwardedSms:
     try:
         return msgspec.json.decode(body, type=ForwardedSms, strict=False)
-    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
+    except msgspec.DecodeError, UnicodeDecodeError, RecursionError:
         # Don't chain the original error, because it could quote a private message.
         raise InvalidField(field="body", reason='must be JSON with the string fields "from" and "text"') from None

@@ -7,7 +7,7 @@ cookie, so scripts in the web app never see it.
 from __future__ import annotations
 
 import asyncio
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 
 import msgspec
 from google.protobuf import json_format
@@ -35,7 +35,6 @@ if TYPE_CHECKING:
     from cloudgrpc.api.calls import GuardedRpc
     from cloudgrpc.api.http.http_calls import HttpRequestRunner
 
-M = TypeVar("M", bound="Message")
 
 MAX_BYTES = 1 << 20
 
@@ -148,7 +147,9 @@ class JsonEndpoint:
             return pb.LogoutResponse(success=True, message="You've been signed out.")
 
 
-async def read_message(request: Request, message_type: type[M], max_bytes: int = MAX_ANONYMOUS_BYTES) -> M:
+async def read_message[M: "Message"](
+    request: Request, message_type: type[M], max_bytes: int = MAX_ANONYMOUS_BYTES
+) -> M:
     """Parse the JSON request body into a message. Raises: InvalidField, BodyTooLarge, PeerSilent."""
     body = await read_body(request, max_bytes, PATIENCE_S)
     content_type = request.headers.get("content-type", "").partition(";")[0].strip().lower()

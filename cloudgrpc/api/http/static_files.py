@@ -8,6 +8,7 @@ import hashlib
 import html
 import json
 import re
+from compression import zstd
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -17,7 +18,6 @@ from starlette.responses import PlainTextResponse, Response
 from cloudgrpc.api.http import conditional
 from cloudgrpc.api.http.web_languages import embed_languages
 from cloudgrpc.core.files.mime_types import guess_type
-from cloudgrpc.core.transfers.compression import zstd
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -123,7 +123,7 @@ class StaticFiles:
         path = self._folder / name
         try:
             status = path.stat()
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return None
         return _read(path, status.st_mtime_ns, status.st_size) if path.is_file() else None
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from starlette.responses import Response
 
@@ -15,7 +15,6 @@ if TYPE_CHECKING:
 
     Buffer = bytes | memoryview
 
-T = TypeVar("T")
 
 # The interval between the newlines that stop a client from timing out during slow work.
 KEEP_ALIVE_S = 2.0
@@ -64,7 +63,7 @@ class StreamedResponse(Response):
         await send({"type": "http.response.body", "body": b"", "more_body": False})
 
 
-async def await_with_keep_alive(work: Awaitable[T], write: BodyWriter) -> T:
+async def await_with_keep_alive[T](work: Awaitable[T], write: BodyWriter) -> T:
     """Await `work` and return its result, sending newlines in the meantime to keep the connection alive."""
     task = asyncio.ensure_future(work)
     try:

@@ -16,7 +16,7 @@ import base64
 from dataclasses import dataclass
 from email.utils import formatdate
 from functools import partial
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 from starlette.datastructures import MutableHeaders
 from starlette.requests import Request
@@ -45,7 +45,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.transfers.upload_tails import OrderedUploadProgress
 
     # A handler for a request about an existing upload. Takes the request, the caller and the upload ID.
-    UploadHandler: TypeAlias = Callable[[Request, Principal, str], Awaitable[Response]]
+    type UploadHandler = Callable[[Request, Principal, str], Awaitable[Response]]
 
 PATH = "/uploads"
 BEGIN_RPC = "UploadService/BeginUpload"

@@ -94,7 +94,7 @@ class CampayWebhook:
             return _build_response(429, "too many requests", {"Retry-After": str(error.seconds)})
         try:
             body = await _read_body(request)
-        except (TimeoutError, ClientDisconnect):
+        except TimeoutError, ClientDisconnect:
             return _build_response(408, "timed out waiting for the request body")
         if body is None:
             return _build_response(413, f"request body exceeds {MAX_BYTES} bytes", {"Connection": "close"})
@@ -172,7 +172,7 @@ def _parse_parameters(request: Request, body: bytes) -> dict[str, str]:
             return parameters
     try:
         fields = json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return parameters
     if isinstance(fields, dict):
         parameters |= {key: value for key, value in fields.items() if isinstance(value, str)}

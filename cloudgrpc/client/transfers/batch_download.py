@@ -94,7 +94,7 @@ class BatchDownloads:
                 for path, part in list(parts.items()):
                     try:
                         part.rename(path, replace)
-                    except (OSError, LocalFile):
+                    except OSError, LocalFile:
                         del parts[path]
                 stack.close()
         # Flush each folder once to make the renames durable.

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import TYPE_CHECKING, Generic, TypeVar
+from typing import TYPE_CHECKING
 
 import msgspec
 from blake3 import blake3
@@ -15,10 +15,8 @@ from cloudgrpc.system.files import cache_folder
 if TYPE_CHECKING:
     from pathlib import Path
 
-Value = TypeVar("Value")
 
-
-class CacheFile(Generic[Value]):
+class CacheFile[Value]:
     def __init__(self, topic: str, key: bytes, kind: type[Value]) -> None:
         self.content: dict[str, Value] = {}
         self._path: Path | None = None

@@ -59,7 +59,7 @@ def find_windows_name_error(name: str) -> str:
 def list_names(folder: Path) -> list[str]:
     try:
         return os.listdir(folder)  # noqa: PTH208 - only the names are needed
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return []
 
 

@@ -69,7 +69,7 @@ def has_content(path: Path, size: int, checksum: str, on_read: Callable[[int], N
     try:
         if checksum and path.lstat().st_size == size and checksum_of(path, record_read) == checksum:
             return True
-    except (OSError, LocalFile):
+    except OSError, LocalFile:
         # The transfer that follows will report the reason.
         pass
     on_read(-read)

@@ -58,7 +58,6 @@ class Sized(Protocol):
 
 
 Item = TypeVar("Item", bound=Sized)
-T = TypeVar("T")
 Many = Callable[[Sequence[Item]], Sequence[bool | CloudError | None]]
 
 
@@ -188,7 +187,7 @@ class WorkerPool:
                 self.outcome.there += 1
 
 
-def _split_into_batches(items: Iterable[Item], max_bytes: int) -> Iterator[list[Item]]:
+def _split_into_batches[Item: Sized](items: Iterable[Item], max_bytes: int) -> Iterator[list[Item]]:
     """Split items into batches that each fit in one message, preserving their order."""
     batch: list[Item] = []
     size = 0
@@ -203,7 +202,7 @@ def _split_into_batches(items: Iterable[Item], max_bytes: int) -> Iterator[list[
         yield batch
 
 
-def _drain(queue: deque[T]) -> Iterator[T]:
+def _drain[T](queue: deque[T]) -> Iterator[T]:
     """Pop and yield items until the queue is empty. Safe to call from several threads concurrently."""
     with suppress(IndexError):
         while True:

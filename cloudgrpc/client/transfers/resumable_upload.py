@@ -131,7 +131,7 @@ class ResumableUpload:
         try:
             # If the BeginUpload response was lost, repeating the request finds the same upload by its request_id.
             self._status = self._get_status(ASK_TIMEOUT_S) if self._status.upload_id else self._begin(ASK_TIMEOUT_S)
-        except (UploadEnded, Missing):
+        except UploadEnded, Missing:
             return None
         except CloudError:
             return (

@@ -282,7 +282,7 @@ class LocalBackups:
             raise LocalFile(path=path, reason=reason) from error
         try:
             yield is_still_there
-        except (OSError, LocalFile):
+        except OSError, LocalFile:
             with suppress(OSError):
                 if is_still_there:
                     backup.unlink()

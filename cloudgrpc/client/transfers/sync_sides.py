@@ -8,7 +8,7 @@ from bisect import bisect_left
 from dataclasses import replace
 from functools import cached_property
 from itertools import takewhile
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from cloudgrpc.core.files.sync import SyncItemKind, path_key
 from cloudgrpc.errors import CloudError
@@ -18,7 +18,6 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.files.sync import Key, Names, SyncItem
 
-Value = TypeVar("Value")
 
 # How many characters of its name an item keeps when it's moved aside. Each takes up to 4 of the 255 bytes allowed.
 ASIDE_NAME_LENGTH = 50
@@ -100,6 +99,6 @@ def make_aside_name(name: str) -> str:
     return f"{name[:ASIDE_NAME_LENGTH]} (replaced {os.urandom(3).hex()})"
 
 
-def rekey(by_key: Mapping[Key, Value], names: Mapping[Key, Names]) -> dict[Key, Value]:
+def rekey[Value](by_key: Mapping[Key, Value], names: Mapping[Key, Names]) -> dict[Key, Value]:
     """Return a side's records under the keys that its items have after `SyncSide.respell`."""
     return {path_key(names[key]): value for key, value in by_key.items() if key in names}

@@ -4,7 +4,7 @@ Terms and announcements have separate fields for English and French, plus a map 
 text has only one separate field, so its map includes French.
 """
 
-from collections.abc import Iterable, Mapping
+lazy from collections.abc import Iterable, Mapping
 
 from cloudgrpc import languages
 from cloudgrpc.errors import InvalidField

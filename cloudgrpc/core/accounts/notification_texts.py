@@ -2,13 +2,13 @@
 `notices`.
 """
 
-from collections.abc import Sequence
+lazy from collections.abc import Sequence
 
 from cloudgrpc.core.accounts import email_topics, sms_text
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.accounts.notifications import NOTIFICATION_TYPES, Notification
-from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.languages import ENGLISH
+lazy from cloudgrpc.core.accounts.site import SiteSettings
 
 # The maximum number of notifications listed in an email. The rest are only shown as a count.
 MAX_LINES = 50

@@ -10,8 +10,8 @@ from cloudgrpc.core import units
 from cloudgrpc.core.accounts import custom_texts, email_topics
 from cloudgrpc.core.accounts.email_priority import EmailPriority
 from cloudgrpc.core.accounts.locales import NO_BREAK_SPACE, Locale
-from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.core.payments.money import DEFAULT_CURRENCY
+lazy from cloudgrpc.core.accounts.site import SiteSettings
 
 
 class Notification(Entry):
@@ -68,14 +68,14 @@ class Notification(Entry):
     def page_for(cls, site: SiteSettings) -> str:
         return cls.page if site.sells else cls.page_without_shop or cls.page
 
-    def combine(self, earlier: "Notification") -> "Notification | None":  # noqa: ARG002 - for subclasses
+    def combine(self, earlier: Notification) -> Notification | None:  # noqa: ARG002 - for subclasses
         """Return one list entry that covers this notification and an earlier one of its kind, or None."""
         return None
 
     def line(self, locale: Locale) -> str:
         return _flatten_text(locale.words(self))
 
-    def without_names(self) -> "Notification":
+    def without_names(self) -> Notification:
         """Return this notification without file or device names, for an SMS, which may reach someone else's phone."""
         return self
 

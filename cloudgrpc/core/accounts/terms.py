@@ -12,13 +12,13 @@ from typing import NamedTuple
 from urllib.parse import urlsplit
 
 from cloudgrpc.catalogue import Entry
-from cloudgrpc.config import Config
 from cloudgrpc.core.accounts.custom_texts import FRENCH
 from cloudgrpc.core.accounts.locales import Locale
-from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.core.backups.node_backups import retention_s
 from cloudgrpc.languages import ENGLISH, TranslatableText
 from cloudgrpc.old_formats.terms import EARLIER_WORDINGS
+lazy from cloudgrpc.config import Config
+lazy from cloudgrpc.core.accounts.site import SiteSettings
 
 DAY_S = 86_400
 VERSION_DIGITS = 12

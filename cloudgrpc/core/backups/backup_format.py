@@ -17,7 +17,7 @@ from __future__ import annotations
 import itertools
 import zlib
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import msgspec
 from blake3 import blake3
@@ -27,7 +27,6 @@ from cloudgrpc.errors import BackupUnreadable
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-T = TypeVar("T")
 
 FORMAT = 1
 
@@ -210,7 +209,7 @@ def _parse_header(line: dict[str, Any]) -> BackupHeader:
     return _convert(line, BackupHeader)
 
 
-def _convert(line: dict[str, Any], kind: type[T]) -> T:
+def _convert[T](line: dict[str, Any], kind: type[T]) -> T:
     try:
         return msgspec.convert(line, kind)
     except msgspec.ValidationError as error:

@@ -15,7 +15,7 @@ state that really existed. `timelines` determines which of those states are ance
 from __future__ import annotations
 
 from collections import defaultdict, deque
-from typing import TYPE_CHECKING, Protocol, TypeVar
+from typing import TYPE_CHECKING, Protocol
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -44,10 +44,7 @@ class LogSegment(Protocol):
     def size_bytes(self) -> int: ...
 
 
-S = TypeVar("S", bound=LogSegment)
-
-
-def find_paths(start: str, segments: Iterable[S]) -> dict[str, list[S]]:
+def find_paths[S: LogSegment](start: str, segments: Iterable[S]) -> dict[str, list[S]]:
     """Map each position reachable from `start` to the shortest path there, using breadth-first search."""
     by_start = defaultdict[str, list[S]](list)
     for segment in segments:
@@ -64,7 +61,7 @@ def find_paths(start: str, segments: Iterable[S]) -> dict[str, list[S]]:
     return paths
 
 
-def select_for_merge(runs: Sequence[Sequence[S]]) -> Sequence[S]:
+def select_for_merge[S: LogSegment](runs: Sequence[Sequence[S]]) -> Sequence[S]:
     """Return the consecutive segments to merge, or an empty sequence if the log is short enough.
 
     Each run leads from one position that must stay restorable to the next, so a merge never spans more than one run.

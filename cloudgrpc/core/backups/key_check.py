@@ -109,7 +109,7 @@ class KeyCheck:
     def _unwrap_account(self, wrapped: str) -> AccountKey | None:
         try:
             return self._keyring.account_key(wrapped)
-        except (KeyDamaged, MasterKeyMissing):
+        except KeyDamaged, MasterKeyMissing:
             return None
 
 

@@ -75,7 +75,7 @@ def decode_master_key(line: str, source: object) -> bytes:
     """Decode one line of a master key file. `source` identifies the file in errors. Raises: SettingsWrong."""
     try:
         key = base64.b64decode(line, validate=True)
-    except (binascii.Error, ValueError):
+    except binascii.Error, ValueError:
         key = b""
     if len(key) != MASTER_KEY_BYTES:
         raise SettingsWrong(

@@ -249,7 +249,7 @@ def decrypt_text(secret: bytes, owner_id: str, sealed: str) -> str:
     """Decrypt a text. Return "" if there is none or the secret has changed."""
     try:
         return AESSIV(hmac.digest(secret, _TEXTS, "sha512")).decrypt(_decode(sealed, ""), [owner_id.encode()]).decode()
-    except (InvalidTag, KeyDamaged, ValueError):
+    except InvalidTag, KeyDamaged, ValueError:
         return ""
 
 

@@ -27,7 +27,7 @@ class LinkKey:
         """Return the decrypted token, or "" if it was encrypted with a different key."""
         try:
             return base64.urlsafe_b64encode(aes_key_unwrap(self._sealing, bytes.fromhex(sealed))).decode().rstrip("=")
-        except (InvalidUnwrap, ValueError):
+        except InvalidUnwrap, ValueError:
             return ""
 
     def make_review_token(self, link_id: str, until_at: int) -> str:

@@ -5,17 +5,17 @@ apply. The status, admin console, alerts and metrics all use these same entries.
 """
 
 import json
-from collections.abc import Callable, Mapping
 from enum import Enum, auto
 from typing import Any, ClassVar
+lazy from collections.abc import Callable, Mapping
 
 from cloudgrpc.catalogue import Entry, Gravity, Shown
 from cloudgrpc.core import clock, units
-from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.nodes.certificate_expiry import CertificateOwner, ExpiringCertificate
 from cloudgrpc.core.nodes.problems import NodeProblem
 from cloudgrpc.core.payments.money import format_totals
 from cloudgrpc.errors import BackupAwaited, DriveReplaced, MasterKeyMissing, RecoveryCodeOutdated, RecoveryKitHeldBack
+lazy from cloudgrpc.core.accounts.locales import Locale
 
 
 class Harm(Enum):
@@ -59,12 +59,12 @@ class AdminWarning(Entry):
         return f"{self} {self.advice}".rstrip()
 
     @property
-    def symptom(self) -> "AdminWarning":
+    def symptom(self) -> AdminWarning:
         """The warning whose code is reported to scripts and metrics for this one."""
         return self
 
     @property
-    def covered(self) -> "list[AdminWarning]":
+    def covered(self) -> list[AdminWarning]:
         """The warnings that also apply, but aren't shown because this one explains them."""
         return getattr(self, "_covered", [])
 

@@ -198,6 +198,6 @@ def _decode(stored: str) -> NodeProblem | None:
         facts = msgspec.json.decode(facts_json, type=dict[str, int | str])
         problem = kind(**{name: facts[name] for name in kind.fact_names})
         message = str(problem)
-    except (KeyError, TypeError, ValueError, msgspec.DecodeError):
+    except KeyError, TypeError, ValueError, msgspec.DecodeError:
         return None
     return problem if message.isprintable() else None

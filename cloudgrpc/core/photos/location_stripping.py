@@ -264,7 +264,7 @@ def _build_minimal_exif(tiff: bytes) -> bytes:
         (orientation,) = struct.unpack(f"{order}H2x", first.get(_ORIENTATION, struct.pack(f"{order}H2x", 1)))
         (at,) = struct.unpack(f"{order}I", read_values(first[_EXIF_DIRECTORY])[_DATE_TAKEN])
         taken = tiff[at : at + 19]
-    except (struct.error, KeyError):
+    except struct.error, KeyError:
         # Keep the tags that were read before the error.
         pass
     entries = [struct.pack(">HHIH2x", _ORIENTATION, 3, 1, orientation)]

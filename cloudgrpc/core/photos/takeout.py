@@ -143,7 +143,7 @@ def parse_sidecar(content: bytes) -> SidecarMetadata:
     try:
         fields = json.loads(content)
         seconds = int(fields["photoTakenTime"]["timestamp"])
-    except (ValueError, LookupError, TypeError, OverflowError, RecursionError):
+    except ValueError, LookupError, TypeError, OverflowError, RecursionError:
         return SidecarMetadata()
     if abs(seconds) >= MAX_TIMESTAMP_S:
         return SidecarMetadata()

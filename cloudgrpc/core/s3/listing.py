@@ -6,12 +6,11 @@ Python compares strings by code point, which is the same as S3's order of UTF-8 
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Generic, TypeVar
+from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
-T = TypeVar("T")
 
 MAX_PAGE_SIZE = 1000
 
@@ -36,7 +35,7 @@ class ListingQuery:
 
 
 @dataclass
-class ListingPage(Generic[T]):
+class ListingPage[T]:
     items: list[tuple[str, T]] = field(default_factory=list)
     prefixes: list[str] = field(default_factory=list)
     # The marker for the next page, or "" on the last page.
@@ -63,7 +62,7 @@ class ListedUpload:
     created_at: int
 
 
-def build_page(query: ListingQuery, seek: Callable[[str], Iterator[tuple[str, T]]]) -> ListingPage[T]:
+def build_page[T](query: ListingQuery, seek: Callable[[str], Iterator[tuple[str, T]]]) -> ListingPage[T]:
     """Return a page of the listing. `seek(start)` yields keys and their items in order, from `start` onwards."""
     page = ListingPage[T]()
     last = query.marker

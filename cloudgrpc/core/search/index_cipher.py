@@ -38,7 +38,7 @@ class IndexCipher:
         row = bytes(content)
         try:
             padded = self._cipher.decrypt(row[:NONCE_BYTES], row[NONCE_BYTES:], f"{version_id} {kind}".encode())
-        except (InvalidTag, ValueError):
+        except InvalidTag, ValueError:
             return b""
         (length,) = _LENGTH.unpack_from(padded)
         return padded[_LENGTH.size : _LENGTH.size + length]

@@ -2,13 +2,8 @@
 
 from __future__ import annotations
 
-import sys
+from compression import zstd
 from typing import TYPE_CHECKING
-
-if sys.version_info >= (3, 14):
-    from compression import zstd as zstd  # noqa: PLC0414
-else:
-    from backports import zstd as zstd  # noqa: PLC0414
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -55,7 +50,7 @@ def decompress(frame: bytes | memoryview, length: int, piece_bytes: int) -> list
             if len(pieces[-1]) < expected_bytes:
                 return None
         has_more = not reader.eof and reader.decompress(b"", 1)
-    except (zstd.ZstdError, EOFError):
+    except zstd.ZstdError, EOFError:
         return None
     return pieces if reader.eof and not has_more and not reader.unused_data else None
 

@@ -13,9 +13,8 @@ from cloudgrpc.errors import CATALOGUE
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
-    from typing import TypeAlias
 
-    Fact: TypeAlias = bool | int | str | Sequence["Fact"] | Mapping[str, "Fact"] | None
+    type Fact = bool | int | str | Sequence[Fact] | Mapping[str, Fact] | None
 
 UNLISTED = "unlisted"
 

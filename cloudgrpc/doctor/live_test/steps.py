@@ -50,7 +50,7 @@ def run(config: Config, show: Callable[[Iterable[DoctorFinding]], None]) -> int:
             dialogue = LiveTestDialogue(config, report, show, connections)
             for name in STEPS:
                 _run_step(dialogue, report, name)
-    except (KeyboardInterrupt, EOFError):
+    except KeyboardInterrupt, EOFError:
         return Exit.INTERRUPTED
     finally:
         _print_summary(report)

@@ -339,7 +339,7 @@ class CampayToken:
         return f"HTTP {response.status}: {message}"
 
 
-def _require_parsed(value: T | None) -> T:
+def _require_parsed[T](value: T | None) -> T:
     if value is None:
         raise CampayDown(reason="its response couldn't be read")
     return value

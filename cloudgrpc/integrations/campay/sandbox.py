@@ -275,7 +275,7 @@ class CampaySandbox:
         fields = {**request.query_params, **await _read_json_fields(request)}
         try:
             first, last = (datetime.fromisoformat(str(fields[key])).date() for key in ("start_date", "end_date"))
-        except (KeyError, ValueError):
+        except KeyError, ValueError:
             return JSONResponse({"message": "start_date and end_date must be YYYY-MM-DD"}, 400)
         entries = [
             transaction.entry()

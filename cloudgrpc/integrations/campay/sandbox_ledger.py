@@ -114,7 +114,7 @@ class SandboxLedger:
         for line in text.splitlines():
             try:
                 transaction = SandboxTransaction(**json.loads(line))
-            except (ValueError, TypeError):
+            except ValueError, TypeError:
                 # A sandbox that was killed may have left an incomplete line.
                 continue
             self.transactions[transaction.reference] = transaction

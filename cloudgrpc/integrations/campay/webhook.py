@@ -30,7 +30,7 @@ def is_signed(signature: str, key: str) -> bool:
     options: Any = dict.fromkeys(["verify_aud", "verify_iat", "verify_nbf", "verify_sub", "verify_jti"], False)
     try:
         jwt.decode(signature, _pad_key(key), algorithms=[ALGORITHM], options=options)
-    except (jwt.PyJWTError, ValueError, TypeError, RecursionError):
+    except jwt.PyJWTError, ValueError, TypeError, RecursionError:
         # A very deeply nested header raises RecursionError.
         return False
     return True

@@ -71,7 +71,7 @@ def touch(digest: str, peer: PeerInfo) -> None:
     if key := _find_by_digest(digest):
         # Lock the account before the key's row, in the same order as when a key is revoked.
         tree.lock([key.account_id])
-        if AccessKey.update(usage | {AccessKey.until_at: None}).where(is_this_key, is_new).execute():
+        if AccessKey.update({**usage, AccessKey.until_at: None}).where(is_this_key, is_new).execute():
             notifications.add(key.email, DeviceAdded(device=key.name, added_at=now()))
 
 

@@ -32,5 +32,5 @@ def get_zone(name: str, default: tzinfo) -> tzinfo:
         return default
     try:
         return ZoneInfo(name)
-    except (KeyError, ValueError, OSError):
+    except KeyError, ValueError, OSError:
         return default

@@ -7,10 +7,10 @@ version is accepted, its texts are also stored.
 import json
 from typing import Any
 
-from cloudgrpc.core.accounts.terms import Terms
 from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.meta.accounts.models import Acceptance, TermsVersion
 from cloudgrpc.meta.db import now
+lazy from cloudgrpc.core.accounts.terms import Terms
 
 
 def accept(account_id: str, terms: Terms) -> None:

@@ -114,7 +114,7 @@ def _build_sections(table: type[Table]) -> list[backup.BackupSection]:
     ]
     marked = ChangeMark.select(*typed_key).where(ChangeMark.table_name == name).distinct().alias("marked")
     marked_key = [getattr(marked.c, field.column_name) for field in key]
-    is_marked_row = reduce(operator.and_, map(operator.eq, key, marked_key))
+    is_marked_row = reduce(operator.and_, map(operator.eq, key, marked_key, strict=False))
 
     # The cross join forces SQLite to read the marks first.
     existing: Any = Select([marked], get_fields(table)).join(table, JOIN.CROSS).where(is_marked_row)

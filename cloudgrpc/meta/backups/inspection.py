@@ -235,9 +235,11 @@ def _read_sqlite_migrations(connection: sqlite3.Connection) -> list[str]:
 
 @contextlib.contextmanager
 def _connect_postgres(settings: config.Database, connect_s: int) -> Iterator[Any]:
+    parameters = build_parameters(settings, "doctor")
+    parameters["connect_timeout"] = connect_s
     try:
         connection = psycopg2.connect(
-            **build_parameters(settings, "doctor") | {"connect_timeout": connect_s},
+            **parameters,
             dbname=settings.name,
         )
         # Set this only after connecting, because a read-only session would be rejected when libpq looks for a writable

@@ -84,7 +84,7 @@ def rewrap(account_ids: Sequence[str]) -> tuple[int, int]:
             continue
         try:
             new = keyring.rewrap(old)
-        except (MasterKeyMissing, KeyDamaged):
+        except MasterKeyMissing, KeyDamaged:
             failed += 1
         else:
             # If the account has been removed in the meantime, this updates nothing, so its key stays deleted as it

@@ -236,7 +236,7 @@ def decrypt_digest_or_empty(account_wrapped: str, wrapped: str, digest: str) -> 
     """
     try:
         return decrypt_digest(account_wrapped, wrapped, digest)
-    except (KeyDamaged, Missing):
+    except KeyDamaged, Missing:
         return ""
 
 

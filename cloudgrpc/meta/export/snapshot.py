@@ -11,7 +11,7 @@ from __future__ import annotations
 import sqlite3
 from contextlib import closing, contextmanager
 from enum import StrEnum
-from typing import TYPE_CHECKING, ClassVar, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, ClassVar, NamedTuple
 
 from cloudgrpc.core.backups.backup_format import BackupHeader, TableRows
 from cloudgrpc.core.files.exported_account import FORMAT, ExportedAccount, ExportedAlbum, ExportedCaption
@@ -25,7 +25,6 @@ if TYPE_CHECKING:
     from contextlib import AbstractContextManager
     from typing import BinaryIO
 
-S = TypeVar("S", bound="ExportSnapshot")
 
 # The first column of each table is indexed.
 COLUMNS = {
@@ -134,7 +133,7 @@ def open_backup(backup: BinaryIO) -> AbstractContextManager[ExportSnapshot]:
 
 
 @contextmanager
-def open_snapshot(kind: type[S], backup: BinaryIO) -> Iterator[S]:
+def open_snapshot[S: "ExportSnapshot"](kind: type[S], backup: BinaryIO) -> Iterator[S]:
     """Yield a backup's snapshot. The caller must have verified the backup's digest.
 
     Raises: BackupUnreadable, LocalFile.

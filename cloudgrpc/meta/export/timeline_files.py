@@ -81,7 +81,7 @@ class TimelineFile:
         try:
             cipher = self.get_seal(keyring)
             return cipher.decrypt_digest(stored) if cipher and stored.startswith(SEALED_PREFIX) else stored
-        except (MasterKeyMissing, KeyDamaged):
+        except MasterKeyMissing, KeyDamaged:
             return ""
 
 

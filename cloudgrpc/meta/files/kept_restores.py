@@ -133,7 +133,7 @@ def attempt(restore_one: Callable[[], TrashRestoreResult]) -> TrashRestoreResult
     try:
         with DATABASE.atomic():
             return restore_one()
-    except (TooDeep, PathTooLong, QuotaExceeded, TooManyItems):
+    except TooDeep, PathTooLong, QuotaExceeded, TooManyItems:
         return TrashRestoreResult(failed=1)
 
 

@@ -23,8 +23,6 @@ from cloudgrpc.meta.replication.models import Chunk
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from cloudgrpc.meta.prepared import Row
-
     # (version ID, position, chunk ID, owner ID, `Entry.kept_at`)
     _Extent = tuple[str, int, str, str, int | None]
 
@@ -88,7 +86,7 @@ def _release_version_extents(version_id: str, is_chosen: Any) -> None:
     _release_extents(extents, partial(_delete_extents, extents))
 
 
-def _fetch_up_to(query: Callable[[Sequence[str], int], list[Row]], ids: Sequence[str], limit: int) -> list[Row]:
+def _fetch_up_to[Row](query: Callable[[Sequence[str], int], list[Row]], ids: Sequence[str], limit: int) -> list[Row]:
     """Run `query` on `ids` in batches, and return up to `limit` rows in total."""
     results: list[Row] = []
     for batch in chunked(ids, prepared.BATCH_SIZE):

@@ -299,7 +299,7 @@ def record_probe_response(node_id: str, instance_id: str) -> bool:
     if locked(Node.select().where(is_unreachable_node)).first() is None:
         return False
     _record_end_of_absence(node_id)
-    Node.update(_ONLINE | {Node.answered_at: now()}).where(is_unreachable_node).execute()
+    Node.update({**_ONLINE, Node.answered_at: now()}).where(is_unreachable_node).execute()
     events.record(kinds.NodeReachable(node_id=node_id))
     return True
 

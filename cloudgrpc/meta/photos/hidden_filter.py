@@ -47,13 +47,18 @@ def is_shown(owner_id: str, despite_mark: Any = None) -> Any:
 
 def is_in_hidden_folder(owner_id: str) -> Expression:
     """Return a condition that is true if `Entry` is anywhere inside a hidden folder."""
-    # Concatenating turns the column into an expression, which stops the database from using an index on it.
-    return Entry.parent.concat("").in_(_select_hidden_folder_ids(owner_id))
+    return _select_unindexed_parent().in_(_select_hidden_folder_ids(owner_id))
 
 
 def is_in_locked_folder(owner_id: str) -> Expression:
     """Return a condition that is true if `Entry` is anywhere inside the hidden folder for locked photos."""
-    return Entry.parent.concat("").in_(with_subfolders(_select_locked_folders([owner_id])))
+    return _select_unindexed_parent().in_(with_subfolders(_select_locked_folders([owner_id])))
+
+
+def _select_unindexed_parent() -> Expression:
+    # Concatenating turns the column into an expression, which stops the database from using an index on it.
+    parent: Expression = Entry.parent.concat("")
+    return parent
 
 
 def list_locked_folder_ids(owner_ids: Collection[str]) -> set[str]:

@@ -120,7 +120,8 @@ def is_ambiguous(folder_id: str, sidecar_name: str, photo_name: str) -> bool:
 
 
 def is_in_folder(folder_id: str) -> Expression:
-    return (Entry.parent == folder_id) & (Entry.kind == "file") & Entry.trashed_at.is_null()
+    is_child: Expression = Entry.parent == folder_id
+    return is_child & (Entry.kind == "file") & Entry.trashed_at.is_null()
 
 
 @prepared.rows(Candidate)

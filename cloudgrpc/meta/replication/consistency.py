@@ -311,7 +311,7 @@ def _find_wrong_sizes(folder_ids: Sequence[str]) -> list[tuple[str, str]]:
 def _can_decrypt(owner_key: str, wrapped_key: str, digest: str) -> bool:
     try:
         sealing.decrypt_digest(owner_key, wrapped_key, digest)
-    except (KeyDamaged, Missing):
+    except KeyDamaged, Missing:
         return False
     return True
 

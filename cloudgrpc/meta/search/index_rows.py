@@ -56,7 +56,7 @@ def get_cipher(owner_id: str) -> IndexCipher | None:
         return None
     try:
         return IndexCipher(sealing.index_keyring().account_key(wrapped_key).derive(b"cloudgrpc search index"))
-    except (MasterKeyMissing, KeyDamaged):
+    except MasterKeyMissing, KeyDamaged:
         return None
 
 

@@ -11,7 +11,7 @@ has a row in the database. A chunk file without a row probably belongs to a diff
 from __future__ import annotations
 
 from dataclasses import dataclass, fields
-from typing import TYPE_CHECKING, ParamSpec, TypeVar
+from typing import TYPE_CHECKING
 
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.core.transfers.write_rules import FILE_RULES, WriteRules
@@ -34,9 +34,6 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.transfers.checksums import DeclaredChecksums
     from cloudgrpc.meta.files.tree import Principal
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 
 @dataclass(frozen=True)
@@ -182,7 +179,7 @@ def select_rows() -> ModelSelect[Upload]:
     return Upload.select(*columns, sealing.owner_key_subquery(Upload.account).alias("owners_key"))
 
 
-def capture_result(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T | CloudError:
+def capture_result[**P, T](work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T | CloudError:
     """Call `work` and return its result or its error, so that one upload can fail without failing the rest."""
     try:
         return work(*args, **kwargs)
@@ -190,7 +187,7 @@ def capture_result(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T
         return error
 
 
-def unwrap_single(outcomes: Sequence[T | CloudError]) -> T:
+def unwrap_single[T](outcomes: Sequence[T | CloudError]) -> T:
     """Return the result from a single-item list of outcomes, or raise it if it's an error."""
     (outcome,) = outcomes
     if isinstance(outcome, CloudError):

@@ -268,7 +268,7 @@ def _is_other_gateway_default(plan: DemoPlan) -> bool:
 
     try:
         return SessionStore(config_folder()).last_address() not in {"", plan.gateway}
-    except (CloudError, RuntimeError):
+    except CloudError, RuntimeError:
         # RuntimeError is raised if the user has no home folder.
         return False
 

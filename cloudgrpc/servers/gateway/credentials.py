@@ -130,5 +130,5 @@ def _has_matching_key(tls: Tls) -> bool:
     try:
         public_key = x509.load_pem_x509_certificates(tls.certificate)[0].public_key()
         return load_pem_private_key(tls.key, None).public_key() == public_key
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         return False

@@ -147,5 +147,5 @@ def _passes_check(host: str, port: int) -> bool:
         with closing(http.client.HTTPConnection(host, port, timeout=CHECK_TIMEOUT_S)) as connection:
             connection.request("GET", IN_SERVICE_PATH)
             return connection.getresponse().status == http.HTTPStatus.OK
-    except (OSError, http.client.HTTPException):
+    except OSError, http.client.HTTPException:
         return False

@@ -108,7 +108,7 @@ class DirectServer:
             thread = threading.Thread(target=self._serve, args=(requests, connection, peer), daemon=True)
             self._threads[connection] = thread
             thread.start()
-        except (OSError, RuntimeError):
+        except OSError, RuntimeError:
             # The client disconnected, or the system ran out of threads.
             self._close_connection(connection, peer)
 

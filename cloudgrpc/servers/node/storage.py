@@ -145,7 +145,7 @@ async def _open_bucket_store(bucket: Bucket, node_id: str, capacity_bytes: int, 
 def _read_record(path: Path) -> UsedStore | None:
     try:
         return msgspec.json.decode(path.read_bytes(), type=UsedStore)
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return None
     except OSError as error:
         raise LocalFile(path=path, reason=describe_os_error(error)) from error

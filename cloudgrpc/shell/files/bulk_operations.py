@@ -30,7 +30,7 @@ class BulkOperation:
         self._made += 1
         try:
             yield
-        except (NotSignedIn, Unavailable, OutputFailed):
+        except NotSignedIn, Unavailable, OutputFailed:
             raise
         except CloudError as error:
             self._record(error)

@@ -6,7 +6,7 @@ A permanent deletion shows how much it will destroy, and deletes only what the u
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from cloudgrpc.client import losses
 from cloudgrpc.core.units import format_size
@@ -19,7 +19,6 @@ if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-T = TypeVar("T")
 
 # A change token that never matches, for items that weren't counted in the prompt.
 NOT_SHOWN = "not-shown"
@@ -31,7 +30,7 @@ def require_terminal() -> None:
         raise UsageWrong(reason="can't ask for confirmation without a terminal; add --yes")
 
 
-def restore_if_confirmed(restore: Callable[[bool], T], *, reveal: bool) -> T | None:
+def restore_if_confirmed[T](restore: Callable[[bool], T], *, reveal: bool) -> T | None:
     """Call `restore` with `reveal`. If the gateway wants a confirmation, ask for it, and return None without one.
 
     Raises: WouldReveal in a script.
@@ -77,7 +76,7 @@ def confirm_delete(paths: Sequence[str], counted: Sequence[pb.Loss]) -> bool:
     return terminal.confirm(f"Permanently delete {what}? This can't be undone.")
 
 
-def delete_if_confirmed(preview: Callable[[], pb.Loss], delete: Callable[[str], T], where: str) -> T | None:
+def delete_if_confirmed[T](preview: Callable[[], pb.Loss], delete: Callable[[str], T], where: str) -> T | None:
     """Ask for confirmation, then call `delete` with the change token.
 
     Return its result, or None if the user declines. If the loss changes while the user is deciding, ask again with the

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 from itertools import takewhile
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import Missing
 
@@ -12,8 +12,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
     from cloudgrpc.client.places import Places, RemotePlace
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True)
@@ -65,7 +63,7 @@ class FolderTreePrinter:
         return takewhile(lambda place: place.is_folder, children) if self.are_files_left_out else children
 
 
-def mark_last(items: Iterable[T]) -> Iterator[tuple[T, bool]]:
+def mark_last[T](items: Iterable[T]) -> Iterator[tuple[T, bool]]:
     """Yield `(item, is_last)` for each item."""
     pending: list[T] = []
     for item in items:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 
 from msgspec import Struct
 
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.client.places import Places, RemotePlace
 
-    Columns: TypeAlias = "dict[str, Callable[[RemotePlace], str]]"
+    type Columns = dict[str, Callable[[RemotePlace], str]]
 
 SHORT_COLUMNS: Columns = {"Size": format_size_cell, "Modified": format_modified_cell}
 LONG_COLUMNS: Columns = {**SHORT_COLUMNS, "Version": format_version_cell, "Shared": format_shared_cell}

@@ -145,7 +145,7 @@ class Completer:
                 candidates = [] if is_program else list(_complete_local(line_so_far.word))
             else:
                 candidates = list(self._find_candidates(line_so_far.words, line_so_far.word))
-        except (CloudError, OSError):
+        except CloudError, OSError:
             return []
         suffix = f"{line_so_far.quote} " if len(candidates) == 1 and candidates[0].is_whole else ""
         return [

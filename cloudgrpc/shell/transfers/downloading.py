@@ -127,7 +127,7 @@ class DownloadCommand:
             return False
         try:
             place = self._places.find(last)
-        except (Missing, InvalidField, UsageWrong):
+        except Missing, InvalidField, UsageWrong:
             return False
         if any(source.entry_id == place.entry_id for source in self._places.expand(words[:-1])):
             return False

@@ -69,7 +69,7 @@ class UploadArguments:
         """Resolve a last argument that exists locally. Return the target, or None if it should be uploaded."""
         try:
             remote = self._places.find(arg)
-        except (Missing, InvalidField):
+        except Missing, InvalidField:
             return None
         if not remote.is_folder:
             return None

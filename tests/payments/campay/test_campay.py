@@ -15,7 +15,7 @@ from contextlib import ExitStack, closing, contextmanager, suppress
 from datetime import UTC, datetime, timedelta
 from operator import itemgetter
 from types import SimpleNamespace
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import pytest
 from pytest_httpserver import HTTPServer
@@ -46,8 +46,6 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.slow
 
-
-T = TypeVar("T")
 
 PHONE = "237670000001"
 TOKEN = "the-token-of-this-test"
@@ -102,7 +100,7 @@ def make_settings(port: int, **changes: Any) -> Settings:
     return Settings(**{**defaults, **changes})
 
 
-def run_with_client(config: Settings, operation: Callable[[CampayClient], Awaitable[T]]) -> T:
+def run_with_client[T](config: Settings, operation: Callable[[CampayClient], Awaitable[T]]) -> T:
     """Run one operation with a new client and return its result."""
 
     async def once() -> T:

@@ -2,8 +2,8 @@
 
 import pytest
 
-from support.metadata.meta_database import Meta
 from support.metadata.office import Office
+lazy from support.metadata.meta_database import Meta
 
 
 @pytest.fixture

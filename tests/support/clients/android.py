@@ -154,6 +154,6 @@ class AndroidAppModel:
                 self.sent_bytes += len(piece)
             response = connection.getresponse()
             return response.status, response.read()
-        except (OSError, http.client.HTTPException):
+        except OSError, http.client.HTTPException:
             self.close()
             return self.request(verb, path, body, headers) if is_reused and not body else (CONNECTION_LOST, b"")

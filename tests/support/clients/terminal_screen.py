@@ -56,7 +56,7 @@ class TerminalScreen:
 
         def is_shown() -> bool:
             lines = self.text.split("\n")[-len(patterns) :]
-            return len(lines) == len(patterns) and all(map(re.fullmatch, patterns, lines))
+            return len(lines) == len(patterns) and all(map(re.fullmatch, patterns, lines, strict=False))
 
         self._wait(is_shown, "\n".join(patterns))
 

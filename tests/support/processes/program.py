@@ -172,7 +172,7 @@ def _try_reserve(port: int) -> bool:
     """
     try:
         fcntl.lockf(_port_locks(), fcntl.LOCK_EX | fcntl.LOCK_NB, 1, port)
-    except (BlockingIOError, PermissionError):
+    except BlockingIOError, PermissionError:
         return False
     return True
 

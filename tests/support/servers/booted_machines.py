@@ -268,7 +268,7 @@ class BootedMachine(DebianMachine):
         """Return the PID of the machine's init process as the test sees it, or 0 if it isn't running."""
         try:
             return int((self._groups[0] / "payload/init.scope/cgroup.procs").read_text().split()[0])
-        except (OSError, IndexError):
+        except OSError, IndexError:
             return 0
 
     def _has_booted(self) -> bool:

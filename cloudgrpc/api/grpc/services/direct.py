@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.transfers.direct_uploads import DeliveredChunk
 from cloudgrpc.api.grpc.services import serializers
@@ -26,9 +26,6 @@ if TYPE_CHECKING:
 
 # The maximum length of a node list in a request. Extra entries are ignored.
 MAX_NODES = 1000
-
-
-Tickets = TypeVar("Tickets", pb.GetDownloadTicketsResponse, pb.GetUploadTicketsResponse)
 
 
 class DirectService:
@@ -102,7 +99,9 @@ def _serialize_direct_node(node_id: str, access: DirectAccess) -> pb.DirectNode:
     return pb.DirectNode(node_id=node_id, host=access.host, port=access.port, certificate_name=name)
 
 
-def _build_tickets_response(kind: type[Tickets], page: TicketPage) -> Tickets:
+def _build_tickets_response[Tickets: (pb.GetDownloadTicketsResponse, pb.GetUploadTicketsResponse)](
+    kind: type[Tickets], page: TicketPage
+) -> Tickets:
     response = kind(success=True, data_key=page.data_key)
     for chunk in page.chunks:
         tickets = response.chunks.add(position=chunk.position, chunk_id=chunk.chunk_id).tickets

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import grpc
 
@@ -39,7 +39,6 @@ if TYPE_CHECKING:
 
 Context = grpc.aio.ServicerContext[Any, Any]
 MAX_NEWEST_SHARES = 12
-ListResponse = TypeVar("ListResponse", pb.ListFilesResponse, pb.GetSharedFilesResponse)
 
 
 class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
@@ -415,7 +414,9 @@ def _deletion_message(is_trashed: bool) -> str:
     return "Moved to the trash." if is_trashed else "Permanently deleted."
 
 
-def _check_size(response: ListResponse) -> ListResponse:
+def _check_size[ListResponse: (pb.ListFilesResponse, pb.GetSharedFilesResponse)](
+    response: ListResponse,
+) -> ListResponse:
     """Return the response unchanged. Raises: ListTooLong if it exceeds the maximum message size."""
     if response.ByteSize() > rpc.MESSAGE_BYTES:
         raise ListTooLong

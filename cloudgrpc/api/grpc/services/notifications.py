@@ -33,7 +33,8 @@ class NotificationRpcs:
         )
         if not request.count_only:
             for item in notifications:
-                fields = asdict(item) | {"created_at": format_rfc3339(item.created_at)}
+                fields = asdict(item)
+                fields["created_at"] = format_rfc3339(item.created_at)
                 response.notices.append(pb.NoticeEntry(**fields))
         return response
 

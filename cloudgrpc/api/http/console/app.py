@@ -49,7 +49,7 @@ class RpcResponseStream(Response):
     response, while a later one drops the connection.
     """
 
-    def __init__(self, answers: Callable[..., AsyncGenerator[Any, None]], request: Message) -> None:
+    def __init__(self, answers: Callable[..., AsyncGenerator[Any]], request: Message) -> None:
         self._answers = answers
         self._request = request
         self._is_file = isinstance(request, pb.BackupMetadataRequest)

@@ -3,8 +3,8 @@
 import math
 
 from cloudgrpc import errors
-from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.languages import TranslatableText
+lazy from cloudgrpc.core.accounts.locales import Locale
 
 LINK_INACTIVE = TranslatableText(
     "This link is no longer active, or the file was deleted. Ask the person who sent it for a new link."

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections import Counter
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 from multipart import MultipartError, MultipartSegment, PushMultipartParser, parse_options_header  # type: ignore[import-untyped]
 
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.links.visits import LinkVisit, LinkVisits
 
     # A part's headers, some of its data, or None at the end of the part.
-    Event: TypeAlias = MultipartSegment | bytes | bytearray | None
+    type Event = MultipartSegment | bytes | bytearray | None
 
 MAX_PARTS = 1000
 MAX_FIELD_BYTES = 1 << 10

@@ -123,7 +123,7 @@ class DirectDownload:
             try:
                 self._connections.fetch(ticket, chunk.chunk_id, ciphertext)
                 cipher.open(chunk.chunk_id, chunk.position, ciphertext, plaintext)
-            except (ChunkCorrupt, CopyAbsent):
+            except ChunkCorrupt, CopyAbsent:
                 self._report_bad_copy(ticket.node, offset)
             except OSError:
                 continue
