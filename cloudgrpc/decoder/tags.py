@@ -31,6 +31,7 @@ MAX_MATCHES = 20
 MAX_DATES = 8
 # A tag takes one or two reads, and a camera writes a few hundred tags.
 MAX_READS_PER_EXIF_BLOCK = 4000
+TAG_BYTES = 12
 MAX_DURATION_MS = 1 << 40
 
 # A Live Photo's video lasts about 3 s. Anything longer than this limit is treated as a standalone video.
@@ -70,10 +71,14 @@ class _ExifBlock(io.BytesIO):
     """
 
     _reads_left = MAX_READS_PER_EXIF_BLOCK
+    _is_at_tags = False
 
     def read(self, size: int | None = -1) -> bytes:
-        self._reads_left -= 1
-        return super().read(size) if self._reads_left >= 0 else b""
+        content = super().read(size)
+        # Pillow reads a directory's 2-byte count, and then all its tags together. Each tag counts as a read.
+        self._reads_left -= 1 + (len(content) // TAG_BYTES if self._is_at_tags else 0)
+        self._is_at_tags = size == 2
+        return content if self._reads_left >= 0 else b""
 
 
 def read_dates(file: BinaryIO, parts: list[tuple[int, int]], decoded: list[str]) -> list[str]:

@@ -64,7 +64,9 @@ class PostgresPool(peewee.PostgresqlDatabase):
     """Lends each thread a connection from `connect` until `close`."""
 
     def __init__(self, settings: config.Database) -> None:
-        super().__init__(settings.name, connection_factory=Session, **connection.build_parameters(settings, "gateway"))
+        parameters = connection.build_parameters(settings, "gateway")
+        parameters["connection_factory"] = Session
+        super().__init__(settings.name, **parameters)
         self._settings = settings
         # Disable peewee's lock, which it would hold while connecting.
         self._lock = contextlib.nullcontext()

@@ -29,7 +29,7 @@ def is_signed(signature: str, key: str) -> bool:
     # any particular audience, subject or ID.
     options: Any = dict.fromkeys(["verify_aud", "verify_iat", "verify_nbf", "verify_sub", "verify_jti"], False)
     try:
-        jwt.decode(signature, _pad_key(key), algorithms=[ALGORITHM], options=options)
+        jwt.decode(signature, _load_key(key), options=options)
     except jwt.PyJWTError, ValueError, TypeError, RecursionError:
         # A very deeply nested header raises RecursionError.
         return False
@@ -38,12 +38,12 @@ def is_signed(signature: str, key: str) -> bool:
 
 def sign_claims(claims: Mapping[str, object], key: str) -> str:
     """Sign claims the way Campay does. Used by the sandbox."""
-    return jwt.encode(dict(claims), _pad_key(key), algorithm=ALGORITHM)
+    return jwt.encode(dict(claims), _load_key(key))
 
 
-def _pad_key(key: str) -> bytes:
+def _load_key(key: str) -> jwt.Key:
     """Pad the key with zeros. HMAC does the same, so the signature doesn't change.
 
     Campay chooses the key, and without padding PyJWT would warn about a short key on every call.
     """
-    return key.encode().ljust(BLOCK_BYTES, b"\0")
+    return jwt.Key.from_secret(key.encode().ljust(BLOCK_BYTES, b"\0"), ALGORITHM)

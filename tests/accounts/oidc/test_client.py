@@ -112,12 +112,14 @@ def test_code_is_rejected_with_wrong_pkce_verifier(provider):
 
 
 def test_id_token_must_be_signed_by_published_key(fake):
-    other_key = rsa.generate_private_key(65537, 2048)
+    other_key = jwt.Key.load(rsa.generate_private_key(65537, 2048), "RS256")
     for sign in (
         lambda claims: jwt.encode(claims, other_key, "RS256", {"kid": fake.key_id}),
         lambda claims: jwt.encode(claims, other_key, "RS256", {"kid": "withdrawn"}),
         lambda claims: jwt.encode(claims, other_key, "RS256"),
-        lambda claims: jwt.encode(claims, CLIENT_SECRET * 2, "HS256", {"kid": fake.key_id}),
+        lambda claims: jwt.encode(
+            claims, jwt.Key.from_secret(CLIENT_SECRET * 2, "HS256"), "HS256", {"kid": fake.key_id}
+        ),
         lambda claims: jwt.encode(claims, None, "none"),
         lambda _: "not a token",
     ):

@@ -109,7 +109,7 @@ BAD_SIGNATURES = {
     "garbage": "garbage",
     "dots": "..",
     "another key": signature("another-key-of-thirty-two-letters"),
-    "HS512": jwt.encode({"iat": 1}, WEBHOOK_KEY.encode().ljust(64, b"\0"), algorithm="HS512"),
+    "HS512": jwt.encode({"iat": 1}, jwt.Key.from_secret(WEBHOOK_KEY.encode().ljust(64, b"\0"), "HS512")),
     "none": f"{part({'alg': 'none', 'typ': 'JWT'})}.{part({'iat': 1})}.",
     "none, signed": f"{part({'alg': 'none', 'typ': 'JWT'})}.{part({'iat': 1})}.{signature().rpartition('.')[2]}",
     "expired": signature(exp=int(time.time()) - 60),
@@ -172,7 +172,7 @@ def test_rate_limit_behind_proxy_uses_address_seen_by_proxy(receiver: FakeWebhoo
 
 def test_webhook_returns_503_without_webhook_key(receiver: FakeWebhookHandler) -> None:
     with serving(build_app(receiver, "", HIGH_RATE_LIMIT)) as port:
-        for signed in (signature(), jwt.encode({}, "\0" * 64, algorithm="HS256")):
+        for signed in (signature(), jwt.encode({}, jwt.Key.from_secret("\0" * 64, "HS256"))):
             assert send_query(f"http://{HOST}:{port}/webhooks/campay", {**PARAMS, "signature": signed}) == 503
     assert receiver.rung == []
 

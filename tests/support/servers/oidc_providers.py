@@ -161,7 +161,7 @@ class FakeProvider(OidcProvider):
         self.metadata: dict[str, object] = {}
         self.userinfo: dict[str, object] = {}
         self.responses: dict[str, Response] = {}
-        self.sign = lambda claims: jwt.encode(claims, self.key, "RS256", {"kid": self.key_id})
+        self.sign = lambda claims: jwt.encode(claims, jwt.Key.load(self.key, "RS256"), headers={"kid": self.key_id})
         self._requests_by_code: dict[str, dict[str, str]] = {}
 
     def start(self) -> None:
