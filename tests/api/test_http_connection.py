@@ -9,6 +9,7 @@ from contextlib import suppress
 
 import pytest
 from starlette.requests import ClientDisconnect, Request
+from starlette.responses import Response
 
 from cloudgrpc.servers.http_connection import MAX_HEAD_BYTES
 from support.processes.program import HOST, PATIENCE_S
@@ -25,6 +26,7 @@ INVALID_REQUESTS = {
     "gzip": PUT + b"Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n",
     "fragment": b"DELETE /folder/#1 HTTP/1.1\r\nHost: x\r\n\r\n",
     "long head": (PUT + b"X: ").ljust(MAX_HEAD_BYTES, b"x"),
+    "long head of short headers": (PUT + (b"X: " + b"x" * 1000 + b"\r\n") * 100)[:MAX_HEAD_BYTES],
     "many headers": PUT + b"a:\r\n" * 2000 + b"\r\n",
     "HTTP/2": b"PRI * HTTP/2.0\r\n\r\n",
     "long trailer": CHUNKED + b"0\r\n" + b"X: ".ljust(MAX_HEAD_BYTES, b"x"),
@@ -95,6 +97,14 @@ def test_expect_100_continue_gets_continue_response(port):
         assert b"</a a>" in reader.read()
 
 
+def test_bad_chunk_is_rejected_while_app_is_reading_body(port):
+    with socket.create_connection((HOST, port), PATIENCE_S) as sock, sock.makefile("rb") as reader:
+        sock.sendall(CHUNKED.replace(b"Host", b"Expect: 100-continue\r\nHost"))
+        assert reader.readline() == b"HTTP/1.1 100 Continue\r\n"
+        sock.sendall(b"no size\r\n")
+        assert b"HTTP/1.1 400" in reader.read()
+
+
 def test_response_without_100_continue_has_connection_close(port):
     # Otherwise the client would have to send the whole body, or its next request would be mistaken for that body.
     with socket.create_connection((HOST, port), PATIENCE_S) as sock:
@@ -114,6 +124,20 @@ def test_body_is_received_despite_h2c_upgrade_header(port):
 def test_error_response_does_not_overtake_earlier_response(port):
     response = exchange(port, b"HEAD / HTTP/1.1\r\nHost: x\r\n\r\n" + INVALID_REQUESTS["no host"])
     assert re.findall(rb"HTTP/1.1 (\d+)", response) == [b"200", b"400"]
+
+
+def test_error_response_does_not_quote_malformed_request(port):
+    # The line may contain a cookie that a page's scripts must not read.
+    response = exchange(port, PUT + b"Cookie: session=secret\0\r\n\r\n")
+    assert b" 400 " in response
+    assert b"secret" not in response
+
+
+@pytest.mark.parametrize("length", ["3", "5"])
+def test_response_of_wrong_length_ends_connection(length):
+    # Otherwise a client or proxy would take part of one response for another.
+    with serving(Response("body", headers={"Content-Length": length})) as port:
+        assert exchange(port, PUT + b"\r\n" + LAST_REQUEST).count(b"HTTP/1.1") <= 1
 
 
 def test_http_1_0_response_is_not_chunked(port):

@@ -51,6 +51,15 @@ def test_object_keeps_content_and_metadata(s3):
     assert DavClient(s3.user).properties("/data/a/b/c.jpg")["getlastmodified"] == "Tue, 14 Nov 2023 22:13:20 GMT"
 
 
+@pytest.mark.parametrize("encoding", ["utf-8", "latin-1"])
+def test_header_with_accent_is_returned_byte_for_byte(s3, encoding):
+    disposition = 'attachment; filename="Hélène.txt"'.encode(encoding)
+    headers = s3.sign("PUT", "/data/a") | {"Content-Disposition": disposition}
+    assert s3.send("PUT", "/data/a", headers).ok
+    response = s3.send("GET", "/data/a", s3.sign("GET", "/data/a"))
+    assert response.headers["Content-Disposition"].encode("latin-1") == disposition
+
+
 def test_metadata_is_encrypted_and_replaced_with_identical_content(s3):
     s3.put("a", b"same", Metadata={"note": "first-secret"})
     s3.put("a", b"same", Metadata={"other": "second-secret"})
