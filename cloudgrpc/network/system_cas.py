@@ -1,6 +1,7 @@
 """Find the certificate authorities (CAs) to trust when the admin hasn't named any.
 
-OpenSSL looks in a folder that was fixed when it was built. An executable built on Debian finds nothing there on Fedora.
+OpenSSL looks in a folder that was fixed when it was built. An executable built on Debian finds nothing there on Fedora,
+and a Python with its own OpenSSL finds a private bundle, which lacks the CAs that the admin has added to the system.
 truststore can't replace this module: gRPC and libpq need a file, and it trusts no one on a system that has no CAs.
 """
 
@@ -8,6 +9,7 @@ from __future__ import annotations
 
 import os
 import ssl
+import sys
 from contextlib import suppress
 from pathlib import Path
 
@@ -18,9 +20,12 @@ SYSTEM_BUNDLES = ("/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-b
 
 
 def find_ca_file() -> str:
-    """Return OpenSSL's default bundle, or else the system's, or else certifi's: the first that has a certificate."""
+    """Return the first bundle that has a certificate: `SSL_CERT_FILE`, the system's, OpenSSL's or certifi's."""
+    default = ssl.get_default_verify_paths().cafile
+    # On macOS, OpenSSL's bundle comes first, because Homebrew fills it from the keychain.
+    preferred = os.environ.get("SSL_CERT_FILE") if sys.platform == "linux" else default
     # On Windows, any user could create an \etc folder.
-    for path in (ssl.get_default_verify_paths().cafile, *(SYSTEM_BUNDLES if os.name == "posix" else ())):
+    for path in (preferred, *(SYSTEM_BUNDLES if os.name == "posix" else ()), default):
         with suppress(OSError):
             if path and b"CERTIFICATE-----" in Path(path).read_bytes():
                 return str(path)

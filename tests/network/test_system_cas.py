@@ -42,6 +42,15 @@ def test_system_bundle_is_found_and_public_cas_are_the_last_resort(tmp_path, mon
         assert context.cert_store_stats() == found.cert_store_stats()
 
 
+def test_system_bundle_is_preferred_to_the_one_that_comes_with_python(tmp_path, monkeypatch):
+    bundle = str(SelfSignedCertificate.make(tmp_path).file)
+    python_paths = ssl.get_default_verify_paths()._replace(cafile=certifi.where())
+    monkeypatch.delenv("SSL_CERT_FILE")
+    monkeypatch.setattr(ssl, "get_default_verify_paths", lambda: python_paths)
+    monkeypatch.setattr(system_cas, "SYSTEM_BUNDLES", [bundle])
+    assert system_cas.find_ca_file() == bundle
+
+
 def test_private_ca_does_not_replace_the_public_ones(tmp_path):
     SelfSignedCertificate.make(tmp_path).file.rename(tmp_path / "cert.pem")
     assert list_trusted(system_cas.create_default_context()) >= list_trusted(
