@@ -3,14 +3,17 @@
 scripts/build.py runs PyInstaller with this file. The arguments after `--` select what to build: file, folder or both.
 """
 
+import os
 import re
 import sys
 from importlib.metadata import packages_distributions
 from pathlib import Path
 
+from PyInstaller.depend import bindepend
 from PyInstaller.utils.hooks import collect_data_files, collect_submodules, copy_metadata
 
 sys.path.insert(0, "scripts")
+import static_python
 import system_libraries
 import x265
 
@@ -18,6 +21,8 @@ BUILD_KINDS = set(sys.argv[1:]) & {"file", "folder"}
 TRANSLATIONS = sorted(Path("cloudgrpc/languages").glob("*/*.po"))
 # On macOS, stripping would break the signatures of libraries.
 STRIP = sys.platform == "linux"
+IS_PYTHON_STATIC = static_python.is_needed()
+INTERPRETER = os.path.realpath(sys.executable)
 # A marker file that identifies an unpacked folder as ours. See cloudgrpc/system/executable.py.
 MARKER = Path(workpath) / "cloudgrpc-unpacked"
 MARKER.write_text("A running cloudgrpc unpacked this folder and removes it when it ends.\nAfter a kill, the next start does.\n")
@@ -49,9 +54,15 @@ def without_x265(binaries):
     return [(name, str(stub) if Path(source) == original else source, kind) for name, source, kind in binaries]
 
 
+if IS_PYTHON_STATIC:
+    libpython = static_python.make_library(Path(workpath))
+    # PyInstaller has no option for the library's path.
+    bindepend.get_python_library_path = lambda: str(libpython)
+
 analysis = Analysis(
     ["cloudgrpc/__main__.py"],
     pathex=["."],
+    binaries=[(INTERPRETER, "bin")] if IS_PYTHON_STATIC else [],
     # The program imports many of its modules by name at run time, so PyInstaller can't detect them. phonenumbers does
     # the same with each country's rules.
     hiddenimports=[*collect_submodules("cloudgrpc"), *collect_submodules("phonenumbers.data")],
@@ -79,6 +90,9 @@ binaries = sorted(entry for entry in analysis.binaries if not entry[0].startswit
 if x265.is_replaceable():
     binaries = without_x265(binaries)
 datas = sorted(entry for entry in analysis.datas if not entry[0].endswith(".dist-info/RECORD"))
+if IS_PYTHON_STATIC:
+    binaries = [(static_python.INTERPRETER if source == INTERPRETER else name, source, kind) for name, source, kind in binaries]
+    datas += static_python.make_data_files(Path(workpath))
 system_libraries.write(source for _, source, kind in binaries if kind != "SYMLINK")
 datas.append((f"cloudgrpc/doctor/{system_libraries.RECORD.name}", str(system_libraries.RECORD), "DATA"))
 # Babel ships 30 MB of data for a thousand languages. Keep only our languages and "root", which they inherit from. For a

@@ -8,7 +8,7 @@
 
 The executable needs the same processor architecture as the build machine, and the same or a newer C library.
 scripts/locks pins the bundled packages, and build.spec defines how they're assembled. Building on Linux requires
-binutils.
+binutils, and also gcc if Python has no shared library.
 """
 
 from __future__ import annotations
@@ -27,6 +27,7 @@ import tarfile
 from pathlib import Path
 
 import environment
+import static_python
 import system_libraries
 import x265
 from environment import ROOT
@@ -42,6 +43,7 @@ SOURCES = (
     "cloudgrpc",
     "build.spec",
     "scripts/build.py",
+    "scripts/static_python",
     "scripts/system_libraries.py",
     "scripts/x265.py",
     "scripts/locks",
@@ -124,6 +126,8 @@ def build(kinds: list[str]) -> None:
     missing = [name for name in BINUTILS if not shutil.which(name)]
     if sys.platform == "linux" and missing:
         _fail(f"the build needs {', '.join(missing)} (on Debian: apt install binutils)")
+    if static_python.is_needed() and not shutil.which("gcc"):
+        _fail("the build needs gcc, because this Python has no shared library (on Debian: apt install gcc libc6-dev)")
     staging = BUILD / "fresh"
     shutil.rmtree(staging, ignore_errors=True)
     _freeze(kinds, staging)

@@ -6,6 +6,7 @@ run as root, `setup` and `upgrade` build a release first.
 
 from __future__ import annotations
 
+import importlib.util
 import io
 import os
 import shutil
@@ -16,6 +17,7 @@ from contextlib import redirect_stdout, suppress
 
 import build
 import environment
+import static_python
 
 
 def install(words: list[str]) -> None:
@@ -23,11 +25,15 @@ def install(words: list[str]) -> None:
     environment.require_python()
     # sudo preserves a strict umask, but the service user must be able to read the build.
     os.umask(0o022)
-    packages = ["binutils", "python3-venv", "libpython3-dev"]
+    packages = ["binutils"]
+    if static_python.is_needed():
+        packages += ["gcc", "libc6-dev"]
+    if not importlib.util.find_spec("ensurepip"):
+        packages.append("python{}.{}-venv".format(*sys.version_info))
     if subprocess.run(["dpkg", "--status", *packages], capture_output=True, check=False).returncode:
         environment.say(f"Installing {', '.join(packages)}...")
         subprocess.run(["apt-get", "-qq", "update"], check=False)
-        command = ["apt-get", "-qq", "-o", "DPkg::Lock::Timeout=300", "install", *packages]
+        command = ["apt-get", "-qq", "-o", "DPkg::Lock::Timeout=300", "install", "--no-install-recommends", *packages]
         env = os.environ | {"DEBIAN_FRONTEND": "noninteractive"}
         subprocess.run(command, env=env, stdout=subprocess.DEVNULL, check=False)
     # `pip install .` also writes to this folder, so it must belong to the clone's owner.

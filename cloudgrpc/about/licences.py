@@ -28,6 +28,7 @@ LIBRARIES = {
     "cyrus-sasl": "BSD-4-Clause-UC",
     "expat": "MIT",
     "gcc-runtime": "GPL-3.0-or-later WITH GCC-exception-3.1",
+    "hacl": "MIT",
     "keyutils": "LGPL-2.1-or-later",
     "krb5": "MIT",
     "libcom_err": "MIT",
@@ -38,6 +39,8 @@ LIBRARIES = {
     "libselinux": "public domain",
     "libuuid": "BSD-3-Clause",
     "libxcrypt": "LGPL-2.1-or-later",
+    "mimalloc": "MIT",
+    "mpdecimal": "BSD-2-Clause",
     "openldap": "OLDAP-2.8",
     "openssl": "Apache-2.0",
     "pcre": "BSD-3-Clause",
@@ -45,6 +48,7 @@ LIBRARIES = {
     "x265": "GPL-2.0-or-later",
     "xz": "public domain",
     "zlib": "Zlib",
+    "zstd": "BSD-3-Clause",
 }
 # Separately licensed data. Babel includes the Unicode CLDR tables, and we include GeoNames' towns.
 DATA = {"geonames": "CC-BY-4.0", "unicode-cldr": "Unicode-3.0"}

@@ -36,8 +36,8 @@ def test_child_processes_share_one_unpacked_folder(demo: ExecutableDemoCluster) 
     (folder,) = demo.folders()
     children = demo.main.children()
     assert len(children) == CHILD_PROCESSES
-    assert all(f"/{folder}/libpython" in loaded_libraries(child) for child in children)
-    gateway = next(child for child in children if child.cmdline()[1] == "gateway")
+    assert all(f"/{folder}/python3" in loaded_libraries(child) for child in children)
+    gateway = next(child for child in children if "gateway" in child.cmdline())
     wait(lambda: "/uvloop/" in loaded_libraries(gateway), "uvloop")
     assert "LD_LIBRARY_PATH" not in demo.run("shell", "help").stderr
 

@@ -14,6 +14,7 @@ import pytest
 
 import x265
 from cloudgrpc import __version__
+from cloudgrpc.about import licences
 from cloudgrpc.errors import Exit
 from support.files import media_files
 from support.files.heic_libraries import INSTALLED, copy_libraries, decode
@@ -28,6 +29,22 @@ if TYPE_CHECKING:
     from support.servers.postgres import Database
 
 pytestmark = pytest.mark.executable
+
+# The project that each of Python's shared libraries comes from.
+PYTHON_LIBRARIES = {
+    **dict.fromkeys(["libcrypto", "libssl"], "openssl"),
+    **dict.fromkeys(["libgcc_s", "libstdc++"], "gcc-runtime"),
+    "libbz2": "bzip2",
+    "libexpat": "expat",
+    "libffi": "libffi",
+    "liblzma": "xz",
+    "libmpdec": "mpdecimal",
+    "libpython3": "Python",
+    "libsqlite3": "sqlite",
+    "libuuid": "libuuid",
+    "libz": "zlib",
+    "libzstd": "zstd",
+}
 
 without_x265 = pytest.mark.skipif(not x265.is_replaceable(), reason="this system keeps x265")
 
@@ -96,6 +113,14 @@ def test_licences_include_gpl_only_with_exceptions_and_list_all_lgpl_parts(tmp_p
     assert "libheif" in under_lgpl
     assert [name for name in under_lgpl if name not in notice] == []
     assert "GNU LESSER GENERAL PUBLIC LICENSE" in texts
+
+
+@pytest.mark.linux
+def test_every_library_that_python_brings_has_a_licence() -> None:
+    """Libraries from wheels are symlinks here, and tests/cli/test_version.py checks those."""
+    paths = [path for path in FOLDER.glob("_internal/lib*.so*") if not path.is_symlink()]
+    projects = {PYTHON_LIBRARIES.get(path.name.partition(".")[0], path.name) for path in paths}
+    assert projects - {"Python", *licences.LIBRARIES} == set()
 
 
 def test_gateway_on_postgres_starts_and_stops_cleanly(
