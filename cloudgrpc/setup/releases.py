@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import hashlib
 import os
+import re
 import shutil
 import subprocess
 import zipfile
@@ -31,6 +32,7 @@ DOWNLOADS_FOLDER = "offered"
 
 # The file in a wheel that lists the tested versions of its dependencies, with their hashes.
 LOCK_FILE = "cloudgrpc/setup/files/packages.txt"
+REQUIRES_PYTHON = re.compile(r"^Requires-Python: >=(\d+\.\d+)", re.MULTILINE)
 
 # Ask the system's Python, because 32-bit Raspberry Pi OS often runs on a kernel that reports 64 bits.
 REQUIRE_64_BITS = "import sys; sys.maxsize > 2**32 or sys.exit('it needs a 64-bit system, and this one has 32 bits')"
@@ -114,10 +116,11 @@ def _compute_digest(source: Path) -> str:
 
 def _install_wheel(wheel: Path, folder: Path) -> None:
     """Install a wheel and its pinned dependencies into a new virtual environment in `folder`."""
+    python_version, lock = _read_requirements(wheel)
+    python = _find_python(python_version)
     # Without -I, root would import modules from the current folder.
-    _run("python3", "-I", "-c", REQUIRE_64_BITS)
-    lock = _read_lock_file(wheel)
-    _run("python3", "-I", "-m", "venv", folder / "venv")
+    _run(python, "-I", "-c", REQUIRE_64_BITS)
+    _run(python, "-I", "-m", "venv", folder / "venv")
     # With --only-binary, pip reports a package that has no wheel for this machine, instead of starting a compiler.
     install = (folder / "venv/bin/python", "-I", "-m", "pip", "install", "--quiet", "--only-binary=:all:")
     requirements = folder / "packages.txt"
@@ -128,13 +131,30 @@ def _install_wheel(wheel: Path, folder: Path) -> None:
     _link(folder / NAME, folder / "venv/bin" / NAME)
 
 
-def _read_lock_file(wheel: Path) -> bytes:
-    """Return the wheel's pinned dependencies. Raises: SetupFailed."""
+def _read_requirements(wheel: Path) -> tuple[str, bytes]:
+    """Return the oldest Python that the wheel supports, and its pinned dependencies. Raises: SetupFailed."""
     try:
         with zipfile.ZipFile(wheel) as archive:
-            return archive.read(LOCK_FILE)
-    except (zipfile.BadZipFile, KeyError) as error:
+            (metadata,) = [name for name in archive.namelist() if name.endswith(".dist-info/METADATA")]
+            (python_version,) = REQUIRES_PYTHON.findall(archive.read(metadata).decode())
+            return python_version, archive.read(LOCK_FILE)
+    except (zipfile.BadZipFile, KeyError, ValueError) as error:
         raise SetupFailed(reason=tr("{file} isn't a CloudGrpc release", file=wheel)) from error
+
+
+def _find_python(version: str) -> str:
+    """Return the path of a Python of this version or newer. A system's python3 is often older. Raises: SetupFailed."""
+    check = f"import sys; sys.exit(sys.version_info < ({version.replace('.', ', ')}))"
+    for python in filter(None, map(shutil.which, (f"python{version}", "python3"))):
+        if not subprocess.run([python, "-I", "-c", check], capture_output=True, check=False).returncode:  # noqa: S603
+            return python
+    raise SetupFailed(
+        reason=tr(
+            "this release needs Python {version} or newer; install it so that python{version} is in root's PATH, and "
+            "try again",
+            version=version,
+        )
+    )
 
 
 def _unpack(source: Path, folder: Path) -> None:

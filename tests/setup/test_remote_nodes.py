@@ -28,9 +28,10 @@ IF_RUNNING_AS_NODE = "if sys.argv[1] == 'node': "
 def build_wheel(version):
     """Build a wheel from the working tree. The wheel finds its dependencies without a package index."""
     info = f"cloudgrpc-{version}.dist-info"
+    metadata = f"Metadata-Version: 2.1\nName: cloudgrpc\nVersion: {version}\nRequires-Python: >=3.15\n"
     parts = {
         "packages.pth": b"/opt/packages\n",
-        f"{info}/METADATA": f"Metadata-Version: 2.1\nName: cloudgrpc\nVersion: {version}\n".encode(),
+        f"{info}/METADATA": metadata.encode(),
         f"{info}/WHEEL": b"Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any\n",
         f"{info}/entry_points.txt": b"[console_scripts]\ncloudgrpc = cloudgrpc.cli:main\n",
         "cloudgrpc/config/config.toml": (ROOT / "config.toml").read_bytes(),
@@ -69,7 +70,7 @@ def drive(world):
 def test_pip_installed_server_installs_and_upgrades_raspberry_pi_node(drive):
     server, pi, name = drive.server, drive.add_remote_machine(), f"cloudgrpc-{__version__}-py3-none-any.whl"
     server.put(f"/srv/{name}", build_wheel(__version__))
-    server.sh(f"{CONFIGURE_PIP}; python3 -m venv /opt/cloudgrpc; /opt/cloudgrpc/bin/pip install {name}; rm {name}")
+    server.sh(f"{CONFIGURE_PIP}; python3.15 -m venv /opt/cloudgrpc; /opt/cloudgrpc/bin/pip install {name}; rm {name}")
     final_output = server.sh(f"/opt/cloudgrpc/bin/cloudgrpc setup {drive.world.setup_flags(server)} {QUICK}")
     pi.sh(f"{CONFIGURE_PIP}; cat > /usr/local/bin/uname; chmod 755 /usr/local/bin/uname", "#!/bin/sh\necho aarch64\n")
     assert "node1 is running" in pi.sh(re.search(r"wget .*--yes", final_output)[0])

@@ -5,6 +5,7 @@ from __future__ import annotations
 import hashlib
 import os
 import sys
+import sysconfig
 import zipfile
 from typing import TYPE_CHECKING
 
@@ -19,12 +20,15 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.quick
 
+PYTHON_VERSION = sysconfig.get_python_version()
 FAKE_32_BIT = "import sys; sys.maxsize = 2**31 - 1"
 
 
-def build_wheel(folder: Path, name: str, version: str, files: dict[str, str], requires: str = "") -> Path:
+def build_wheel(
+    folder: Path, name: str, version: str, files: dict[str, str], requires: str = "", python: str = PYTHON_VERSION
+) -> Path:
     info = f"{name}-{version}.dist-info"
-    requirement = f"Requires-Dist: {requires}\n" if requires else ""
+    requirement = f"Requires-Python: >={python}\n" + (f"Requires-Dist: {requires}\n" if requires else "")
     members = {
         **files,
         f"{info}/METADATA": f"Metadata-Version: 2.1\nName: {name}\nVersion: {version}\n{requirement}",
@@ -47,6 +51,8 @@ def put_on_path(folder: Path, name: str, script: str, monkeypatch: pytest.Monkey
 @pytest.fixture
 def release(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """A wheel whose lock file pins a package to 1.0. pip's only index is a folder with versions 1.0 and 1.1."""
+    put_on_path(tmp_path, "python3", "exit 1", monkeypatch)  # stands for the system's older Python
+    put_on_path(tmp_path, f"python{PYTHON_VERSION}", f'exec {sys.executable} "$@"', monkeypatch)
     monkeypatch.setenv("PIP_CONFIG_FILE", os.devnull)
     monkeypatch.setenv("PIP_NO_INDEX", "1")
     monkeypatch.setenv("PIP_FIND_LINKS", str(tmp_path))
@@ -75,9 +81,16 @@ def test_wheel_install_rejects_package_with_wrong_hash(release: Path, tmp_path: 
 
 
 def test_wheel_install_rejects_32_bit_python(release: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    put_on_path(tmp_path, "python3", f'exec {sys.executable} -c "{FAKE_32_BIT}; $3"', monkeypatch)
+    put_on_path(tmp_path, f"python{PYTHON_VERSION}", f'exec {sys.executable} -c "{FAKE_32_BIT}; $3"', monkeypatch)
     with pytest.raises(SetupFailed, match="needs a 64-bit system"):
         Releases(tmp_path / "opt").add(release)
+    assert list(tmp_path.glob("opt/releases/*")) == []
+
+
+def test_wheel_install_names_missing_python_and_changes_nothing(tmp_path: Path) -> None:
+    wheel = build_wheel(tmp_path, "cloudgrpc", "9.0", {LOCK_FILE: ""}, python="3.99")
+    with pytest.raises(SetupFailed, match=r"needs Python 3\.99 or newer"):
+        Releases(tmp_path / "opt").add(wheel)
     assert list(tmp_path.glob("opt/releases/*")) == []
 
 

@@ -36,10 +36,13 @@ ln -s "$file" release
 
 folder=$PWD/unpacked
 if [ "$file" != unpacked ]; then
-    python3 -Ic "import ensurepip" 2>/dev/null || { apt-get update && apt-get install --yes python3-venv; } </dev/null
-    python3 -Ic "import tomllib" 2>/dev/null || fail "this machine needs Python 3.11 or newer"
+    python=$(command -v python3.15 || echo python3)
+    "$python" -Ic "import sys; sys.exit(sys.version_info < (3, 15))" 2>/dev/null ||
+        fail "this machine needs Python 3.15 or newer. Install it so that python3.15 is in root's PATH, and try again."
+    "$python" -Ic "import ensurepip" 2>/dev/null ||
+        { apt-get update && apt-get install --yes "${python##*/}-venv"; } </dev/null
     echo "Installing the Python packages. This takes a few minutes on a Raspberry Pi."
-    folder=$(python3 -Ic "import pathlib, sys; sys.path.insert(0, sys.argv[1])
+    folder=$("$python" -Ic "import pathlib, sys; sys.path.insert(0, sys.argv[1])
 from cloudgrpc.errors import SetupFailed
 from cloudgrpc.setup.releases import Releases
 try:
