@@ -1,6 +1,6 @@
 # Build from the repository root: docker build -f scripts/deploy/Dockerfile -t cloudgrpc:0.10.0 .
 # The source is copied last, so that changing it doesn't reinstall any packages.
-FROM python:3.11-slim-bookworm AS packages
+FROM python:3.15-slim-bookworm AS packages
 COPY scripts/locks/run.txt scripts/locks/msword.txt /source/scripts/locks/
 # pip has its own environment, which keeps it out of the image.
 RUN python3 -m venv /opt/pip \
@@ -14,7 +14,7 @@ COPY pyproject.toml README.md LICENSE config.toml ./
 COPY cloudgrpc cloudgrpc
 RUN /opt/pip/bin/pip --python /opt/cloudgrpc/bin/python install --no-cache-dir --no-deps --root /program .
 
-FROM python:3.11-slim-bookworm
+FROM python:3.15-slim-bookworm
 # ffmpeg is needed for video previews, and tesseract for searching inside scans.
 RUN apt-get update \
     && apt-get install --yes --no-install-recommends ffmpeg \

@@ -52,6 +52,11 @@ def copy_checkout(target: Path) -> None:
             shutil.copy(ROOT / name, target / name, follow_symlinks=False)
 
 
+def choose_python(source: Path) -> str:
+    """Return the Python that a source tree's users have. Up to 0.10.0, that's Debian's."""
+    return sys.executable if (source / ".python-version").exists() else "/usr/bin/python3"
+
+
 def released_archive(commit: str) -> Path:
     """Return the archive of an earlier release.
 
@@ -65,7 +70,8 @@ def released_archive(commit: str) -> Path:
             subprocess.run(["tar", "-xC", source], input=sources, check=True)
             environment = package_index_environment()
             environment.pop("PYTHONPATH", None)
-            subprocess.run([sys.executable, "scripts/build.py", "--onedir"], cwd=source, env=environment, check=True)
+            command = [choose_python(Path(source)), "scripts/build.py", "--onedir"]
+            subprocess.run(command, cwd=source, env=environment, check=True)
             Path(source, "dist").rename(cached)
     (archive,) = cached.glob("*.tar.gz")
     return archive

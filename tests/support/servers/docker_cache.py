@@ -1,8 +1,8 @@
 """Download what the tests' Docker engine needs, and keep it in `CACHE`.
 
-The engine can't reach a registry, so the base images are replaced by stand-ins made from Debian 12: Python 3.11,
-PostgreSQL 15 and nginx 1.22. They tell us nothing about the official images' own start-up scripts. Builds get their
-Debian and PyPI packages from `MIRROR`.
+The engine can't reach a registry, so the base images are replaced by stand-ins made from Debian 12: Python 3.11
+(for earlier releases), a copy of the tests' Python, PostgreSQL 15 and nginx 1.22. They tell us nothing about the
+official images' own start-up scripts. Builds get their Debian and PyPI packages from `MIRROR`.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from pathlib import Path
 
 from support.faults.namespaces import HOME_ADDRESS
 from support.processes.installed_programs import installed, search_path
+from support.releases.executable import choose_python
 from support.servers.debian import FIND_MIRROR
 
 CACHE = Path("/var/tmp/cloudgrpc-docker")
@@ -87,8 +88,8 @@ def download_wheels(source: Path) -> None:
     marker = DOWNLOADS / _digest(b"".join(lock.read_bytes() for lock in locks))
     if marker.exists():
         return
-    download = [sys.executable, "-m", "pip", "download", "--quiet", "--no-deps", "--dest", str(MIRROR / "pypi")]
-    download += ["--only-binary=:all:", "--python-version", "3.11"]
+    download = [sys.executable, "-m", "pip", "--python", choose_python(source), "download", "--quiet", "--no-deps"]
+    download += ["--only-binary=:all:", "--dest", str(MIRROR / "pypi")]
     subprocess.run([*download, "--require-hashes", *(f"--requirement={lock}" for lock in locks)], check=True)
     subprocess.run([*download, "setuptools"], check=True)
     marker.touch()

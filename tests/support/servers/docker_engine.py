@@ -16,6 +16,7 @@ import os
 import shutil
 import signal
 import subprocess
+import sys
 import threading
 from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
@@ -39,7 +40,10 @@ LOG = RUNTIME / "engine.log"
 PATIENCE_S = 300
 DISK_BYTES = 4 << 30
 
-PYTHON_IMAGE = "python:3.11-slim-bookworm"
+# Debian with its own Python, which earlier releases and the other stand-ins are built on.
+BASE_IMAGE = "python:3.11-slim-bookworm"
+PYTHON_IMAGE = "python:3.15-slim-bookworm"
+PYTHON_DOCKERFILE = Path(__file__).with_name("docker_images") / "python/Dockerfile"
 # The Dockerfiles of the other stand-ins.
 STAND_INS = {
     "postgres:17-bookworm": Path(__file__).with_name("docker_images") / "postgres",
@@ -160,9 +164,11 @@ class DockerEngine:
         self.sh(f"docker build --file scripts/deploy/Dockerfile --tag {tag} .", source)
 
     def add_stand_in_images(self) -> None:
-        if not self.sh(f"docker images --quiet {PYTHON_IMAGE}"):
+        if not self.sh(f"docker images --quiet {BASE_IMAGE}"):
             settings = "ENV LANG=C.UTF-8 PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-            self.sh(f"docker import --change '{settings}' {docker_cache.BASE_SYSTEM} {PYTHON_IMAGE}")
+            self.sh(f"docker import --change '{settings}' {docker_cache.BASE_SYSTEM} {BASE_IMAGE}")
+        if not self.sh(f"docker images --quiet {PYTHON_IMAGE}"):
+            self.sh(f"docker build --file {PYTHON_DOCKERFILE} --tag {PYTHON_IMAGE} .", Path(sys.base_prefix))
         for tag, folder in STAND_INS.items():
             self.sh(f"docker build --tag {tag} {folder}")
 
