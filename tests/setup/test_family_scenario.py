@@ -36,7 +36,7 @@ UPGRADE = f"cd {TREE}; sudo python3 scripts/run.py upgrade --yes"
 SKIP_FFMPEG = "ln -s /bin/false /usr/local/bin/ffmpeg"
 # Replace the library the way dpkg does, by renaming a new file over it.
 PATCH_SQLITE = """
-library=$(realpath /usr/lib/*/libsqlite3.so.0)
+library=$(python3.15 -c 'import sqlite3; print(open("/proc/self/maps").read())' | grep -om 1 '/.*/libsqlite3.so.*')
 (cat $library; echo) > $library.new
 mv $library.new $library
 """

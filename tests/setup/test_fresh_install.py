@@ -161,7 +161,7 @@ def test_documented_manual_install_works_and_setup_can_take_it_over(world):
     server.sh("cat > /etc/cloudgrpc/tls/privkey.pem", world.certificate.key.read_text())
     # downloads aren't possible here
     server.sh("mkdir -p /opt/cloudgrpc/bin; cp /opt/venv/cloudgrpc /opt/cloudgrpc/bin")
-    server.sh("cd /opt/source\n" + re.sub(r"(?m)^(apt-get|python3 -m venv) .*", "", first))
+    server.sh("cd /opt/source\n" + re.sub(r"(?m)^(apt-get|python3\.15 -m venv) .*", "", first))
     server.sh("cat > /var/lib/cloudgrpc/config.toml", settings)
     server.sh(last)
 

@@ -116,20 +116,20 @@ class BootedMachine(DebianMachine):
     """A machine whose files survive a reboot.
 
     `folder` is an empty folder for its disks and console log. If `has_program` is true, the machine borrows the tests'
-    Python and source code. Otherwise it only has what comes with Debian.
+    Python and source code. Otherwise it only has Debian's programs in its PATH, until `add_python` is called.
     """
 
     def __init__(
         self,
         host: NetworkHost,
         folder: Path,
-        release: debian.DebianRelease = debian.DEBIAN_12,
+        release: str = debian.DEBIAN_12,
         *,
         has_program: bool = True,
     ) -> None:
         self._nspawn = installed("systemd-nspawn")
         self._system = debian.system(release)
-        self._borrowed = BORROWED if has_program else {}
+        self._borrowed = BORROWED if has_program else {"/opt/python": BORROWED["/opt/python"]}
         self.host = host
         self._folder = folder
         self._closing = ExitStack()
@@ -140,7 +140,7 @@ class BootedMachine(DebianMachine):
         for unit in SANDBOXED_UNITS if release == debian.DEBIAN_12 else ():
             self.sh(f"install -D -m 644 /dev/stdin /usr/lib/systemd/system/{unit}.service.d/boot-id.conf", OWN_BOOT_ID)
         if has_program:
-            self.sh("mkdir /opt/venv; echo /opt/python/lib > /etc/ld.so.conf.d/python.conf; ldconfig")
+            self.sh("mkdir /opt/venv")
             self._install_program()
 
     def boot(self) -> None:

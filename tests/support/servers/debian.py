@@ -17,18 +17,11 @@ import shutil
 import subprocess
 import sys
 from pathlib import Path
-from typing import NamedTuple
 
 from support.processes.installed_programs import installed, search_path
 
-
-class DebianRelease(NamedTuple):
-    name: str
-    python_version: str
-
-
-DEBIAN_12 = DebianRelease("bookworm", "3.11")
-DEBIAN_13 = DebianRelease("trixie", "3.13")
+DEBIAN_12 = "bookworm"
+DEBIAN_13 = "trixie"
 
 CACHE = Path("/var/tmp/cloudgrpc-debian")
 LOCK = Path(__file__).resolve().parents[3] / "scripts/locks/build.txt"
@@ -46,7 +39,7 @@ chroot . sh -ec '
     apt-get clean
     apt-get update
     for package in caddy ffmpeg postgresql avahi-daemon systemd-timesyncd ntfs-3g \
-        tesseract-ocr tesseract-ocr-fra binutils python3-venv libpython3-dev; do
+        tesseract-ocr tesseract-ocr-fra binutils gcc libc6-dev; do
         apt-get -o Acquire::Retries=5 install --yes --download-only --no-install-recommends $package
     done
     mkdir /var/cache/mirror
@@ -54,8 +47,8 @@ chroot . sh -ec '
     mv ../apt/archives/*.deb .
     apt-ftparchive packages . > Packages'
 echo 'deb [trusted=yes] file:/var/cache/mirror ./' > etc/apt/sources.list
-"$PYTHON" -m pip download --quiet --no-deps --require-hashes --only-binary=:all: --python-version "$PYTHON_VERSION" \
-    --requirement "$LOCK" --dest var/cache/wheels
+"$PYTHON" -m pip download --quiet --no-deps --require-hashes --only-binary=:all: --requirement "$LOCK" \
+    --dest var/cache/wheels
 printf '[global]\\nno-index = yes\\nfind-links = /var/cache/wheels\\n' > etc/pip.conf
 echo nameserver 127.0.0.1 > etc/resolv.conf
 echo server > etc/hostname
@@ -95,9 +88,9 @@ cp -a scratch/root/out/. .
 """
 
 
-def system(release: DebianRelease) -> Path:
+def system(release: str) -> Path:
     """Return the image's root folder, building it first if necessary, which takes a few minutes."""
-    return _get_cached(release.name, release, BUILD)
+    return _get_cached(release, release, BUILD)
 
 
 def kernel() -> Path:
@@ -105,7 +98,7 @@ def kernel() -> Path:
     return _get_cached("kernel", DEBIAN_12, f"SYSTEM={system(DEBIAN_12)}{FIND_MIRROR}{BUILD_KERNEL}")
 
 
-def _get_cached(name: str, release: DebianRelease, script: str) -> Path:
+def _get_cached(name: str, release: str, script: str) -> Path:
     digest = hashlib.sha256(script.encode() + LOCK.read_bytes()).hexdigest()
     root = CACHE / f"{name}-{digest[:16]}"
     CACHE.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -116,7 +109,7 @@ def _get_cached(name: str, release: DebianRelease, script: str) -> Path:
     return root
 
 
-def _build(name: str, release: DebianRelease, script: str, root: Path) -> None:
+def _build(name: str, release: str, script: str, root: Path) -> None:
     installed("debootstrap")
     unfinished = CACHE / f"{name}-unfinished"
     shutil.rmtree(unfinished, ignore_errors=True)
@@ -125,9 +118,8 @@ def _build(name: str, release: DebianRelease, script: str, root: Path) -> None:
     environment = os.environ | {
         "PATH": search_path(),
         "TMPDIR": "/tmp",
-        "RELEASE": release.name,
+        "RELEASE": release,
         "PYTHON": sys.executable,
-        "PYTHON_VERSION": release.python_version,
         "LOCK": str(LOCK),
     }
     # Use a separate mount namespace, so that debootstrap's mounts disappear with it.

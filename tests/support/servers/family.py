@@ -1,8 +1,8 @@
 """A family's home setup: a fresh Debian machine with two data disks, a parent at its terminal, and a phone on its
 network.
 
-The machine borrows nothing from the test environment. The parent has the source tree from "Download ZIP" in their home
-folder, and all settings are left as `setup` chooses them.
+The machine only borrows Python from the test environment. The parent has the source tree from "Download ZIP" in their
+home folder, and all settings are left as `setup` chooses them.
 """
 
 from __future__ import annotations
@@ -110,7 +110,8 @@ class Family:
         return self._stack.enter_context(closing(BootedMachine(host, folder, self._release, has_program=False)))
 
     def download_tree(self) -> None:
-        """Copy the working tree into the parent's home folder, without the Git repository."""
+        """Install Python, and copy the working tree into the parent's home folder without the Git repository."""
+        self.server.add_python()
         listing = ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"]
         names = subprocess.check_output(listing, cwd=ROOT)
         archive = subprocess.check_output(["tar", "-c", "--ignore-failed-read", "--null", "-T-"], input=names, cwd=ROOT)

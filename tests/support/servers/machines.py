@@ -9,8 +9,8 @@ through the real sudo. A test machine differs from a user's machine in these way
 - It has the test host's packages and a fake systemctl. Avahi and the time service are masked. None of this applies to a
   `BootedMachine`.
 
-- It borrows the tests' Python, packages and source code, which every user can read, and commands run in /srv. None of
-  this applies to `test_family_scenario`, which builds the program in a private home folder with Debian's Python.
+- It borrows the tests' Python, packages and source code, which every user can read, and commands run in /srv.
+  `test_family_scenario` only borrows Python, and builds the program in a private home folder.
 - sudo doesn't ask for a password. This has no effect on the command's environment.
 - `LANG` is C.UTF-8, as in Debian's cloud images. `test_email_step` covers a French system.
 - It only trusts the certificate authorities of its test world, and resolves hostnames through /etc/hosts, because it
@@ -75,13 +75,18 @@ mkdir -p /opt/venv
 {BINDS}
 mount -t tmpfs -o mode=700 tmpfs /root; mount -t tmpfs -o mode=755 tmpfs /home
 rm -f /etc/resolv.conf; echo nameserver 127.0.0.1 > /etc/resolv.conf
-echo /opt/python/lib > /etc/ld.so.conf.d/python.conf; ldconfig
 cat /proc/sys/kernel/random/uuid > /run/boot_id; mount --bind /run/boot_id /proc/sys/kernel/random/boot_id
 echo made; cat; exit
 """
 # In earlier releases, `setup` installs packages if these programs are missing, but a machine can't download them. No
 # test uses these programs, so a machine gets stubs that always fail.
 LEGACY_DEPENDENCIES = ("heif-convert",)
+# Add Python to the PATH next to Debian's older python3. Only libpython is linked, because a Python's other libraries,
+# such as its OpenSSL, would replace the system's.
+ADD_PYTHON = f"""
+ln -sf {PYTHON} /usr/local/bin/python{sysconfig.get_python_version()}
+find /opt/python/lib -maxdepth 1 -name 'libpython*.so.*' -exec ln -sf {{}} /usr/local/lib ';' -exec ldconfig ';'
+"""
 LAUNCHER = f"""#!{PYTHON}
 import os, sys
 sys.path[:0] = ["/opt/source", "/opt/packages"]
@@ -127,8 +132,12 @@ class DebianMachine:
         """Return the command that `sh` would use to run a script, for tests that run it in a terminal."""
         return [*self.prefix, "sh", "-ec", f"cd /srv; {SHELL_FUNCTIONS}{script}"]
 
+    def add_python(self) -> None:
+        self.sh(ADD_PYTHON)
+
     def _install_program(self) -> None:
         compile_source()
+        self.add_python()
         self.sh("cat > /opt/venv/cloudgrpc; chmod 755 /opt/venv/cloudgrpc; rm -f /usr/local/bin/cloudgrpc", LAUNCHER)
 
     def sh(self, script: str, text: str = "", exit_code: int = 0) -> str:
