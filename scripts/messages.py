@@ -31,6 +31,7 @@ ADMIN_PATHS = (
     *("admin", "arguments.py", "cli.py", "doctor", "export", "serve", "servers", "setup", "shell", "terminal"),
     *("actions/monitoring", "config", "core/backups", "core/database_url.py", "core/monitoring", "core/nodes"),
     "text/reasons.py",
+    "text/text_files.py",
 )
 
 # The calls that take a message, each with the number of leading arguments that are English text.

@@ -7,19 +7,18 @@ import sys
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import AdminKeyMissing
-from cloudgrpc.text import text_files
 from cloudgrpc.trust import private_files
-from cloudgrpc.trust.secrets import secrets_folder
+from cloudgrpc.trust.secrets import ADMIN, decode_secret, secrets_folder
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config
 
 
 def load_admin_key(config: Config, *, may_ask: bool = True) -> str:
-    """Return the admin key. Raises: AdminKeyMissing, LocalFile; SettingsWrong if other users can read the file."""
+    """Return the admin key. Raises: AdminKeyMissing, LocalFile; SettingsWrong if the file is exposed or invalid."""
     path = secrets_folder(config) / "admin.key"
     # The file only exists on the gateway's machine.
-    key = config.admin.key or text_files.decode_leniently(private_files.read(path) or b"").strip()
+    key = config.admin.key or decode_secret(private_files.read(path) or b"", ADMIN, path).strip()
     if not key and may_ask:
         key = _prompt_for_key()
     if not key:

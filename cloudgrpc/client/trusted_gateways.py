@@ -151,7 +151,7 @@ def _read_local_ca(config: Config, address: str) -> str | None:
 def _read_ca_file(path: Path) -> str:
     try:
         # Comments in the file may contain non-ASCII characters.
-        pem = text_files.read(path).encode("ascii", "ignore").decode()
+        pem = text_files.read(path, errors="replace").encode("ascii", "ignore").decode()
     except ValueError as error:
         raise SettingsWrong(faults=f"{path}: doesn't contain a PEM certificate") from error
     except OSError as error:

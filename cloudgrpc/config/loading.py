@@ -22,6 +22,7 @@ from cloudgrpc.config.rules import validate_config
 from cloudgrpc.config.settings import Config, Logging, Prefixes, PublicUrl, Texts, Tier
 from cloudgrpc.config.urls import parse_server_url
 from cloudgrpc.errors import SettingsWrong
+from cloudgrpc.old_formats import encodings
 from cloudgrpc.old_formats.settings import REMOVED_SETTINGS
 from cloudgrpc.text import numbers, text_files
 from cloudgrpc.text.reasons import format_setting_error, join_reasons
@@ -200,6 +201,9 @@ def _from_file(path: Path, required: bool, errors: list[str], scope: ClientScope
     only an error if it's `required`.
     """
     try:
+        # Another project's file may use any encoding.
+        if scope and not _parse_client_toml(text_files.read(path, errors="replace"), scope):
+            return {}
         text = text_files.read(path)
         tables = _parse_client_toml(text, scope) if scope else _parse_toml(text)
     except FileNotFoundError:
@@ -207,7 +211,7 @@ def _from_file(path: Path, required: bool, errors: list[str], scope: ClientScope
             errors.append(f"{path}: file not found")
         return {}
     except (OSError, ValueError) as error:
-        errors.append(f"{path}: {error}")
+        errors.append(format_setting_error(str(path), _describe_read_error(error)))
         return {}
     raw: Raw = {}
     for section, table in tables.items():
@@ -293,14 +297,26 @@ def _select_variables(variables: Mapping[str, str], scope: ClientScope | None) -
     return {name: value for name, value in variables.items() if not _is_variable_ignored(name, scope)}
 
 
+def _mentions_setting(text: str, scope: ClientScope) -> bool:
+    names = re.findall(rf"(?:{PREFIX}|{'|'.join(VARIABLE_ALIASES)})\w*", text.upper())
+    return not all(_is_variable_ignored(name, scope) for name in names)
+
+
+def _describe_read_error(error: OSError | ValueError) -> str:
+    return error.reason if isinstance(error, text_files.NotUnicodeError) else str(error)
+
+
 def _from_dotenv(path: Path, environment: Mapping[str, str], errors: list[str], scope: ClientScope | None) -> Raw:
     try:
+        # Another project's file may use any encoding.
+        if scope and not _mentions_setting(text_files.read(path, errors="replace"), scope):
+            return {}
         text = text_files.read(path)
     except FileNotFoundError, IsADirectoryError:
         # The path may be a folder, because some people name their virtual environment .env.
         return {}
     except (OSError, ValueError) as error:
-        errors.append(f"{path}: {error}")
+        errors.append(format_setting_error(str(path), _describe_read_error(error)))
         return {}
     from cloudgrpc.config import env_file
 
@@ -360,11 +376,11 @@ def _resolve_files(raw: Raw, errors: list[str]) -> Raw:
         elif (section, plain) in raw:
             errors.append(f"{source}: {plain} is also set; use one or the other")
         else:
-            decode = text_files.decode_digest_key if plain == "digest_key" else text_files.decode
+            decode = encodings.decode_digest_key if plain == "digest_key" else text_files.decode
             try:
                 content = decode(Path(str(value)).expanduser().read_bytes()).strip()
             except (OSError, ValueError) as error:
-                errors.append(f"{source}: {error}")
+                errors.append(format_setting_error(source, _describe_read_error(error)))
                 continue
             if content:
                 resolved[section, plain] = (source, content)

@@ -45,6 +45,7 @@ from cloudgrpc.decoder.messages import (
     ScanRequest,
     TextRequest,
 )
+from cloudgrpc.text import text_files
 
 if TYPE_CHECKING:
     import socket
@@ -53,7 +54,8 @@ _REQUEST_DECODER = msgspec.json.Decoder(AnyRequest)
 
 
 def warm_up() -> None:
-    """Fill the standard library's caches in the worker, so that each child doesn't spend milliseconds on them."""
+    """Fill caches and finish lazy imports in the worker, so that each child doesn't spend milliseconds on them."""
+    text_files.decode_any(b"text")
     _list_code_folders([])
     confinement.get_memory_limit_bytes()
 

@@ -47,8 +47,9 @@ TIFF_SIGNATURES = (b"II*\0", b"MM\0*", b"II+\0", b"MM\0+")
 HEAD_BYTES = 1024
 LATE_PDF_HEADER = re.compile(rb"%PDF-\d\.\d *[\r\n]")
 MAX_LETTER_BYTES = 4
-# These are 8% of random bytes. NUL isn't among them, because exports use it for padding.
-BINARY_CHARACTER = re.compile("[\x01-\x08\x0e-\x19]")
+# These are 8% of random bytes. NUL isn't among them, because exports use it for padding. A single character
+# between two NULs is UTF-16 without a byte-order mark.
+BINARY_CHARACTER = re.compile("[\x01-\x08\x0e-\x19]|\x00[^\x00](?=\x00)")
 MAX_BINARY_SHARE = 0.04
 
 # Stop well before the sandbox's limit, so that a slow file keeps the text read so far.

@@ -34,7 +34,6 @@ from cloudgrpc.setup.settings_file import SettingsFile
 from cloudgrpc.system import locks
 from cloudgrpc.terminal import recovery_kit, terminal
 from cloudgrpc.terminal.language import tr
-from cloudgrpc.text import text_files
 from cloudgrpc.trust import private_files, secrets_backup
 
 if TYPE_CHECKING:
@@ -202,7 +201,7 @@ def _restore_settings(kit: dict[str, bytes], options: ServeOptions, *, is_asking
         private_files.write(dotenv, kit[dotenv.name])
     path = options.data_folder / settings.FILE_NAME
     if path.name in kit and not machine.read(path):
-        restored = SettingsFile(text_files.decode(kit[path.name]), machine.read(dotenv), path)
+        restored = SettingsFile(machine.decode(kit[path.name], path), machine.read(dotenv), path)
         # A container can only learn its machine's address from the URL.
         chosen_host = urlsplit(options.url).hostname if is_home_url(options.url) else ""
         current = chosen_host or home_address.get_current_address()

@@ -7,9 +7,9 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import SetupFailed
+from cloudgrpc.setup import machine
 from cloudgrpc.terminal import terminal, yes_no
 from cloudgrpc.terminal.language import tr
-from cloudgrpc.text import text_files
 from cloudgrpc.text.invisible_characters import trim
 
 if TYPE_CHECKING:
@@ -49,7 +49,7 @@ class SetupAnswers:
         file = self.flags[flag]
         self.flags[flag] = None
         if file:
-            return text_files.decode_leniently(file.read_bytes()).strip()
+            return machine.decode(file.read_bytes(), file).strip()
         if is_set:
             question = tr("{question} [unchanged]", question=question)
         return getpass.getpass(_format_prompt(question)).strip() if self.is_asking else ""

@@ -29,6 +29,7 @@ from cloudgrpc.system import executable
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.language import format_name_list, tr
 from cloudgrpc.text import text_files
+from cloudgrpc.text.reasons import format_setting_error
 from cloudgrpc.trust import private_files
 
 if TYPE_CHECKING:
@@ -159,12 +160,17 @@ def mark_finished(command: str) -> None:
 
 
 def read(path: Path) -> str:
-    """Return a file's text, or "" if it does not exist. Raises: SetupFailed for an unknown encoding."""
+    """Return a file's text, or "" if it does not exist. Raises: SetupFailed if it isn't Unicode."""
     with as_user() if path.is_relative_to(HOME) else nullcontext():
-        try:
-            return text_files.read(path) if path.exists() else ""
-        except ValueError as error:
-            raise SetupFailed(reason=f"{path}: {error}") from error
+        return decode(path.read_bytes(), path) if path.exists() else ""
+
+
+def decode(content: bytes, path: Path) -> str:
+    """Return the text of the file that belongs at `path`. Raises: SetupFailed if it isn't Unicode."""
+    try:
+        return text_files.decode(content)
+    except text_files.NotUnicodeError as error:
+        raise SetupFailed(reason=format_setting_error(str(path), error.reason)) from error
 
 
 def write(path: Path, content: bytes, *, is_private: bool = False, is_rollback: bool = False) -> None:

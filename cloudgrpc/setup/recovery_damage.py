@@ -15,8 +15,8 @@ from cloudgrpc.core.encryption import rotation
 from cloudgrpc.errors import SettingsWrong, SetupFailed
 from cloudgrpc.meta.backups import inspection
 from cloudgrpc.meta.db import SQLITE_FILE
+from cloudgrpc.old_formats import encodings
 from cloudgrpc.terminal.language import tr
-from cloudgrpc.text import text_files
 from cloudgrpc.trust import join_record, private_files
 from cloudgrpc.trust.credentials import CERTS_FOLDER
 from cloudgrpc.trust.identity import RESERVED_NODE_IDS
@@ -67,7 +67,8 @@ def _is_key_damaged(path: Path, key: config.Key) -> bool:
         return False
     parse = rotation.parse_master_keys if key == MASTER else rotation.parse_secrets
     try:
-        parse(text_files.decode_leniently(content), path)
+        # A key that only needs to be saved as UTF-8 mustn't be replaced: it may be newer than the kit's.
+        parse(encodings.decode_leniently(content), path)
     except SettingsWrong:
         return True
     return is_blank(path)

@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from cloudgrpc.core.encryption import rotation
+from cloudgrpc.old_formats import encodings
 from cloudgrpc.setup.settings_file import SettingsFile
-from cloudgrpc.text import text_files
 from cloudgrpc.trust import kit_master_keys
 from cloudgrpc.trust.secrets import NO_KEYS
 
@@ -30,13 +30,13 @@ def read_secrets(kit: dict[str, bytes]) -> RecoveryKitSecrets:
     """Read the keys from `kit`, which maps the recovery kit's file names to their contents."""
 
     def read_text(name: str) -> str:
-        return text_files.decode_leniently(kit.get(name, b""))
+        return encodings.decode_leniently(kit.get(name, b""))
 
     # The admin may have put the secrets in the settings. Tolerate errors, since other settings may refer to missing
     # files.
     config = SettingsFile(read_text("config.toml"), read_text(".env")).load(tolerated=[])
     lines = "\n".join(kit_master_keys.list_lines(kit, config))
-    digest_key = config.gateway.digest_key or text_files.decode_digest_key(kit.get("secrets/digest.key", b""))
+    digest_key = config.gateway.digest_key or encodings.decode_digest_key(kit.get("secrets/digest.key", b""))
     return RecoveryKitSecrets(
         rotation.parse_master_keys(lines, "master.key") if lines.strip() else NO_KEYS, digest_key.strip()
     )

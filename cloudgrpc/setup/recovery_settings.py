@@ -12,12 +12,12 @@ import msgspec
 from cloudgrpc.admin.secrets.code import adopt_newer_code, report_added_keys, report_replaced_secrets
 from cloudgrpc.errors import RecoveryCodeIncomplete, RecoveryCodeWrong, SettingsWrong
 from cloudgrpc.network import home_address
+from cloudgrpc.old_formats import encodings
 from cloudgrpc.setup import recovery_address, recovery_damage
 from cloudgrpc.setup.flags import OWN_DISKS
 from cloudgrpc.setup.settings_file import SettingsFile
 from cloudgrpc.terminal import recovery_kit
 from cloudgrpc.terminal.language import tr, translate
-from cloudgrpc.text import text_files
 from cloudgrpc.trust import (
     kit_master_keys,
     kit_secrets,
@@ -281,7 +281,7 @@ def merge_settings(
 
 
 def _parse_settings(files: dict[str, bytes], path: Path) -> SettingsFile:
-    text, dotenv = (text_files.decode_leniently(files.get(name, b"")) for name in (SETTINGS_FILE, ENV_FILE))
+    text, dotenv = (encodings.decode_leniently(files.get(name, b"")) for name in (SETTINGS_FILE, ENV_FILE))
     return SettingsFile(text, dotenv, path)
 
 

@@ -46,7 +46,6 @@ from cloudgrpc.setup.service_user import HOME, RECORDS, USER, as_user
 from cloudgrpc.setup.settings_file import SettingsFile
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.language import tr
-from cloudgrpc.text import text_files
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -279,7 +278,7 @@ def _collect_settings(
     one is kept in `former_hosts` so that existing links and nodes still work.
     """
     text, dotenv = (
-        machine.read(path) or text_files.decode(kit.get(path.name, b"")) for path in (settings_file.PATH, DOTENV)
+        machine.read(path) or machine.decode(kit.get(path.name, b""), path) for path in (settings_file.PATH, DOTENV)
     )
     settings = SettingsFile(text, dotenv)
     can_ask = terminal.can_ask() and not args.yes

@@ -29,6 +29,7 @@ from cloudgrpc.setup.releases import NAME
 from cloudgrpc.setup.service_user import HOME, PROGRAM, as_user
 from cloudgrpc.terminal import terminal
 from cloudgrpc.terminal.language import tr
+from cloudgrpc.trust import secrets
 
 if TYPE_CHECKING:
     import argparse
@@ -94,10 +95,9 @@ def _switch_to(target: Path | None, args: argparse.Namespace) -> None:
     if release_switch.has_server(revives_gateway=args.revive_gateway):
         switch = _plan_with_gateway(earlier, target, is_back=args.back)
     else:
-        # Validate the settings: this program is the target, and may reject a setting that the previous release ignored.
-        if not args.back:
-            settings_file.load_installed()
         switch = ReleaseSwitch(earlier, target, is_back=args.back, has_gateway=False)
+    if not args.back:
+        _check_files()
     # `setup` passes --revive-gateway, and handles the recovery code and optional programs itself.
     has_offers = switch.has_gateway and not (switch.is_back or args.revive_gateway)
     programs = optional_programs.list_missing(settings_file.load_installed()) if has_offers else []
@@ -109,6 +109,18 @@ def _switch_to(target: Path | None, args: argparse.Namespace) -> None:
         if has_offers:
             optional_programs.offer(programs, is_asking=not args.yes)
             _offer_recovery_code(is_asking=not args.yes)
+
+
+def _check_files() -> None:
+    """Read the admin's files, because this program is the target and may reject what the previous release accepted.
+
+    Raises: SettingsWrong, SetupFailed, LocalFile.
+    """
+    config = settings_file.load_installed()
+    with as_user():
+        secrets.check_encodings(config)
+    if server_setup.SITE.exists():
+        machine.read(server_setup.CADDYFILE)
 
 
 def _plan_with_gateway(earlier: Path, target: Path, *, is_back: bool) -> ReleaseSwitch:

@@ -28,7 +28,7 @@ def from_argument(arg: str, field: str) -> str:
     # The shell has dropped the null bytes from the UTF-16 text, so it can't be recovered.
     if content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
         raise InvalidField(
-            field=field, reason=f"is UTF-16 text, which can't be passed as an argument; {text_files.ENCODING_ADVICE}"
+            field=field, reason="is UTF-16 text, which can't be passed as an argument; save the file as UTF-8"
         )
     return _decode(content, field)
 
@@ -50,6 +50,6 @@ def _decode(content: bytes, field: str) -> str:
     if len(content) > MAX_BYTES:
         raise InvalidField(field=field, reason=f"must be at most {MAX_BYTES >> 20} MB")
     try:
-        return text_files.decode(content)
-    except ValueError as error:
+        return text_files.decode_export(content)
+    except text_files.NotUnicodeError as error:
         raise InvalidField(field=field, reason=f"can't be read: {error}") from error

@@ -1,4 +1,4 @@
-"""Read user-written text files, however their editor saved them."""
+"""Turn the bytes of a user's file into text, with one library call for each kind of file."""
 
 from __future__ import annotations
 
@@ -6,94 +6,102 @@ import codecs
 import io
 import re
 from contextlib import suppress
-from typing import TYPE_CHECKING, TextIO
+from typing import TYPE_CHECKING, Literal, TextIO
+
+lazy import webencodings  # type: ignore[import-untyped]
+lazy from bs4 import UnicodeDammit
+
+from cloudgrpc.languages import Phrase, TranslatableText
 
 if TYPE_CHECKING:
     from pathlib import Path
 
 BOM = "\ufeff"
-# Encodings detected by a byte-order mark, or by the null bytes in an initial ASCII character. UTF-32 is checked first,
-# because it starts like UTF-16.
-WIDE_ENCODINGS = (
-    (rb"\xff\xfe\0\0|[^\0]\0\0\0", "utf-32-le"),
-    (rb"\0\0\xfe\xff|\0\0\0[^\0]", "utf-32-be"),
-    (rb"\xff\xfe|[^\0]\0", "utf-16-le"),
-    (rb"\xfe\xff|\0[^\0]", "utf-16-be"),
+MAX_BOM_BYTES = 3
+# Joining two files leaves the second one's byte-order mark at the start of a line.
+LINE_BREAK = re.compile(f"(?:\r\r\n|\r\n?|\n){BOM}?")
+# The Windows `copy` command appends this to files.
+CTRL_Z = "\x1a"
+# Latin-1 accepts any bytes, so the library never has to guess. Its guesses garble short French texts.
+DOCUMENT_ENCODINGS = ("utf-8", "windows-1252", "latin-1")
+
+UNREADABLE_SECRET = TranslatableText(
+    "the contents are damaged or aren't Unicode; if you edited it, save the file as UTF-8"
 )
-# Bytes that Windows-1252 would misread: whole words in another script, and accented letters from DOS and old Macs.
-NON_WESTERN_BYTES = rb"[\x80-\xff]{4}|[\x81-\x83\x87-\x8a\x8d-\x90\x9d]"
-# What the "surrogateescape" error handler makes of invalid bytes.
-ESCAPED_BYTES = r"[\udc80-\udcff]+"
-ENCODING_ADVICE = "save the file as UTF-8"
+
+type InvalidBytes = Literal["strict", "replace"]
 
 
-def read(path: Path) -> str:
-    """Read a file and decode it with `decode`. Raises: OSError, ValueError."""
-    return decode(path.read_bytes())
+class NotUnicodeError(ValueError):
+    """A file has invalid bytes or NUL. The reason never quotes the line, which may contain a secret."""
+
+    def __init__(self, line: int) -> None:
+        self.reason = Phrase("line {line} isn't valid UTF-8; save the file as UTF-8", line=line)
+        super().__init__(self.reason)
 
 
-def decode(content: bytes) -> str:
-    """Decode UTF-8, UTF-16, UTF-32 or Windows-1252, normalising line endings and removing byte-order marks.
-
-    Raises: ValueError if a line uses another encoding. The error gives the line number but never quotes the line, which
-    may contain a secret.
-    """
-    if encoding := detect_wide_encoding(content):
-        try:
-            content = content.decode(encoding).encode()
-        except UnicodeError:
-            raise ValueError(f"isn't valid {encoding[:6].upper()}; {ENCODING_ADVICE}") from None
-    # The Windows `copy` command appends Ctrl-Z to files.
-    lines = re.split(rb"\r\r\n|\r\n?|\n", content.removesuffix(b"\x1a"))
-    # Decode each line separately, because another program may have appended to the file.
-    return "\n".join(_decode_line(line.removeprefix(codecs.BOM_UTF8), number) for number, line in enumerate(lines, 1))
+def read(path: Path, errors: InvalidBytes = "strict") -> str:
+    """Read a file and decode it with `decode`. Raises: OSError, NotUnicodeError."""
+    return decode(path.read_bytes(), errors)
 
 
-def decode_digest_key(content: bytes) -> str:
-    """Decode a digest key, keeping any UTF-8 byte-order mark because existing session digests depend on it."""
-    with suppress(UnicodeDecodeError):
-        return content.decode()
-    return decode(content)
+def decode(content: bytes, errors: InvalidBytes = "strict") -> str:
+    """Decode settings, a secret or an ignore file: UTF-8, or UTF-16 with a byte-order mark. Raises: NotUnicodeError."""
+    try:
+        text, _ = webencodings.decode(content, "utf-8", errors=errors)
+    except UnicodeDecodeError as error:
+        raise NotUnicodeError(error.object.count(b"\n", 0, error.start) + 1) from None
+    return _normalise_lines(text)
 
 
-def decode_leniently(content: bytes) -> str:
-    """Decode text, using replacement characters for invalid bytes, for callers that validate it themselves."""
-    return content.decode(detect_wide_encoding(content) or "utf-8", errors="replace").removeprefix(BOM)
+def decode_export(content: bytes) -> str:
+    """Decode a list, a statement or other text that Excel or Word may have saved. Raises: NotUnicodeError for NUL."""
+    return _normalise_lines(decode_any(content))
 
 
 def decode_any(content: bytes) -> str:
-    """Decode text without ever failing, by reading whatever isn't Unicode as Windows-1252. It may be cut anywhere."""
-    if detect_wide_encoding(content):
-        return decode_leniently(content)
-    text = content.decode(errors="surrogateescape").removeprefix(BOM)
-    return re.sub(ESCAPED_BYTES, lambda run: run[0].encode(errors="surrogateescape").decode("cp1252", "replace"), text)
+    """Decode Unicode or Windows-1252 text for search or a preview, without ever failing. It may be cut anywhere."""
+    # The library logs a warning for an empty text.
+    if content in {b"", codecs.BOM_UTF8, codecs.BOM_UTF16_LE}:
+        return ""
+    return UnicodeDammit(_drop_cut_character(content), user_encodings=DOCUMENT_ENCODINGS).unicode_markup or ""
 
 
 def configure_stream(stream: TextIO) -> TextIO:
-    """Detect and set the encoding of an unread stream, such as standard input, and return the stream.
+    """Make a redirected stream, such as standard input, follow its byte-order mark, and return the stream.
 
-    UTF-16 and UTF-32 are recognised from the first bytes, and a byte-order mark is skipped. If neither is found, the
-    encoding is unchanged. All line endings are accepted, and undecodable bytes don't raise an error.
+    The mark stays in the first line. All line endings are accepted, and undecodable bytes don't raise an error.
     """
     if isinstance(stream, io.TextIOWrapper) and isinstance(stream.buffer, io.BufferedReader):
-        start = stream.buffer.peek()
-        encoding = "utf-8" if start.startswith(codecs.BOM_UTF8) else detect_wide_encoding(start)
-        bom = BOM.encode(encoding) if encoding else b""
-        if bom and start.startswith(bom):
-            stream.buffer.read(len(bom))
-        stream.reconfigure(encoding=encoding or None, errors="surrogateescape", newline=None)
+        # A stream that has already been read can't be reconfigured, and keeps its encoding.
+        with suppress(io.UnsupportedOperation):
+            stream.reconfigure(newline=None)
+            current = webencodings.Encoding(stream.encoding, codecs.lookup(stream.encoding))
+            _, encoding = webencodings.decode(stream.buffer.peek()[:MAX_BOM_BYTES], current)
+            stream.reconfigure(encoding=encoding.codec_info.name, errors="surrogateescape")
     return stream
 
 
-def detect_wide_encoding(start: bytes) -> str:
-    """Return the UTF-16 or UTF-32 variant indicated by a file's first bytes, or "" for other encodings."""
-    return next((encoding for pattern, encoding in WIDE_ENCODINGS if re.match(pattern, start)), "")
+def read_line(stream: TextIO, limit: int = -1) -> str:
+    """Read a password or a code from a redirected stream."""
+    return configure_stream(stream).readline(limit).removeprefix(BOM)
 
 
-def _decode_line(line: bytes, number: int) -> str:
-    if b"\0" not in line:
-        with suppress(UnicodeDecodeError):
-            return line.decode()
-        if line.lstrip().startswith(b"#") or not re.search(NON_WESTERN_BYTES, line):
-            return line.decode("cp1252", errors="replace")
-    raise ValueError(f"line {number} isn't valid UTF-8; {ENCODING_ADVICE}")
+def _normalise_lines(text: str) -> str:
+    text = LINE_BREAK.sub("\n", text.removesuffix(CTRL_Z))
+    # NUL is valid Unicode, but it means UTF-16 without a byte-order mark, or a file that isn't text.
+    if "\0" in text:
+        raise NotUnicodeError(text.count("\n", 0, text.index("\0")) + 1)
+    return text
+
+
+def _drop_cut_character(content: bytes) -> bytes:
+    """Remove an incomplete last character, which would make a whole Unicode file look like Windows-1252."""
+    try:
+        webencodings.decode(content, "utf-8", errors="strict")
+    except UnicodeDecodeError as error:
+        complete = content.removesuffix(error.object[error.start :])
+        # After nothing but ASCII, it's more likely a Windows-1252 letter, as in "café".
+        if error.end == len(error.object) and not complete.isascii():
+            return complete
+    return content

@@ -7,13 +7,13 @@ from pathlib import Path
 
 from cloudgrpc import config
 from cloudgrpc.core.encryption import rotation
-from cloudgrpc.text import text_files
+from cloudgrpc.old_formats import encodings
 from cloudgrpc.trust.secrets_backup import SETTINGS_FILES
 
 
 def list_lines(kit: dict[str, bytes], settings: config.Config) -> rotation.Lines:
     """Return the keys as lines of a key file, current key first. `settings` are the kit's own."""
-    in_file = text_files.decode_leniently(kit.get("secrets/master.key", b""))
+    in_file = encodings.decode_leniently(kit.get("secrets/master.key", b""))
     encryption = settings.encryption
     return rotation.parse_lines("\n".join([encryption.master_key, in_file, *encryption.old_master_keys]))
 

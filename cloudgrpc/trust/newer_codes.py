@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import msgspec
 
 from cloudgrpc.core.encryption import rotation
+from cloudgrpc.old_formats import encodings
 from cloudgrpc.trust import kit_secrets, private_files, recovery_kit_sealing, sealed_recovery_kit, secrets_backup
 from cloudgrpc.trust.sealing_keys import SealingKeys
 from cloudgrpc.trust.secret_files import SecretFile
@@ -110,7 +111,7 @@ class NewerCodes:
     def _add_master_keys(self, content: bytes) -> list[str]:
         if not is_generated(self._config, MASTER):
             return []
-        results = map(SecretFile(self._config, "master").add, rotation.parse_lines(content.decode()))
+        results = map(SecretFile(self._config, "master").add, rotation.parse_lines(encodings.decode_leniently(content)))
         return [fingerprint for fingerprint, is_new in results if is_new]
 
     def _read_kit(self, node_id: str) -> bytes:

@@ -21,6 +21,7 @@ from cryptography.hazmat.primitives import hashes, hpke
 from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey, X25519PublicKey
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 
+from cloudgrpc.old_formats import encodings
 from cloudgrpc.trust.sealed_recovery_kit import DIGEST_BYTES, KIT_ID_BYTES, LABEL, MAGIC
 
 if TYPE_CHECKING:
@@ -65,7 +66,7 @@ def unseal(sealed: bytes, code: str) -> dict[str, bytes] | None:
         return None
     header = message[: len(MAGIC) + LABEL.size]
     compressed = _suite().decrypt(message[len(header) :], _derive_private_key(code), info=header)
-    return msgspec.msgpack.decode(zlib.decompress(compressed), type=dict[str, bytes])
+    return encodings.convert_kit(msgspec.msgpack.decode(zlib.decompress(compressed), type=dict[str, bytes]))
 
 
 def _encode_files(files: Mapping[str, bytes]) -> bytes:

@@ -11,12 +11,14 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.encryption import rotation
 from cloudgrpc.errors import SecretsConfigured
-from cloudgrpc.text import text_files
+from cloudgrpc.old_formats import encodings
 from cloudgrpc.trust import private_files
 from cloudgrpc.trust.secrets import (
     CLUSTER,
+    DIGEST,
     MASTER,
     SECRET_NAMES,
+    decode_secret,
     describe_secret_source,
     generate_master_key,
     generate_secret,
@@ -60,7 +62,7 @@ def list_statuses(config: Config) -> list[SecretStatus]:
     statuses = []
     for key, name in SECRET_NAMES.items():
         path = secret_path(config, key)
-        text = text_files.decode_leniently(private_files.read(path) or b"") if path else _configured_secret(config, key)
+        text = _read_for_fingerprint(path, key) if path else _configured_secret(config, key)
         lines = rotation.parse_lines("\n".join([text, *_old_secrets(config, key)]))
         source = path or "[{}] {}".format(*key)
         fingerprints = [rotation.compute_line_fingerprint(line, is_key=key == MASTER, place=source) for line in lines]
@@ -138,7 +140,7 @@ class SecretFile:
         content = private_files.read(self.path)
         if content is None:
             return ()
-        return rotation.parse_lines(text_files.decode_leniently(content))
+        return rotation.parse_lines(decode_secret(content, self._key, self.path))
 
     def _write(self, lines: Lines) -> None:
         private_files.write(self.path, "".join(f"{line}\n" for line in lines).encode())
@@ -148,6 +150,12 @@ class SecretFile:
 
     def _generate(self) -> str:
         return generate_master_key() if self._key == MASTER else generate_secret()
+
+
+def _read_for_fingerprint(path: Path, key: Key) -> str:
+    content = private_files.read(path) or b""
+    # The records of saved kits have the digest key's fingerprint without its byte-order mark.
+    return encodings.decode_leniently(content) if key == DIGEST else decode_secret(content, key, path)
 
 
 def _configured_secret(config: Config, key: Key) -> str:

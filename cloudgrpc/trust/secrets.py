@@ -21,8 +21,10 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.encryption import rotation
 from cloudgrpc.core.encryption.rotation import MASTER_KEY_BYTES, Lines, MasterKeys
-from cloudgrpc.errors import LocalFile
+from cloudgrpc.errors import LocalFile, SettingsWrong
+from cloudgrpc.old_formats import encodings
 from cloudgrpc.text import text_files
+from cloudgrpc.text.reasons import format_setting_error
 from cloudgrpc.trust import private_files
 from cloudgrpc.trust.watched_file import WatchedFile
 
@@ -166,12 +168,22 @@ def _read_secret(config: Config, section_key: Key, generate: Callable[[], str] |
     content = private_files.read(path)
     if content is None:
         raise LocalFile(path=path, reason="no longer exists")
+    return decode_secret(content, section_key, path)
+
+
+def decode_secret(content: bytes, section_key: Key, path: Path) -> str:
+    """Return the text of a secret's file. Raises: SettingsWrong."""
     try:
-        # Keep any byte-order mark in the digest key, because existing sessions were hashed with it included.
-        return text_files.decode_digest_key(content) if section_key == DIGEST else text_files.decode(content)
-    except ValueError:
-        # The caller reports an empty string as a corrupt secret.
-        return ""
+        return encodings.decode_digest_key(content) if section_key == DIGEST else text_files.decode(content)
+    except text_files.NotUnicodeError as error:
+        raise SettingsWrong(faults=format_setting_error(str(path), text_files.UNREADABLE_SECRET)) from error
+
+
+def check_encodings(config: Config) -> None:
+    """Check that every existing secret file can be decoded. Raises: SettingsWrong, LocalFile."""
+    for section_key in SECRET_NAMES:
+        if path := secret_path(config, section_key):
+            decode_secret(private_files.read(path, is_secret=False) or b"", section_key, path)
 
 
 def _create_secret_file(path: Path, generate: Callable[[], str]) -> None:

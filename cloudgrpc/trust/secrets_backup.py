@@ -34,6 +34,7 @@ import msgspec
 
 from cloudgrpc import deployment
 from cloudgrpc.errors import LocalFile, NameTaken, SecretsBackupWrong, SecretsThere
+from cloudgrpc.old_formats import encodings
 from cloudgrpc.text.reasons import describe_os_error
 from cloudgrpc.trust import private_files
 from cloudgrpc.trust.sealing_keys import CONFIRMED_FILE, SealingKeys
@@ -250,7 +251,7 @@ def read(path: Path) -> dict[str, bytes]:
     }
     if {name: hashlib.sha256(content).hexdigest() for name, content in files.items()} != digests:
         raise SecretsBackupWrong(path=path, reason="its checksums don't match")
-    return files
+    return encodings.convert_kit(files)
 
 
 def read_last_backup(config: Config) -> SecretsBackupRecord:

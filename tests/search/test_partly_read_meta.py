@@ -106,6 +106,22 @@ def test_upgrade_from_0_9_0_rereads_only_affected_types(drive, database, alice):
     assert {file.name for file in database.read(sweep.sweep, alice.account_id, 10).unread} == set(affected)
 
 
+def test_upgrade_from_0_10_0_rereads_only_misread_accents(drive, database, alice):
+    quoted = "loyer «\u00a0payé\u00a0»"
+    misread = quoted.encode("cp1252").decode(errors="ignore")
+    others = {"whole.txt": f"{quoted} l\u2019œuf… 5 € \U0001f600", "lease.rtf": "loyer", "sums.xlsx": "loyer 12.5"}
+    for name, text in ({"note.txt": misread} | others).items():
+        drive.add(name, text)
+    for table in ("search_row", "search_index"):
+        database.sql(f"UPDATE {table} SET reader_version = 3")
+    database.run(index_state.apply_setting, is_on=True)
+    database.run(index_state.allow_downloads, "admin")
+    for file in database.read(index_upgrade.list_old_files, "", 10):
+        database.run(index_upgrade.review, file)
+
+    assert [file.name for file in database.read(sweep.sweep, alice.account_id, 10).unread] == ["note.txt"]
+
+
 @pytest.mark.parametrize(("size_bytes", "is_reread"), [(20_000, False), (400_000, True)])
 def test_upgrade_rereads_document_that_may_be_a_pasted_scan(size_bytes, is_reread):
     rows = build_rows("Bail", False, size_bytes)

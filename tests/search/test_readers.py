@@ -148,7 +148,7 @@ def test_pdf_reader_includes_comments_and_form_fields():
     assert read_line(build_plain_pdf(b"Name:", annotations=annotations)) == "Name: comment Mbarga"
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "cp1252"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "cp1252"])
 def test_text_reader_detects_encoding_and_has_no_pages(encoding):
     assert read(f"{FRENCH}\r\nfin\fde\0page".encode(encoding)) == DocumentText(f"{FRENCH}\nfin de page")
 
@@ -167,8 +167,9 @@ def test_long_file_keeps_its_beginning():
         (build_pdf([["secret"] * 7], password="1234"), "protected"),
         (b"%PDF-1.7 and nothing else", "unreadable"),
         (bytes(range(1, 256)), "unreadable"),
+        (FRENCH.encode("utf-16-le"), "unreadable"),
     ],
-    ids=["password", "truncated", "pdf-password", "damaged-pdf", "binary"],
+    ids=["password", "truncated", "pdf-password", "damaged-pdf", "binary", "utf-16-without-mark"],
 )
 def test_unreadable_file_has_no_text(content, gap):
     assert read(content) == DocumentText(gap=gap)

@@ -161,6 +161,12 @@ def test_upgrade_does_not_roll_back_for_newly_dead_node_or_full_nodes(world):
     drive = set_up_cluster(world, flags="--set cluster.offline_after_s=30")
     server = drive.server
     next_release = server.release("next")
+    for path in (f"{HOME}/config.toml", f"{HOME}/cloudgrpc-data/secrets/admin.key"):
+        server.sh(rf"printf '#\351\n' >> {path}")  # an accented letter in Windows-1252
+        output = server.sh(f"{next_release} upgrade --yes 2>&1 || true")
+        assert "save the file as UTF-8" in output
+        assert "restart all services" not in output
+        server.sh(f"truncate -s -3 {path}")
     server.sh("systemctl disable cloudgrpc-node@two.service")  # or the upgrade would start it again
     server.sh("systemctl kill cloudgrpc-node@two.service")  # the gateway still counts it as online
     assert "only the web app will be checked" in server.sh(f"{next_release} upgrade --yes")

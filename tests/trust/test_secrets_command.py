@@ -81,7 +81,7 @@ def test_add_reads_secret_from_file_or_stdin_never_from_argument(
 ) -> None:
     output = run_secrets(tmp_path / "data", "add", "cluster", "a secret of 16 letters", exit_code=Exit.USAGE)
     assert not (tmp_path / "data").exists(), output
-    monkeypatch.setattr("sys.stdin", io.StringIO("a secret of 16 letters\n"))
+    monkeypatch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO("a secret of 16 letters\r\n".encode("utf-8-sig"))))
     run_secrets(tmp_path / "data", "add", "cluster", "--from", "-")
     assert (tmp_path / "data" / "secrets" / "cluster.key").read_text() == "a secret of 16 letters\n"
     (tmp_path / "two").write_text("one secret of 16 letters\nanother of 16 letters\n")

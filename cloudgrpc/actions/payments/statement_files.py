@@ -40,8 +40,8 @@ async def extract_text(content: bytes, password: str = "") -> str:
 
 def _decode(content: bytes) -> str:
     try:
-        return text_files.decode(content)
-    except ValueError as error:
+        return text_files.decode_export(content)
+    except text_files.NotUnicodeError as error:
         raise StatementNotText from error
 
 

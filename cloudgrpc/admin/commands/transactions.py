@@ -15,6 +15,7 @@ from cloudgrpc.errors import LocalFile, StatementLocked
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.parser import CommandParser
 from cloudgrpc.terminal.subcommands import SubcommandSet
+from cloudgrpc.text import text_files
 
 if TYPE_CHECKING:
     import argparse
@@ -116,7 +117,7 @@ def _import(client: AdminClient, statement: bytes) -> pb.ImportTransactionsRespo
     try:
         return client.import_transactions(statement, password="")
     except StatementLocked:
-        password = getpass.getpass("Statement password: ") if terminal.can_ask() else sys.stdin.readline()
+        password = getpass.getpass("Statement password: ") if terminal.can_ask() else text_files.read_line(sys.stdin)
         return client.import_transactions(statement, password.strip())
 
 

@@ -26,7 +26,7 @@ from cloudgrpc.errors import (
 )
 from cloudgrpc.terminal import recovery_kit, render
 from cloudgrpc.text import text_files
-from cloudgrpc.text.reasons import describe_os_error
+from cloudgrpc.text.reasons import describe_os_error, format_setting_error
 from cloudgrpc.trust import held_kits, kit_master_keys
 from cloudgrpc.trust.newer_codes import NewerCodes
 from cloudgrpc.trust.secret_files import SecretFile
@@ -272,18 +272,18 @@ def _read_secrets(args: argparse.Namespace, path: Path) -> Sequence[str]:
 
 
 def _read_lines(source: str, path: Path) -> Sequence[str]:
-    """Read the lines of a file, or of standard input for "-". Raises: LocalFile.
+    """Read the lines of a file, or of standard input for "-". Raises: LocalFile, UsageWrong.
 
     Secrets are never passed as arguments, because other users on this machine can see a process's arguments.
     """
-    if source == STDIN:
-        is_interactive = sys.stdin.isatty() and sys.stderr.isatty()
-        text = getpass.getpass("Secret (hidden): ") if is_interactive else sys.stdin.read()
-    else:
-        try:
-            text = text_files.decode_leniently(path.read_bytes())
-        except OSError as error:
-            raise LocalFile(path=source, reason=describe_os_error(error)) from error
+    if source == STDIN and sys.stdin.isatty() and sys.stderr.isatty():
+        return rotation.parse_lines(getpass.getpass("Secret (hidden): "))
+    try:
+        text = text_files.decode(sys.stdin.buffer.read() if source == STDIN else path.read_bytes())
+    except OSError as error:
+        raise LocalFile(path=source, reason=describe_os_error(error)) from error
+    except text_files.NotUnicodeError as error:
+        raise UsageWrong(reason=format_setting_error(f"--from {source}", error.reason)) from error
     return rotation.parse_lines(text)
 
 

@@ -7,7 +7,7 @@ from typing import Literal
 from cloudgrpc.core.search.page_text import MAX_STAMP_LETTERS
 
 # Raise this when the readers find more than before, and say in `rereading` which files that affects.
-READER_VERSION = 3
+READER_VERSION = 4
 
 # Why a file wasn't fully read, or "" if it was. The proto's `PartlyReadFile` explains each reason.
 Gap = Literal[

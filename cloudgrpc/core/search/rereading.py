@@ -30,7 +30,11 @@ _LONG_DATA_BYTES = 800_000
 _UNCHECKED_EXTENSIONS = ("docx", "docm", "dotx", *TIFF_EXTENSIONS)
 
 # Reader 2 read every other type as the current one does.
-CHANGED_SINCE_READER_2 = tuple(sorted(MAX_BYTES_BY_EXTENSION.keys() - {"pdf", *TEXT_EXTENSIONS}))
+CHANGED_SINCE_READER_2 = tuple(sorted(MAX_BYTES_BY_EXTENSION.keys() - {"pdf"}))
+# Readers before 4 took a Windows-1252 accented letter for UTF-8 if punctuation or a no-break space followed it, as at
+# the end of a French quotation. These are the bytes of the character that they stored instead.
+_MISREAD_ACCENT = re.compile(rb"[A-Za-z ](?:[\xc7-\xdc]|[\xe0\xe7-\xef])[\x85\x92\x94\xa0\xbb]")
+_FIRST_COMPLETE_OFFICE_READER = 3
 # Either may be an RTF file, and only the file itself shows whether it has text boxes, comments or notes.
 _RTF_EXTENSIONS = ("rtf", "doc")
 _EXCEL_EXTENSIONS = ("xlsx", "xlsm", "xltx", "xls")
@@ -46,6 +50,10 @@ def is_affected(name: str, size_bytes: int, words: bytes, packed: bytes, reader_
     if extension not in CHANGED_SINCE_READER_2:
         return False
     text = unpack_text(packed).text
+    if _MISREAD_ACCENT.search(text.encode()):
+        return True
+    if reader_version >= _FIRST_COMPLETE_OFFICE_READER or extension in TEXT_EXTENSIONS:
+        return False
     has_fractions = extension in _EXCEL_EXTENSIONS and _FRACTION.search(text)
     is_misread = extension in _RTF_EXTENSIONS or has_fractions or _MARKUP.search(text)
     return bool(is_misread) or may_be_pasted_scan(text, size_bytes)

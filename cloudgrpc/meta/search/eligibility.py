@@ -76,7 +76,7 @@ def is_read_by_current_rules() -> ColumnBase:
     has_changed = reduce(or_, (named.name.endswith(f".{extension}") for extension in CHANGED_SINCE_READER_2))
     changed = version.select(SQL("1")).join(named, on=(named.entry_id == version.entry))
     changed = changed.where(version.version_id == SearchRow.version, has_changed)
-    return (SearchRow.reader_version >= READER_VERSION) | ((SearchRow.reader_version == SQL("2")) & ~fn.EXISTS(changed))
+    return (SearchRow.reader_version >= READER_VERSION) | ((SearchRow.reader_version >= SQL("2")) & ~fn.EXISTS(changed))
 
 
 def _get_ending(length: int) -> ColumnBase:

@@ -62,12 +62,14 @@ def read_code(source: str) -> str:
     if source != "-":
         try:
             with Path(source).open("rb") as file:
-                return text_files.decode_leniently(file.read(MAX_CODE_BYTES))
+                return text_files.decode(file.read(MAX_CODE_BYTES), errors="replace")
+        except text_files.NotUnicodeError as error:
+            raise JoinCodeUnreadable(reason=error.reason) from error
         except OSError as error:
             raise LocalFile(path=source, reason=describe_os_error(error)) from error
     # With piped input, the code is the first line.
     if not sys.stdin.isatty():
-        return sys.stdin.readline(MAX_CODE_BYTES)
+        return text_files.read_line(sys.stdin, MAX_CODE_BYTES)
     try:
         return getpass.getpass(tr("Join code from `certs invite` (input hidden): "))
     except EOFError:

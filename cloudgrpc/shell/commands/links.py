@@ -15,6 +15,7 @@ from cloudgrpc.terminal import dates, sizes, terminal
 from cloudgrpc.terminal.completion_hints import REMOTE
 from cloudgrpc.terminal.parser import Command, CommandParser
 from cloudgrpc.terminal.subcommands import SubcommandSet, run_action
+from cloudgrpc.text import text_files
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -160,7 +161,7 @@ def _read_password() -> str:
     A command-line argument would be saved in the history and visible to other users of the machine.
     """
     try:
-        password = getpass.getpass("Link password: ") if terminal.can_ask() else sys.stdin.readline()
+        password = getpass.getpass("Link password: ") if terminal.can_ask() else text_files.read_line(sys.stdin)
     except EOFError:
         password = ""
     if not password.strip():

@@ -243,7 +243,7 @@ def test_outgoing_payment_marked_only_by_unusual_column_does_not_match(heading):
 @pytest.mark.parametrize(
     ("content", "refusal"),
     [
-        pytest.param(b"ID,Amount\n\xd1\xf3\xec\xec\xe0", StatementNotText, id="other encoding"),
+        pytest.param("ID,Amount\n".encode("utf-16-le"), StatementNotText, id="nul"),
         pytest.param(b"a" * 800_000, StatementTooLong, id="bytes"),
         pytest.param(b"a,1\r" * 20_000, StatementTooLong, id="lines"),
     ],

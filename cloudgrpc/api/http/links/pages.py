@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import codecs
 import functools
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
@@ -26,6 +25,7 @@ from cloudgrpc.errors import ContentTakenDown, LinkEnded, LinkLocked, LinkPasswo
 from cloudgrpc.meta.accounts.locales import get_zone
 from cloudgrpc.meta.files.descriptions import Folder
 from cloudgrpc.meta.links.contents import LinkItem
+from cloudgrpc.text import text_files
 from cloudgrpc.text.invisible_characters import normalise_invisible
 
 if TYPE_CHECKING:
@@ -163,7 +163,7 @@ class LinkPages:
             "view": view if is_given else "",
             "is_given": is_given,
             "is_tile": is_tile,
-            "text": _decode_text(start, is_whole=is_whole),
+            "text": text_files.decode_any(start),
             "is_cut": not is_whole,
             "previous": is_tile and await self._visits.find_neighbour(visit, file, backwards=True),
             "next": is_tile and await self._visits.find_neighbour(visit, file, backwards=False),
@@ -247,12 +247,3 @@ def _choose_viewer(file: File) -> str:
     if mime_type.startswith(TEXT_TYPE_PREFIXES):
         return "text"
     return _choose_icon(file) if mime_type in INLINE_TYPES else ""
-
-
-def _decode_text(content: bytes, *, is_whole: bool) -> str:
-    if content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        return content.decode("utf-16", errors="replace")
-    try:
-        return codecs.getincrementaldecoder("utf-8-sig")().decode(content, final=is_whole)
-    except UnicodeDecodeError:
-        return content.decode("cp1252", errors="replace")
