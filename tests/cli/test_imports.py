@@ -35,6 +35,7 @@ BASELINES: list[ProcessImportReport] = []  # runs of `import grpc`: a first atte
 IGNORED_PREFIXES = ("_cython_", "_sysconfigdata_")  # depend on how Python and packages were compiled
 PROTOCOL = {"google", "msgspec"}  # in addition to the packages that gRPC imports
 CRYPTO = {"_cffi_backend", "_openssl", "cryptography"}
+DECODING = {"webencodings"}  # only if a settings file or a key is read
 SERVER = {"prometheus_client", "uvloop", "xxhash"}
 DATABASE = {"peewee", "playhouse", "psycopg2"}  # peewee imports psycopg2 even when SQLite is used
 INTERACTIVE_SHELL = {"attr", "cmd2", "prompt_toolkit", "pygments", "pyperclip", "rich", "rich_argparse", "wcwidth"}
@@ -215,14 +216,14 @@ ROLES: list[tuple[Callable[[StartupProfiler], None], str, set[str], float]] = [
     (shell_command, "ls", PROTOCOL, 4),
     (shell_prompt, "shell", PROTOCOL | INTERACTIVE_SHELL, 10),
     (pay, "tiers", PROTOCOL | {"rich"}, 4),
-    (admin_status, "--status", PROTOCOL, 4),
-    (admin_dashboard, "admin", PROTOCOL | {"platformdirs", "rich", "textual"}, 10),
+    (admin_status, "--status", PROTOCOL | DECODING, 4),
+    (admin_dashboard, "admin", PROTOCOL | DECODING | {"platformdirs", "rich", "textual"}, 10),
     # The node needs Babel to translate the README that it leaves on its disk for the admin's heirs.
-    (node, "node", PROTOCOL | SERVER | {"babel"}, 7),
-    (gateway, "gateway", PROTOCOL | SERVER | CRYPTO | DATABASE | {"anycrc", "blake3", "fido2", "pyotp"}, 22),
+    (node, "node", PROTOCOL | DECODING | SERVER | {"babel"}, 7),
+    (gateway, "gateway", PROTOCOL | DECODING | SERVER | CRYPTO | DATABASE | {"anycrc", "blake3", "fido2", "pyotp"}, 22),
     (demo_cluster, "demo-cluster", PROTOCOL, 4),
-    (certs, "certs", CRYPTO | {"msgspec"}, 5),
-    (secrets, "secrets", CRYPTO | {"msgspec", "rich"}, 5),
+    (certs, "certs", CRYPTO | DECODING | {"msgspec"}, 5),
+    (secrets, "secrets", CRYPTO | DECODING | {"msgspec", "rich"}, 5),
 ]
 
 

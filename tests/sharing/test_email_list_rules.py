@@ -47,6 +47,10 @@ def test_common_address_list_formats_are_parsed(text):
     assert parse(text, "list") == EmailList(EMAILS, [])
 
 
+def test_separate_accent_is_joined_to_its_letter():
+    assert parse("Zoe\u0301;zoe\u0301@x.org", "list").emails == ["zoé@x.org"]
+
+
 @pytest.mark.parametrize(
     ("text", "unclear"),
     [

@@ -112,6 +112,8 @@ def parse(text: str, field: str, max_addresses: int = MAX_ADDRESSES) -> EmailLis
 def _normalise(text: str) -> str:
     # Strip invisible characters, because phones insert text direction marks.
     visible = "".join(char for char in text if unicodedata.category(char) != "Cf")
+    # macOS may store an accent apart from its letter, which would make it a different address.
+    visible = unicodedata.normalize("NFC", visible)
     for typed, plain in _REPLACEMENTS.items():
         visible = visible.replace(typed, plain)
     return _MULTILINE_CELL.sub(lambda cell: " ".join(cell[0].split()), visible)
