@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 PATH = HOME / "config.toml"
 MAX_LISTED_CHANGES = 5
-HEADER = "# Add each setting under its heading. To list all settings and their defaults, run: cloudgrpc config\n"
+HEADER = "# Add each setting under its section heading. To list all settings and defaults, run: cloudgrpc config\n"
 
 
 class SettingsFile:

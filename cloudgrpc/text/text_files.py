@@ -25,9 +25,7 @@ CTRL_Z = "\x1a"
 # Latin-1 accepts any bytes, so the library never has to guess. Its guesses garble short French texts.
 DOCUMENT_ENCODINGS = ("utf-8", "windows-1252", "latin-1")
 
-UNREADABLE_SECRET = TranslatableText(
-    "the contents are damaged or aren't Unicode; if you edited it, save the file as UTF-8"
-)
+UNREADABLE_SECRET = TranslatableText("the file is damaged or isn't Unicode text; if you edited it, save it as UTF-8")
 
 type InvalidBytes = Literal["strict", "replace"]
 

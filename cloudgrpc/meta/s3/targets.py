@@ -177,13 +177,13 @@ def _find_same_kind(folder: AccessibleEntry, name: str, kind: str) -> Accessible
         reason = f"{child.path} already exists, but its name uses a different Unicode form."
     elif child.is_folder and folders.is_hidden(child.entry_id):
         reason = (
-            f"{child.path} is an empty folder that's still in use, for example by a share, a link, an access key or an "
-            "unfinished upload. Choose another name, or delete the folder in the web app."
+            f"{child.path} is an empty folder that's still in use, so you can't reuse its name. It may have a share, a "
+            "link, an access key or an unfinished upload. Choose another name, or delete the folder in the web app."
         )
     else:
         reason = (
             f"{child.path} is a {child.kind}, so you can't create a {kind} with the same name. Choose another name, or "
-            f"delete the {child.kind} first. With rclone sync, add --delete-before --s3-directory-markers."
+            f"delete the {child.kind} first. If you're using rclone sync, add --delete-before --s3-directory-markers."
         )
     raise S3Conflict(s3_code="KeyConflict", reason=reason)
 
