@@ -81,6 +81,8 @@ echo made; cat; exit
 # In earlier releases, `setup` installs packages if these programs are missing, but a machine can't download them. No
 # test uses these programs, so a machine gets stubs that always fail.
 LEGACY_DEPENDENCIES = ("heif-convert",)
+# Earlier releases ran on Debian's Python, whose OpenSSL reads the system's CAs. The tests' Python may have its own.
+TRUST_SYSTEM_CAS = 'os.environ.setdefault("SSL_CERT_FILE", "/etc/ssl/certs/ca-certificates.crt")'
 # Add Python to the PATH next to Debian's older python3. Only libpython is linked, because a Python's other libraries,
 # such as its OpenSSL, would replace the system's.
 ADD_PYTHON = f"""
@@ -167,6 +169,7 @@ class DebianMachine:
             self.sh(f"{PYTHON} -m compileall -q {source}")
             for program in LEGACY_DEPENDENCIES:
                 self.sh(f"ln -sf /bin/false /usr/local/bin/{program}")
+            flaw = f"{TRUST_SYSTEM_CAS}\n{flaw}"
         launcher = LAUNCHER.replace("/opt/source", source).replace("from cloudgrpc.cli", f"{flaw}\nfrom cloudgrpc.cli")
         self.sh(f"cat > /opt/{name}/cloudgrpc; chmod 755 /opt/{name}/cloudgrpc", launcher)
         return f"/opt/{name}/cloudgrpc"
