@@ -54,7 +54,7 @@ LOADER_POLL_S = 0.5
 
 
 def prepare_process() -> None:
-    """Set up signals, library paths and the unpacked folder.
+    """Set up signals, library paths, time zones and the unpacked folder.
 
     Every process calls this once, before doing anything else.
     """
@@ -64,6 +64,8 @@ def prepare_process() -> None:
     if not getattr(sys, "frozen", False):
         return
     _restore_library_path()
+    # The Python that built this executable may have kept time zones in its own folder, which isn't on this machine.
+    os.environ.setdefault("PYTHONTZPATH", "/usr/share/zoneinfo")
     folder = Path(getattr(sys, "_MEIPASS", ""))
     loader = get_loader_pid(folder)
     # A one-folder build doesn't need unpacking, so it has no loader.

@@ -165,3 +165,17 @@ def test_running_from_source_leaves_signals_and_environment_unchanged(monkeypatc
     assert os.environ["LD_LIBRARY_PATH"] == "/mine"
     assert executable.library_path_env() == {}
     assert debounce_signal(handler) is handler  # type: ignore[arg-type]
+
+
+def test_executable_finds_time_zones_without_the_python_that_built_it() -> None:
+    program = """
+import sys, sysconfig
+sysconfig.get_config_vars()["TZPATH"] = "/absent/share/zoneinfo"
+sys.modules["tzdata"] = None
+sys.frozen = True
+from cloudgrpc import cli
+cli.executable.prepare_process()
+from cloudgrpc.meta.accounts import locales
+sys.exit(not locales.is_known_zone("Africa/Douala"))
+"""
+    subprocess.run([sys.executable, "-c", program], check=True)

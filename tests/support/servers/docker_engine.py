@@ -167,8 +167,7 @@ class DockerEngine:
         if not self.sh(f"docker images --quiet {BASE_IMAGE}"):
             settings = "ENV LANG=C.UTF-8 PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
             self.sh(f"docker import --change '{settings}' {docker_cache.BASE_SYSTEM} {BASE_IMAGE}")
-        if not self.sh(f"docker images --quiet {PYTHON_IMAGE}"):
-            self.sh(f"docker build --file {PYTHON_DOCKERFILE} --tag {PYTHON_IMAGE} .", Path(sys.base_prefix))
+        self.sh(f"docker build --file {PYTHON_DOCKERFILE} --tag {PYTHON_IMAGE} .", Path(sys.base_prefix))
         for tag, folder in STAND_INS.items():
             self.sh(f"docker build --tag {tag} {folder}")
 

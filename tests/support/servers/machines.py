@@ -92,7 +92,7 @@ find /opt/python/lib -maxdepth 1 -name 'libpython*.so.*' -exec ln -sf {{}} /usr/
 LAUNCHER = f"""#!{PYTHON}
 import os, sys
 sys.path[:0] = ["/opt/source", "/opt/packages"]
-os.environ.update(PYTHONPATH="/opt/source:/opt/packages", PYTHONSAFEPATH="1")
+os.environ.update(PYTHONPATH="/opt/source:/opt/packages", PYTHONSAFEPATH="1", PYTHONTZPATH="/usr/share/zoneinfo")
 from cloudgrpc.cli import main
 main()
 """
