@@ -7,7 +7,6 @@ import base64
 import contextlib
 import html
 import logging
-import ssl
 from email.header import Header
 from email.headerregistry import Address, HeaderRegistry, UnstructuredHeader
 from email.message import EmailMessage
@@ -16,6 +15,7 @@ from email.utils import make_msgid
 from functools import partial
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
+lazy import ssl
 
 from aiosmtplib import SMTPConnectError, SMTPException, SMTPRecipientsRefused, SMTPResponseException
 
@@ -362,7 +362,7 @@ def _domain(mail: Mail) -> str:
 
 def _create_tls_context(ca_file: str) -> ssl.SSLContext:
     try:
-        return ssl.create_default_context(cafile=ca_file) if ca_file else system_cas.create_default_context()
+        return system_cas.create_default_context(ca_file)
     except OSError as error:
         raise SettingsWrong(faults=f"[mail] ca_file: {ca_file}: {error.strerror or error}") from error
 

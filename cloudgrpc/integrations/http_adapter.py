@@ -17,6 +17,7 @@ from urllib3.connection import HTTPConnection, HTTPSConnection
 from urllib3.connectionpool import HTTPConnectionPool, HTTPSConnectionPool
 
 from cloudgrpc.integrations.cancellable_socket import CancellableSocket
+from cloudgrpc.network.system_cas import create_empty_context
 
 if TYPE_CHECKING:
     import socket
@@ -39,16 +40,16 @@ class SingleConnectionAdapter(HTTPAdapter):
     def __init__(self, connection: RequestConnection, trusted_cas: str | ssl.SSLContext) -> None:
         # Must be set first, because the base class's constructor creates the pools.
         self._connection = connection
-        self._tls_context = trusted_cas if isinstance(trusted_cas, ssl.SSLContext) else None
+        self._tls_context = trusted_cas if isinstance(trusted_cas, ssl.SSLContext) else create_empty_context()
         # To requests, "" would mean that nothing is verified.
         self.verify = trusted_cas if trusted_cas and isinstance(trusted_cas, str) else True
         super().__init__(pool_connections=1, pool_maxsize=1, max_retries=0)
 
     def cert_verify(self, conn: Any, *args: Any, **kwargs: Any) -> None:
-        if self._tls_context is None:
+        # The base class adds the CAs in a file or folder to the context. Without one, it would add its own.
+        if isinstance(self.verify, str):
             super().cert_verify(conn, *args, **kwargs)  # type: ignore[no-untyped-call]
-        elif isinstance(conn, HTTPSConnectionPool):
-            # The base class would add its own CAs to the context.
+        if isinstance(conn, HTTPSConnectionPool):
             conn.conn_kw["ssl_context"] = self._tls_context
 
     def init_poolmanager(self, *args: Any, **kwargs: Any) -> None:
@@ -56,6 +57,8 @@ class SingleConnectionAdapter(HTTPAdapter):
         self._use_connection(self.poolmanager)
 
     def proxy_manager_for(self, proxy: str, **kwargs: Any) -> PoolManager:
+        if proxy.lower().startswith("https:"):
+            kwargs["proxy_ssl_context"] = self._tls_context
         manager: PoolManager = super().proxy_manager_for(proxy, **kwargs)
         if proxy.lower().startswith("socks"):
             # PySocks, if it's installed, opens its own socket. We can't abort that, or tell when it's connected.

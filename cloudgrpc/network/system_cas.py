@@ -32,12 +32,25 @@ def find_ca_file() -> str:
     return certifi.where()
 
 
-def create_default_context() -> ssl.SSLContext:
-    """Return a client context that trusts this machine's CAs and the public ones.
+def create_empty_context() -> ssl.SSLContext:
+    """Return a client context that verifies servers, and trusts no CAs until some are loaded.
+
+    Python's and urllib3's default contexts also set `VERIFY_X509_STRICT`. That rejects a CA without a key usage
+    extension, such as one made by `openssl req -x509`, although browsers, gRPC and libpq accept it.
+    """
+    return ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+
+
+def create_default_context(ca_file: str = "") -> ssl.SSLContext:
+    """Return a client context that trusts only `ca_file`, or else this machine's CAs and the public ones.
 
     `SSL_CERT_FILE` often has only the private CA of one service, which mustn't stop payments, email or alerts.
+
+    Raises: OSError.
     """
-    context = ssl.create_default_context()
-    for path in {find_ca_file(), certifi.where()}:
+    context = create_empty_context()
+    if not ca_file:
+        context.load_default_certs()
+    for path in {ca_file} if ca_file else {find_ca_file(), certifi.where()}:
         context.load_verify_locations(path)
     return context

@@ -20,7 +20,7 @@ from cloudgrpc.errors import (
     PlaintextExpected,
     TlsExpected,
 )
-from cloudgrpc.network import rpc
+from cloudgrpc.network import rpc, system_cas
 from cloudgrpc.network.tls_contexts import load_certificate
 
 if TYPE_CHECKING:
@@ -126,8 +126,9 @@ def _read_first_bytes(host: str, port: int, context: ssl.SSLContext, wanted: str
 
 
 def _create_client_context(tls: Tls) -> ssl.SSLContext:
+    context = system_cas.create_empty_context()
     # Python only accepts ASCII, but some bundles have comments with accents.
-    context = ssl.create_default_context(cadata=rpc.read_roots(tls).decode("ascii", "ignore"))
+    context.load_verify_locations(cadata=rpc.read_roots(tls).decode("ascii", "ignore"))
     context.set_alpn_protocols(["h2"])
     if tls.key:
         load_certificate(context, tls)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import base64
 import socket
 import ssl
+import subprocess
 import threading
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING
@@ -14,11 +15,12 @@ from pytest_httpserver import HTTPServer
 
 from cloudgrpc.config.settings import Alerts, Campay, Oidc
 from cloudgrpc.errors import AlertNotSent
-from cloudgrpc.integrations import alert_hooks
+from cloudgrpc.integrations import alert_hooks, email_sender
 from cloudgrpc.integrations.campay.http import CampayTransport
 from cloudgrpc.integrations.campay.responses import NoCampayResponse
 from cloudgrpc.integrations.http_transport import HttpFailure, HttpTransport, ResponseTooLarge
 from cloudgrpc.integrations.oidc import OidcClient, ProviderFault
+from cloudgrpc.network import rpc, tls_diagnosis
 from support.servers.smtp import SelfSignedCertificate
 
 if TYPE_CHECKING:
@@ -131,6 +133,44 @@ def test_private_ca_in_ssl_cert_file_works_for_every_service(tls_server, certifi
     alert_hooks.ping(Alerts(ping_url=url))
     assert "HTTP 500" in discover(url)
     CampayTransport(Campay(base_url=url)).exchange("GET", "/")
+
+
+@pytest.mark.parametrize("source", ["SSL_CERT_FILE", "ca_file"])
+def test_ca_made_with_openssl_defaults_is_trusted(tmp_path, monkeypatch, source):
+    """Such a CA has no key usage extension, which Python's and urllib3's default contexts insist on."""
+    ca = SelfSignedCertificate.make(tmp_path)
+    issued = SelfSignedCertificate(tmp_path / "server.pem", tmp_path / "server.key")
+    command = ["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=server"]
+    command += ["-addext", f"subjectAltName=IP:{HOST}", "-CA", ca.file, "-CAkey", ca.key]
+    subprocess.run([*command, "-out", issued.file, "-keyout", issued.key], check=True, capture_output=True)
+    ca_file = str(ca.file) if source == "ca_file" else ""
+    if not ca_file:
+        monkeypatch.setenv(source, str(ca.file))
+    with HTTPServer(HOST, ssl_context=issued.context()) as server:
+        server.expect_request("/").respond_with_data("hello")
+        transport = HttpTransport(timeout_s=60, max_response_bytes=100, trusted_cas=ca_file)
+        assert transport.send("GET", server.url_for("/")).body == b"hello"
+        shell_tls = rpc.Tls(roots=ca.file.read_bytes() if ca_file else b"", certificate=b"", key=b"")
+        for context in (email_sender._create_tls_context(ca_file), tls_diagnosis._create_client_context(shell_tls)):
+            with socket.create_connection((HOST, server.port)) as plain:
+                context.wrap_socket(plain, server_hostname=HOST).close()
+
+
+@pytest.mark.parametrize("source", ["SSL_CERT_FILE", "ca_file"])
+def test_private_ca_does_not_vouch_for_another_hostname(tmp_path, monkeypatch, source):
+    certificate = SelfSignedCertificate.make(tmp_path, "DNS:other.example")
+    monkeypatch.setenv("SSL_CERT_FILE", str(certificate.file))
+    ca_file = str(certificate.file) if source == "ca_file" else ""
+    with HTTPServer(HOST, ssl_context=certificate.context()) as server, pytest.raises(HttpFailure, match="mismatch"):
+        HttpTransport(timeout_s=60, max_response_bytes=100, trusted_cas=ca_file).send("GET", server.url_for("/"))
+
+
+def test_ca_file_replaces_the_other_cas(tls_server, certificate, tmp_path_factory, monkeypatch):
+    monkeypatch.setenv("SSL_CERT_FILE", str(certificate.file))
+    other = str(SelfSignedCertificate.make(tmp_path_factory.mktemp("other")).file)
+    with pytest.raises(HttpFailure, match="isn't trusted"):
+        HttpTransport(timeout_s=60, max_response_bytes=100, trusted_cas=other).send("GET", tls_server.url_for("/"))
+    assert len(email_sender._create_tls_context(other).get_ca_certs()) == 1
 
 
 def test_unknown_ca_is_available_as_the_cause(tls_server: HTTPServer) -> None:

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import json
-import ssl
 from typing import TYPE_CHECKING, Any
+lazy import ssl
 
 from cloudgrpc.errors import SettingsWrong
 from cloudgrpc.integrations.campay.responses import CampayResponse, NoCampayResponse
@@ -76,12 +76,10 @@ def _parse_json(text: str) -> Any:
 
 def _resolve_ca_bundle(settings: Settings) -> str | ssl.SSLContext:
     """Return the CAs to trust. Raises: SettingsWrong."""
-    ca_file = settings.ca_file
-    if not ca_file:
-        # Not REQUESTS_CA_BUNDLE. If that only lists the private CA of another service, payments would stop.
-        return "" if settings.mode == "sandbox" else system_cas.create_default_context()
+    if settings.mode == "sandbox" and not settings.ca_file:
+        return ""
     try:
-        ssl.create_default_context(cafile=ca_file)
+        # Not REQUESTS_CA_BUNDLE. If that only lists the private CA of another service, payments would stop.
+        return system_cas.create_default_context(settings.ca_file)
     except OSError as error:
-        raise SettingsWrong(faults=f"[campay] ca_file: {ca_file}: {error.strerror or error}") from error
-    return ca_file
+        raise SettingsWrong(faults=f"[campay] ca_file: {settings.ca_file}: {error.strerror or error}") from error
