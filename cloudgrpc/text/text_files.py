@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 BOM = "\ufeff"
+REPLACEMENT = "\ufffd"
 MAX_BOM_BYTES = 3
 # Joining two files leaves the second one's byte-order mark at the start of a line.
 LINE_BREAK = re.compile(f"(?:\r\r\n|\r\n?|\n){BOM}?")
@@ -59,10 +60,14 @@ def decode_export(content: bytes) -> str:
 
 def decode_any(content: bytes) -> str:
     """Decode Unicode or Windows-1252 text for search or a preview, without ever failing. It may be cut anywhere."""
-    # The library logs a warning for an empty text.
-    if content in {b"", codecs.BOM_UTF8, codecs.BOM_UTF16_LE}:
-        return ""
-    return UnicodeDammit(_drop_cut_character(content), user_encodings=DOCUMENT_ENCODINGS).unicode_markup or ""
+    text, encoding = webencodings.decode(content, "utf-8", errors="replace")
+    complete = text.removesuffix(REPLACEMENT)
+    non_ascii_count = len(complete) - len(complete.encode("ascii", "ignore"))
+    # UnicodeDammit would read a whole Unicode file as Windows-1252 because of one stray byte or a cut character.
+    is_mostly_valid = complete.count(REPLACEMENT) < non_ascii_count / 2
+    if not text or is_mostly_valid or encoding is not webencodings.UTF8 or content.startswith(codecs.BOM_UTF8):
+        return str(complete)
+    return UnicodeDammit(content, user_encodings=DOCUMENT_ENCODINGS).unicode_markup or ""
 
 
 def configure_stream(stream: TextIO) -> TextIO:
@@ -91,15 +96,3 @@ def _normalise_lines(text: str) -> str:
     if "\0" in text:
         raise NotUnicodeError(text.count("\n", 0, text.index("\0")) + 1)
     return text
-
-
-def _drop_cut_character(content: bytes) -> bytes:
-    """Remove an incomplete last character, which would make a whole Unicode file look like Windows-1252."""
-    try:
-        webencodings.decode(content, "utf-8", errors="strict")
-    except UnicodeDecodeError as error:
-        complete = content.removesuffix(error.object[error.start :])
-        # After nothing but ASCII, it's more likely a Windows-1252 letter, as in "café".
-        if error.end == len(error.object) and not complete.isascii():
-            return complete
-    return content

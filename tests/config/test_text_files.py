@@ -133,6 +133,11 @@ def test_text_cut_inside_character_keeps_its_accents(encoding: str, missing_byte
     assert text_files.decode_any("été\U0001f600".encode(encoding)[:-missing_bytes]) == "été"
 
 
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig"])
+def test_stray_byte_does_not_garble_the_rest_of_a_text(encoding: str) -> None:
+    assert text_files.decode_any("préau réservé\n".encode(encoding) + b"\xe0 voir").startswith("préau réservé\n")
+
+
 @pytest.mark.parametrize("name", ["1\u00a0Go", "\U0001f468\u200d\U0001f467", "\U0001fae9"])
 def test_tier_name_can_contain_any_emoji_or_space(tmp_path: Path, name: str) -> None:
     tier = f'[[payments.tiers]]\ntier_id = "a"\nname = "{name}"\nstorage_mb = 1\nprice_xaf = 1'
