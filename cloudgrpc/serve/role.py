@@ -128,9 +128,11 @@ def _check_options(options: ServeOptions) -> None:
     check_persistent(options.data_folder)
     state = read_state(options.data_folder)
     state.folders += map(str, options.folders)
-    if not (
-        lost_data.describe_damage(state, options.data_folder) or lost_data.describe_loss(state, options.data_folder)
-    ):
+    if lost_data.describe_damage(state, options.data_folder):
+        return
+    # An unreadable file gives the default settings, which look like a new server or a lost database.
+    settings.read(options.data_folder)
+    if not lost_data.describe_loss(state, options.data_folder):
         settings.choose_url_and_owner(options, settings.load(options.data_folder, tolerated=[]))
 
 

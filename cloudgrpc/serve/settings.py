@@ -38,6 +38,12 @@ def load(data_folder: Path, tolerated: list[str] | None = None) -> Config:
     return config.load(None, None, {("data", "folder"): str(data_folder)}, data_folder, tolerated)
 
 
+def read(data_folder: Path) -> SettingsFile:
+    """Return the saved settings for editing. Raises: SetupFailed if they aren't Unicode; SettingsWrong if not TOML."""
+    path = data_folder / FILE_NAME
+    return SettingsFile(machine.read(path), machine.read(path.with_name(".env")), path)
+
+
 def choose_url_and_owner(options: ServeOptions, saved: Config) -> tuple[str, str]:
     """Return the URL and owner from the options or the saved settings. Raises: UsageWrong if either is missing."""
     url = options.url or saved.web.public_url
@@ -54,9 +60,7 @@ def build(options: ServeOptions, state: ServerState) -> SettingsFile:
 
     Raises: UsageWrong, SettingsWrong.
     """
-    path = options.data_folder / FILE_NAME
-    text = machine.read(path)
-    settings = SettingsFile(text, machine.read(path.with_name(".env")), path)
+    settings = read(options.data_folder)
     before = settings.load([])
     url, owner = choose_url_and_owner(options, before)
     settings.put("alerts", emails=[owner, *before.alerts.emails[1:]])
@@ -65,7 +69,7 @@ def build(options: ServeOptions, state: ServerState) -> SettingsFile:
     if address != state.address:
         _put_address(settings, url)
         state.address = address
-    _put_time_zone(settings, is_new=not text)
+    _put_time_zone(settings, is_new=not machine.read(settings.path))
     settings.put_assignments(options.assignments)
     _update_home_port(settings, state)
     current = settings.load([])

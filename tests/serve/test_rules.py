@@ -92,6 +92,20 @@ def test_first_start_without_url_creates_nothing(tmp_path: Path) -> None:
     assert list(tmp_path.iterdir()) == []
 
 
+@pytest.mark.linux
+@pytest.mark.parametrize(("line", "advice"), [(b'name = "Lyc\xe9e"', "as UTF-8"), (b'name = "Lycee', "line 2")])
+def test_unreadable_settings_are_not_taken_for_a_new_server(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], line: bytes, advice: str
+) -> None:
+    (tmp_path / "config.toml").write_bytes(b"[site]\n" + line + b"\n")
+    previous_umask = os.umask(0o022)
+    try:
+        assert cli.run(["serve", "--data-dir", str(tmp_path)])
+    finally:
+        os.umask(previous_umask)
+    assert advice in capsys.readouterr().err
+
+
 def test_new_server_is_private_and_prints_no_codes(tmp_path: Path) -> None:
     os.environ["TZ"] = "Africa/Nairobi"
     config = configure(tmp_path, ServerState(), "https://drive.example.org")
