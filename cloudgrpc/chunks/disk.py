@@ -48,6 +48,7 @@ from cloudgrpc.errors import (
     InvalidField,
     NodeUnavailable,
 )
+from cloudgrpc.system import files
 from cloudgrpc.system.clock import monotonic
 from cloudgrpc.text.reasons import describe_os_error
 
@@ -311,7 +312,7 @@ class DiskStore:
 
         Raises: ChunkRefused if that file is a different intact chunk and `may_replace` is False.
         """
-        if not path.exists():
+        if not files.exists(path):
             return False
         try:
             if self._read(path).checksum == checksum:

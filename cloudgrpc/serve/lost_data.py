@@ -14,6 +14,7 @@ from cloudgrpc.serve import disks, last_folder, settings
 from cloudgrpc.serve.state import describe_damaged_file, read_state
 from cloudgrpc.setup import recovery_damage
 from cloudgrpc.setup.recovery_damage import has_keys
+from cloudgrpc.system import files
 from cloudgrpc.terminal.language import tr
 
 if TYPE_CHECKING:
@@ -24,7 +25,7 @@ if TYPE_CHECKING:
 def has_database(config: Config) -> bool:
     path = config.data_folder / SQLITE_FILE
     # A file system repair can leave an empty file, which SQLite would treat as a new database.
-    return bool(config.database.host) or (path.exists() and path.stat().st_size > 0)
+    return bool(config.database.host) or (files.exists(path) and path.stat().st_size > 0)
 
 
 def find_damaged_files(state: ServerState, data_folder: Path) -> dict[str, Path]:

@@ -25,7 +25,7 @@ from cloudgrpc.errors import SetupFailed
 from cloudgrpc.setup import system_files
 from cloudgrpc.setup.releases import DOWNLOADS_FOLDER, Releases
 from cloudgrpc.setup.service_user import HOME, PROGRAM, RECORDS, USER, as_user, build_process_options
-from cloudgrpc.system import executable
+from cloudgrpc.system import executable, files
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.language import format_name_list, tr
 from cloudgrpc.text import text_files
@@ -162,7 +162,7 @@ def mark_finished(command: str) -> None:
 def read(path: Path) -> str:
     """Return a file's text, or "" if it does not exist. Raises: SetupFailed if it isn't Unicode."""
     with as_user() if path.is_relative_to(HOME) else nullcontext():
-        return decode(path.read_bytes(), path) if path.exists() else ""
+        return decode(path.read_bytes(), path) if files.exists(path) else ""
 
 
 def decode(content: bytes, path: Path) -> str:

@@ -16,6 +16,7 @@ from cloudgrpc.errors import SettingsWrong, SetupFailed
 from cloudgrpc.meta.backups import inspection
 from cloudgrpc.meta.db import SQLITE_FILE
 from cloudgrpc.old_formats import encodings
+from cloudgrpc.system import files
 from cloudgrpc.terminal.language import tr
 from cloudgrpc.trust import join_record, private_files
 from cloudgrpc.trust.credentials import CERTS_FOLDER
@@ -31,8 +32,9 @@ SETTINGS_FILE = "config.toml"
 
 
 def has_keys(settings: config.Config) -> bool:
-    has_master_key = (secrets_folder(settings) / "master.key").exists() or not is_generated(settings, MASTER)
-    return has_master_key or (not settings.encryption.at_rest and (secrets_folder(settings) / "digest.key").exists())
+    folder = secrets_folder(settings)
+    has_master_key = files.exists(folder / "master.key") or not is_generated(settings, MASTER)
+    return has_master_key or (not settings.encryption.at_rest and files.exists(folder / "digest.key"))
 
 
 def is_blank(path: Path) -> bool:

@@ -92,6 +92,15 @@ def link_anonymous_file(descriptor: int, path: Path) -> None:
         os.close(descriptors)
 
 
+def exists(path: Path) -> bool:
+    """Return whether a path exists. `Path.exists` also says no if access is denied or the disk fails."""
+    try:
+        path.stat()
+    except FileNotFoundError, NotADirectoryError:
+        return False
+    return True
+
+
 def is_replaceable(path: Path) -> bool:
     """Return whether a new file may replace an existing item. Other programs need /dev/null and /dev/stdout."""
     return os.path.realpath(path.parent) != DEVICE_FOLDER if path.is_symlink() else path.is_file()

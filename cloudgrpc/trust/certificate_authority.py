@@ -16,6 +16,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.errors import AuthorityInUse, AuthorityUnknown, CloudError, InvalidField, SettingsWrong
+from cloudgrpc.system import files
 from cloudgrpc.trust import private_files
 from cloudgrpc.trust.ca_bundle import (
     CA_FILE,
@@ -108,7 +109,7 @@ class CertificateAuthority:
 
         Raises: SettingsWrong if it is corrupt or accessible to other users; LocalFile.
         """
-        if not (folder / KEY_FILE).exists():
+        if not files.exists(folder / KEY_FILE):
             return None
         authority = cls(folder, days, clock)
         authority._reload()

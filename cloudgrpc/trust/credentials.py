@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import CloudError, PapersRefused, SettingsWrong
 from cloudgrpc.network.rpc import Tls
+from cloudgrpc.system import files
 from cloudgrpc.trust import private_files
 from cloudgrpc.trust.ca_bundle import (
     CA_FILE,
@@ -89,7 +90,7 @@ class Credentials:
 
     @property
     def has_certificate(self) -> bool:
-        return self._certificate.exists()
+        return files.exists(self._certificate)
 
     @property
     def tls(self) -> Tls:

@@ -23,6 +23,7 @@ from cloudgrpc.core.encryption import rotation
 from cloudgrpc.core.encryption.rotation import MASTER_KEY_BYTES, Lines, MasterKeys
 from cloudgrpc.errors import LocalFile, SettingsWrong
 from cloudgrpc.old_formats import encodings
+from cloudgrpc.system import files
 from cloudgrpc.text import text_files
 from cloudgrpc.text.reasons import format_setting_error
 from cloudgrpc.trust import private_files
@@ -123,7 +124,7 @@ def ensure_master_keys(config: Config) -> MasterKeys:
 def load_existing_master_keys(config: Config) -> MasterKeys:
     """Load the master keys like `ensure_master_keys`, but don't create the key file if it's missing."""
     key_file = secret_path(config, MASTER)
-    return NO_KEYS if key_file and not key_file.exists() else ensure_master_keys(config)
+    return NO_KEYS if key_file and not files.exists(key_file) else ensure_master_keys(config)
 
 
 def watch_master_keys(config: Config, clock: Callable[[], float] = time.monotonic) -> WatchedFile[MasterKeys]:
@@ -134,7 +135,7 @@ def watch_master_keys(config: Config, clock: Callable[[], float] = time.monotoni
     def read(generate: Callable[[], str] | None = None) -> MasterKeys:
         # A missing file is normally an error. In particular, a key that existed at startup must not disappear, because
         # stored data may be encrypted with it.
-        if allow_missing and path and not path.exists():
+        if allow_missing and path and not files.exists(path):
             return NO_KEYS
         lines = rotation.parse_lines(_read_secret(config, MASTER, generate))
         return rotation.parse_master_keys("\n".join([*lines, *config.encryption.old_master_keys]), source)

@@ -35,6 +35,7 @@ import msgspec
 from cloudgrpc import deployment
 from cloudgrpc.errors import LocalFile, NameTaken, SecretsBackupWrong, SecretsThere
 from cloudgrpc.old_formats import encodings
+from cloudgrpc.system.files import exists
 from cloudgrpc.text.reasons import describe_os_error
 from cloudgrpc.trust import private_files
 from cloudgrpc.trust.sealing_keys import CONFIRMED_FILE, SealingKeys
@@ -187,7 +188,7 @@ def read_settings_files(folder: Path, config_file: Path | None = None) -> dict[s
     }
     files = {}
     for name, path in paths.items():
-        content = private_files.read(path, is_secret=False) if path.is_file() else None
+        content = private_files.read(path, is_secret=False) if exists(path) and path.is_file() else None
         if content:
             files[name] = content
     return files
