@@ -19,7 +19,7 @@ _LOCAL_NAMES = {FILE: shtab.FILE, FOLDER: shtab.DIRECTORY}
 
 
 def run(_load: object, args: argparse.Namespace) -> None:
-    parser = argparse.ArgumentParser(prog="cloudgrpc", add_help=False)
+    parser = argparse.ArgumentParser(prog="cloudgrpc", add_help=False, color=False)
     _add_command(parser, build_tree(args.parser, args.further))
     script = shtab.complete(parser, args.shell)
     # Without these changes, the zsh script can't be sourced, and only completes the first of several files.

@@ -111,6 +111,12 @@ def test_tab_completes_typed_command(terminal: ShellTerminal) -> None:
         assert type_and_enter(terminal, f"{typed}\t") == "".join(f"<{word}>" for word in typed.split()), typed
 
 
+def test_script_has_no_colour_codes(capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("PYTHON_COLORS", "1")
+    assert cli.run(["completion", "zsh"]) == 0
+    assert "\x1b" not in capsys.readouterr().out
+
+
 def fish_completions(folder: Path, typed: str) -> list[str]:
     script = f"source {folder.parent}/script.fish; complete -C 'cloudgrpc {typed}'"
     result = subprocess.run(
