@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import argparse
 import re
 import subprocess
 from datetime import date
@@ -64,6 +65,14 @@ def test_formatters_report_no_warnings(page: str, command: list[str]) -> None:
     installed(command[0])
     result = subprocess.run(command, input=page, capture_output=True, text=True, check=False)
     assert (result.stdout, result.stderr) == ("", "")
+
+
+def test_line_that_starts_with_a_dot_is_shown() -> None:
+    root = build_tree(argparse.ArgumentParser(description=".env is read first"), {})
+    source = man_text.render_page(root, date(2026, 11, 23))
+    assert ".env is read first" in subprocess.check_output(
+        [installed("groff"), "-man", "-Tascii"], input=source, text=True
+    )
 
 
 def test_man_command_prints_roff_source_when_piped(capsys: pytest.CaptureFixture[str]) -> None:

@@ -122,6 +122,10 @@ def test_export_is_read_exactly(text: str, encoding: str, caplog: pytest.LogCapt
     assert not caplog.records
 
 
+def test_byte_that_windows_1252_lacks_does_not_garble_the_rest() -> None:
+    assert text_files.decode_any(b"\xe9l\xe8ve \x81").startswith("élève ")
+
+
 def test_export_with_nul_is_rejected() -> None:
     with pytest.raises(text_files.NotUnicodeError):
         text_files.decode_export("ann@example.org".encode("utf-16-le"))
