@@ -15,6 +15,7 @@ TOP_LEVEL = {
     ".gitattributes",
     ".github",
     ".gitignore",
+    ".python-version",
     "CHANGELOG.md",
     "LICENSE",
     "README.md",

@@ -12,6 +12,7 @@ pytestmark = pytest.mark.quick
 # Names that are called by a library, or looked up from a string in a table.
 CALLED_BY_NAME = {
     "build.spec, and the process that scripts/page.py starts": "make_stub collect_web_app_licences",
+    "build.spec": "make_library make_data_files",
     "Python": "__getattr__ __dir__ __init_subclass__ seekable readall _dealloc_warn",
     "asyncio": "connection_made data_received connection_lost pause_writing resume_writing",
     "cmd2": "do_*",
@@ -23,6 +24,7 @@ CALLED_BY_NAME = {
     "urllib3": "_new_conn",
     "admin/certs/role.py": "list_authorities",
     "doctor/role.py": "run_checks check_*",
+    "events that earlier releases recorded": "HandshakeRefused",
     "the tests": "from_values set_source run_round wait_for_busy_tasks suspended",
     "those who try the payment sandbox": "revoke_tokens",
 }
