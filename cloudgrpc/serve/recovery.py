@@ -32,6 +32,7 @@ from cloudgrpc.setup.recovery_kit_secrets import read_secrets
 from cloudgrpc.setup.recovery_settings import DataFolderUpdate
 from cloudgrpc.setup.settings_file import SettingsFile
 from cloudgrpc.system import locks
+from cloudgrpc.system.files import exists
 from cloudgrpc.terminal import recovery_kit, terminal
 from cloudgrpc.terminal.language import tr
 from cloudgrpc.trust import private_files, secrets_backup
@@ -197,7 +198,7 @@ def _plan_restore(config: Config, state: ServerState, *, has_keys: bool) -> list
 def _restore_settings(kit: dict[str, bytes], options: ServeOptions, *, is_asking: bool) -> None:
     """Write the kit's settings with this machine's address, unless the admin has written their own."""
     dotenv = options.data_folder / ".env"
-    if dotenv.name in kit and not dotenv.exists():
+    if dotenv.name in kit and not exists(dotenv):
         private_files.write(dotenv, kit[dotenv.name])
     path = options.data_folder / settings.FILE_NAME
     if path.name in kit and not machine.read(path):

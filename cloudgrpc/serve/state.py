@@ -13,6 +13,7 @@ import msgspec
 
 from cloudgrpc.deployment import RUNNING_LOCK, STATE_FILE, format_command
 from cloudgrpc.system import locks
+from cloudgrpc.system.files import exists
 from cloudgrpc.terminal.language import tr
 from cloudgrpc.trust import private_files
 
@@ -86,7 +87,7 @@ def describe_damaged_file(path: Path) -> str:
 def create_state(data_folder: Path) -> None:
     """Save a new server's empty state. Call this before creating `RUNNING_LOCK`. Raises: LocalFile, OSError."""
     with locks.lock_file(data_folder / EDITING_LOCK):
-        if not ((data_folder / STATE_FILE).exists() or _has_been_served(data_folder)):
+        if not (exists(data_folder / STATE_FILE) or _has_been_served(data_folder)):
             private_files.write(data_folder / STATE_FILE, msgspec.json.encode(ServerState()) + b"\n")
 
 

@@ -30,6 +30,7 @@ from cloudgrpc.setup import gateways, machine, node, recovery, rollback_space, s
 from cloudgrpc.setup.machine import RELEASES, UNITS
 from cloudgrpc.setup.releases import NAME
 from cloudgrpc.setup.service_user import HOME, RECORDS, as_user
+from cloudgrpc.system.files import exists
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.language import size_words, tr, translate
 from cloudgrpc.trust import private_files
@@ -256,7 +257,7 @@ def finalise() -> None:
     if has_gateway:
         gateways.stop_all()
     rollback_space.release()
-    if JOURNAL.exists():
+    if exists(JOURNAL):
         _roll_back(has_gateway=has_gateway)
     if has_gateway:
         # The snapshot contains every account, so don't keep it longer than necessary.

@@ -21,6 +21,7 @@ from cloudgrpc.client.transfers.sync_sides import SyncSide, raise_error, rekey
 from cloudgrpc.core.files.sync import SyncItem, SyncItemKind, path_key
 from cloudgrpc.errors import LocalFile, UsageWrong
 from cloudgrpc.system import disk_features, files
+from cloudgrpc.system.files import exists
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
@@ -58,7 +59,7 @@ class LocalSide(SyncSide):
         if path.is_dir():
             # This fills `_tree`. The remote name and path are left empty, because an upload sets them later.
             walk(LocalFolder(path, name="", parent=None, drive_path=""), self._tree, excludes, with_links=True)
-        elif path.exists() or path.is_symlink():
+        elif exists(path) or path.is_symlink():
             raise UsageWrong(reason=f"{path} isn't a folder; sync requires two folders")
         self.items = list(self._scan_items())
 

@@ -22,6 +22,7 @@ import peewee
 from cloudgrpc.meta import db, schema
 from cloudgrpc.meta.backups import copy_target, database_reset
 from cloudgrpc.meta.models import DATABASE
+from cloudgrpc.system.files import exists
 from cloudgrpc.system.flushing import flush_folder
 
 if TYPE_CHECKING:
@@ -58,7 +59,7 @@ def restore_sqlite(folder: Path, data_folder: Path) -> None:
     snapshot = folder / db.SQLITE_FILE
     database = data_folder / db.SQLITE_FILE
     # An interrupted rollback has already moved the snapshot.
-    if not snapshot.exists():
+    if not exists(snapshot):
         return
     # Otherwise SQLite would apply the old database's write-ahead log to the snapshot.
     for suffix in ("-wal", "-shm"):

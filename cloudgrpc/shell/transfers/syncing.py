@@ -26,6 +26,7 @@ from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import LocalFile, SyncClash, UsageWrong
 from cloudgrpc.shell.transfers.outcomes import describe_totals, print_note, raise_failures
 from cloudgrpc.shell.transfers.resume_hints import explain_how_to_resume, format_command, format_resume_hint
+from cloudgrpc.system.files import exists
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.progress_bar import show_progress
 
@@ -195,7 +196,7 @@ def _strip_drive_prefix(arg: str) -> str:
 
 def _require_local_path(arg: str) -> Path:
     path = Path(arg)
-    if not path.exists():
+    if not exists(path):
         raise LocalFile(path=path, reason="doesn't exist")
     return path
 
