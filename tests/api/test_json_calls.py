@@ -94,10 +94,10 @@ def test_error_response_has_status_code_and_facts(alice: WebClient) -> None:
         (b"[]", "object"),
         (b"null", "object"),
         (b"{", "truncated"),
-        (b'{"email": "\xff"}', "utf-8"),
+        (b'{"email": "\xff"}', "UTF-8"),
         (b'{"email": 5}', "email"),
         (b'{"emial": "a"}', "emial"),
-        (b'{"email": ' + b'{"a":' * 3_000, "while deserializing"),
+        pytest.param(b'{"email": ' + b"[" * 3_000 + b"]" * 3_000 + b"}", "email", id="nested"),
         (b'{"sessionToken": "x"}', "no field"),
     ],
 )
