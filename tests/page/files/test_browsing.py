@@ -282,7 +282,7 @@ def test_every_page_is_accessible(visit, user, screen, language, scheme):
 
 def test_language_choice_persists_and_web_app_is_installable(visit, idle_cluster):
     tab = visit(idle_cluster, "/", "phone")
-    tab.press("Français")
+    tab.press("Français, FR")
     tab.page.reload()
     tab.sees("Recevoir un code")
     errors = tab.devtools.send("Page.getInstallabilityErrors")["installabilityErrors"]

@@ -14,9 +14,12 @@ export function LanguageSwitch(): JSX.Element {
     );
   }
   const [{ code, name }] = others;
+  const shown = code.toUpperCase();
+  // Voice control needs the visible text to be part of the name.
+  const label = `${name}, ${shown}`;
   return (
-    <button type="button" class="button plain who" lang={code} aria-label={name} onClick={() => choose(code)}>
-      {code.toUpperCase()}
+    <button type="button" class="button plain who" lang={code} aria-label={label} onClick={() => choose(code)}>
+      {shown}
     </button>
   );
 }
