@@ -14,7 +14,7 @@ import pytest
 from cloudgrpc.core import jobs
 from cloudgrpc.core.accounts.access_keys import KeyScope
 from cloudgrpc.errors import QuotaExceeded
-from cloudgrpc.meta.db import now
+from cloudgrpc.meta.db import is_postgres, now
 from cloudgrpc.meta.files import auto_free, changes, mass_changes, saves, trash
 from cloudgrpc.meta.files.copying import CopyTarget
 from cloudgrpc.meta.files.mass_changes import DEBOUNCE_US, MAX_WAIT_US
@@ -136,6 +136,8 @@ def test_mass_change_check_does_not_read_folder_contents_in_write(new_database: 
         file_id = new_database.put(owner, "original", 1, parent_id=kept_id)
         for statement in large_folder.clone_statements(file_id, [folder_id, kept_id], 2 * file_count):
             new_database.sql(statement)
+        if new_database.read(is_postgres):
+            new_database.sql("ANALYZE")  # as autovacuum would, or the plans could still be those of an empty table
         delete(new_database, as_device(owner), [folder_id])
         subject = mass_changes.make_job_subject(owner.account_id, "k1")
         counted = new_database.read(mass_changes.prepare_check_job, subject)
