@@ -87,7 +87,7 @@ def test_key_file_in_old_encoding_is_rejected_and_never_replaced(tmp_path: Path,
     path = tmp_path / "secrets/cluster.key"
     write_private(path, SECRET.encode(encoding))
     for use in (ensure_cluster_secret, check_encodings, lambda config: SecretFile(config, "cluster").add()):
-        with pytest.raises(SettingsWrong, match=r"cluster\.key: .* save the file as UTF-8"):
+        with pytest.raises(SettingsWrong, match=r"cluster\.key: .* save it as UTF-8"):
             use(config)
     assert not recovery_damage.find_files(tmp_path, tmp_path)
     assert path.read_bytes() == SECRET.encode(encoding)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 
 import pytest
 
@@ -164,7 +165,7 @@ def test_upgrade_does_not_roll_back_for_newly_dead_node_or_full_nodes(world):
     for path in (f"{HOME}/config.toml", f"{HOME}/cloudgrpc-data/secrets/admin.key"):
         server.sh(rf"printf '#\351\n' >> {path}")  # an accented letter in Windows-1252
         output = server.sh(f"{next_release} upgrade --yes 2>&1 || true")
-        assert "save the file as UTF-8" in output
+        assert re.search("save (the file|it) as UTF-8", output)
         assert "restart all services" not in output
         server.sh(f"truncate -s -3 {path}")
     server.sh("systemctl disable cloudgrpc-node@two.service")  # or the upgrade would start it again
