@@ -2,6 +2,7 @@
 import type { JSX } from "preact";
 import { getAssetUrl } from "../lib/bundles.ts";
 import { errorText } from "../lib/errors.ts";
+import { t } from "../lib/language.ts";
 import { tailStart } from "../lib/name_parts.ts";
 import type { Kind } from "../lib/kinds.ts";
 import { withoutMarks } from "../lib/direction_marks.ts";
@@ -24,6 +25,16 @@ export function IconButton(
   return (
     <button type="button" class={`button plain ${extra}`} aria-label={name} title={name} {...rest}>
       <Icon name={icon} />
+    </button>
+  );
+}
+
+/** The button that ends a selection. On phones, it also shows how many items are selected. */
+export function ClearSelection({ count, clear }: { count: number; clear: () => void }): JSX.Element {
+  return (
+    <button type="button" class="button plain end" aria-label={`${t("Clear selection")}, ${count}`} onClick={clear}>
+      <Icon name="close" />
+      <span class="only-small">{count}</span>
     </button>
   );
 }

@@ -13,7 +13,7 @@ import { Empty, Shown } from "../../ui/loading_states.tsx";
 import { confirmAction, toast } from "../../ui/dialogs.tsx";
 import { useAsyncAction } from "../../ui/forms.ts";
 import { Link } from "../../ui/link.tsx";
-import { Icon } from "../../ui/parts.tsx";
+import { ClearSelection, Icon } from "../../ui/parts.tsx";
 import { rich } from "../../ui/rich_text.tsx";
 import { reportTrashed, runForEach, withLiveVideos } from "../files/index.ts";
 import { findLastInFolders, getCopiesToDelete, getCopyToKeep, getExtraCopies } from "./duplicates.ts";
@@ -198,10 +198,7 @@ function CleanupSelectionBar(
   const freedBytes = chosen.reduce((sum, file) => sum + file.freedBytes, 0);
   return (
     <div class="picked" role="toolbar" aria-label={t("Selection")}>
-      <button type="button" class="button plain end" aria-label={t("Clear selection")} onClick={end}>
-        <Icon name="close" />
-        <span class="only-small" aria-hidden="true">{chosen.length}</span>
-      </button>
+      <ClearSelection count={chosen.length} clear={end} />
       <span class="count" role="status">{t(plural("{n} selected", "{n} selected"), { n: chosen.length })}</span>
       <button type="button" class="button plain" onClick={trash}>
         <Icon name="trash" />

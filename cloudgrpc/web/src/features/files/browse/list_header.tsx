@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { size } from "../../../lib/format.ts";
 import { type Message, msg, plural, t, translate } from "../../../lib/language.ts";
 import { openMenu } from "../../../ui/menu.tsx";
-import { Icon, IconButton } from "../../../ui/parts.tsx";
+import { ClearSelection, Icon, IconButton } from "../../../ui/parts.tsx";
 import { getActions, openOtherActions } from "../actions/file_actions.tsx";
 import { isGrid, searchOrder } from "./layout.ts";
 import { getOrder, isSortedByDate, listing, selectedEntries, shownIds } from "./listing.ts";
@@ -107,15 +107,7 @@ export function SelectionBar(): JSX.Element | null {
   const bytes = entries.reduce((sum, entry) => sum + entry.size, 0);
   return (
     <div class="picked" role="toolbar" aria-label={t("Selection")}>
-      <button
-        type="button"
-        class="button plain end"
-        aria-label={t("Clear selection")}
-        onClick={() => selection.value = clearSelection(selection.value)}
-      >
-        <Icon name="close" />
-        <span class="only-small" aria-hidden="true">{entries.length}</span>
-      </button>
+      <ClearSelection count={entries.length} clear={() => selection.value = clearSelection(selection.value)} />
       <span class="count" role="status">
         {t(plural("{n} selected", "{n} selected"), { n: entries.length })} <span class="quiet">{size(bytes)}</span>
       </span>

@@ -13,7 +13,7 @@ import { refreshStorage, serverNow, storage } from "../../../lib/session.ts";
 import { Empty, Shown } from "../../../ui/loading_states.tsx";
 import { toast } from "../../../ui/dialogs.tsx";
 import { submitHandler, useAsyncAction } from "../../../ui/forms.ts";
-import { FileName, Icon, IconButton, KindIcon } from "../../../ui/parts.tsx";
+import { ClearSelection, FileName, Icon, IconButton, KindIcon } from "../../../ui/parts.tsx";
 import {
   extendSelection,
   NO_SELECTION,
@@ -207,15 +207,7 @@ function Rows({ trash, shownCount, change, selection, select, pickAll }: RowsPro
       </div>
       {picked.length > 0 && (
         <div class="picked" role="toolbar" aria-label={t("Selection")}>
-          <button
-            type="button"
-            class="button plain end"
-            aria-label={t("Clear selection")}
-            onClick={() => select(NO_SELECTION)}
-          >
-            <Icon name="close" />
-            <span class="only-small" aria-hidden="true">{picked.length}</span>
-          </button>
+          <ClearSelection count={picked.length} clear={() => select(NO_SELECTION)} />
           <span class="count" role="status">{t(plural("{n} selected", "{n} selected"), { n: picked.length })}</span>
           <button type="button" class="button plain" onClick={() => change(() => restore(picked))}>
             <Icon name="restore" />
