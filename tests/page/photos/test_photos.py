@@ -104,7 +104,7 @@ def test_selecting_day_includes_photos_not_yet_loaded(visit, user):
     tab.press("Select all from {date}", date="March 2024")
     expect_selected(tab, 251)
     tab.assert_accessible()
-    tab.press("Clear selection")
+    tab.press("Clear selection, 251")
 
     tab.page.mouse.move(*centre(tab.link(names[1])))
     tab.page.mouse.down()
