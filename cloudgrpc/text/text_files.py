@@ -9,7 +9,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Literal, TextIO
 
 lazy import webencodings  # type: ignore[import-untyped]
-lazy from bs4 import UnicodeDammit
+lazy from bs4.dammit import EncodingDetector, UnicodeDammit
 
 from cloudgrpc.languages import Phrase, TranslatableText
 
@@ -60,13 +60,15 @@ def decode_export(content: bytes) -> str:
 
 def decode_any(content: bytes) -> str:
     """Decode Unicode or Windows-1252 text for search or a preview, without ever failing. It may be cut anywhere."""
-    text, encoding = webencodings.decode(content, "utf-8", errors="replace")
-    complete = text.removesuffix(REPLACEMENT)
-    non_ascii_count = len(complete) - len(complete.encode("ascii", "ignore"))
+    # The library warns about an empty file, and takes a UTF-16 mark with nothing after it for two letters.
+    if content in {b"", codecs.BOM_UTF16_LE}:
+        return ""
+    body, marked_encoding = EncodingDetector.strip_byte_order_mark(content)
+    text = body.decode(marked_encoding or "utf-8", errors="replace").removesuffix(REPLACEMENT)
+    non_ascii_count = len(text) - len(text.encode("ascii", "ignore"))
     # UnicodeDammit would read a whole Unicode file as Windows-1252 because of one stray byte or a cut character.
-    is_mostly_valid = complete.count(REPLACEMENT) < non_ascii_count / 2
-    if not text or is_mostly_valid or encoding is not webencodings.UTF8 or content.startswith(codecs.BOM_UTF8):
-        return str(complete)
+    if marked_encoding or text.count(REPLACEMENT) < non_ascii_count / 2:
+        return text
     return UnicodeDammit(content, user_encodings=DOCUMENT_ENCODINGS).unicode_markup or ""
 
 

@@ -115,8 +115,8 @@ def test_kit_in_old_encoding_restores_usable_files(tmp_path: Path, encoding: str
     assert ensure_cluster_secret(config).current == SECRET
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "cp1252"])
-@pytest.mark.parametrize("text", ["", "café", "été", "«\u00a0payé\u00a0» 5 €\nCAFÉ\u00a0:"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-32", "cp1252"])
+@pytest.mark.parametrize("text", ["", "é", "café", "été", "«\u00a0payé\u00a0» 5 €\nCAFÉ\u00a0:"])
 def test_export_is_read_exactly(text: str, encoding: str, caplog: pytest.LogCaptureFixture) -> None:
     assert text_files.decode_export(text.replace("\n", "\r\n").encode(encoding)) == text
     assert not caplog.records
