@@ -2,7 +2,7 @@
 
 A payment never grants storage more than once, and always grants it if Campay reports that the money arrived. Once a
 request_id has received a response, it always leads to the same payment. As time passes, the quota equals the sum of the
-storage that is still valid, according to a model that shares no code with the gateway.
+storage that is still valid, according to a reference model.
 """
 
 from __future__ import annotations
@@ -10,7 +10,8 @@ from __future__ import annotations
 import copy
 import secrets
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import fields
+from contextlib import closing
+from dataclasses import dataclass, fields
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -28,9 +29,11 @@ from cloudgrpc.meta.accounts.models import Account, Pace
 from cloudgrpc.meta.clock.models import Clock
 from cloudgrpc.meta.clock.timestamp_repair import MaxDurations, TimestampRepair
 from cloudgrpc.meta.db import now
+from cloudgrpc.meta.payments import plans
 from cloudgrpc.meta.payments.models import Payment, StorageGrant
 from support.metadata.backups import another_database, back_up, restore
 from support.metadata.payments import ADMIN, TIER, TIMED, PaymentHarness
+from support.metadata.purchases import TIMESTAMP_COLUMNS
 from support.servers.campay_sandbox import SandboxServer
 
 if TYPE_CHECKING:
@@ -59,40 +62,52 @@ ANY_INDEX = st.integers(0, 1 << 30)
 CRASH_POINTS = st.one_of(st.none(), st.none(), st.integers(0, 11))
 
 
+@dataclass
+class PrepaidPeriod:
+    payment: Payment
+    days_left: float
+
+
 class PrepaidTimeModel:
-    """The reference model: a queue of prepaid periods, the first of which is used up day by day."""
+    """The reference model: a queue of prepaid periods, largest first. The first one is used up day by day.
+
+    It takes two facts from the gateway, because they depend on which payment wins a race: which periods an upgrade
+    converts, and the days that are left after a refund. `test_paid_storage_histories_meta.py` tests those rules.
+    """
 
     def __init__(self) -> None:
-        self.today = 0.0
-        self.paid_on: dict[str, float] = {}
+        self.queue: list[PrepaidPeriod] = []
+        self.credited_ids: set[str] = set()
+        self.refunded_ids: set[str] = set()
 
-    def valid_bytes(self, payments: list[Payment], later_days: float) -> int:
-        """Return the storage granted by the completed payments, treating newly seen ones as paid today."""
-        paid = sorted(
-            (payment for payment in payments if payment.state == PaymentState.COMPLETED),
-            key=lambda payment: payment.completed_at,
-        )
-        queue: list[list[Any]] = []  # each item is a payment and its remaining days
-        day = 0.0
-        for new in (payment for payment in paid if payment.days):
-            self._consume_days(queue, self.paid_on.setdefault(new.payment_id, self.today) - day)
-            day, days = self.paid_on[new.payment_id], float(new.days)
-            while queue and queue[-1][0].storage_bytes < new.storage_bytes:
-                old, left = queue.pop()
-                days += left * min(1, (old.price_xaf / old.days) / (new.price_xaf / new.days))
-            queue.append([new, days])
-        self._consume_days(queue, self.today + later_days - day)
-        return sum(
-            payment.storage_bytes
-            for payment in [*(payment for payment in paid if not payment.days), *(payment for payment, _ in queue[:1])]
-        )
+    def credit(self, payments: dict[str, Payment], grants: dict[str, StorageGrant]) -> None:
+        """Add the time-limited purchases that are new, as paid today."""
+        for grant in sorted(grants.values(), key=lambda grant: grant.granted_at):
+            new = payments[grant.payment_id]
+            if not new.days or new.payment_id in self.credited_ids:
+                continue
+            self.credited_ids.add(new.payment_id)
+            days = float(new.days)
+            for period in list(self.queue):
+                old = period.payment
+                if old.storage_bytes < new.storage_bytes and grants[old.payment_id].granted_at < grant.converts_before:
+                    self.queue.remove(period)
+                    days += period.days_left * min(1, (old.price_xaf / old.days) / (new.price_xaf / new.days))
+            self.queue.append(PrepaidPeriod(new, days))
+            self.queue.sort(key=lambda period: -period.payment.storage_bytes)
 
-    @staticmethod
-    def _consume_days(queue: list[list[Any]], days: float) -> None:
-        while queue and queue[0][1] <= days:
-            days -= queue.pop(0)[1]
-        if queue:
-            queue[0][1] -= days
+    def pass_days(self, days: float) -> None:
+        while self.queue and self.queue[0].days_left <= days:
+            days -= self.queue.pop(0).days_left
+        if self.queue:
+            self.queue[0].days_left -= days
+
+    def get_plan_bytes(self, later_days: float) -> int:
+        for period in self.queue:
+            later_days -= period.days_left
+            if later_days < 0:
+                return period.payment.storage_bytes
+        return 0
 
 
 class PaymentStateMachine(RuleBasedStateMachine):
@@ -118,17 +133,17 @@ class PaymentStateMachine(RuleBasedStateMachine):
 
     def teardown(self) -> None:
         """Check that the next maintenance runs settle every payment, regardless of what happened before."""
-        self.make_all_checks_due()
-        self.shop.run(self.shop.settling.poll_due())
-        self.check_every_payment_is_granted()
-        self.assert_invariants()
-        self.renew("month", 1, None)
-        self.assert_invariants()
-        for days in (6.013, 25.013, 25.013, 25.013, 300.013):  # a wrong expiry date only shows once it has passed
-            self.advance_time(days, None)
+        # An event loop that's left open fails whichever test is running when it's collected.
+        with closing(self.shop), closing(self.second):
+            self.make_all_checks_due()
+            self.shop.run(self.shop.settling.poll_due())
+            self.check_every_payment_is_granted()
             self.assert_invariants()
-        self.shop.close()
-        self.second.close()
+            self.renew("month", 1, None)
+            self.assert_invariants()
+            for days in (6.013, 25.013, 25.013, 25.013, 300.013):  # a wrong expiry date only shows once it has passed
+                self.advance_time(days, None)
+                self.assert_invariants()
 
     # Helpers
 
@@ -167,9 +182,24 @@ class PaymentStateMachine(RuleBasedStateMachine):
         self.database.sql(f"UPDATE payment SET look_at = 0 WHERE look_at IS NOT NULL AND {mine}")
 
     def shift_clock(self, days: float) -> None:
-        self.database.age("storage_grant", "granted_at", int(days * DAY_US))
-        for column in ("until_at", "ended_at", "settled_at", "check_at"):
-            self.database.age("plan", column, int(days * DAY_US), f"{column} > 0")
+        for table in ("storage_grant", "plan"):
+            for column in TIMESTAMP_COLUMNS[table]:
+                self.database.age(table, column, int(days * DAY_US), f"{column} > 0")
+
+    def update_ledger(self, payments: list[Payment], grants: dict[str, StorageGrant]) -> None:
+        by_id = {payment.payment_id: payment for payment in payments}
+        self.ledger.credit(by_id, grants)
+        refunded_ids = {grant.payment_id for grant in grants.values() if grant.is_timed and grant.taken_back_at}
+        if refunded_ids == self.ledger.refunded_ids:
+            return
+        at = self.database.run(now)
+        periods = [each for each in self.database.run(plans.list_sources, self.alice.account_id) if each.until_at]
+        assert refunded_ids.isdisjoint(period.payment_id for period in periods)
+        self.ledger.refunded_ids = refunded_ids
+        self.ledger.queue = [
+            PrepaidPeriod(by_id[period.payment_id], (period.until_at - max(at, period.from_at)) / DAY_US)
+            for period in periods
+        ]
 
     def pay_at_campay(self, tier: str, quantity: int) -> None:
         """Start a payment and confirm it on the phone, without any gateway learning of the confirmation."""
@@ -192,13 +222,11 @@ class PaymentStateMachine(RuleBasedStateMachine):
                 await shop.settling.handle_webhook(from_external_reference(made.external_reference), made.reference)
 
         self.pay_at_campay(tier, 1)
-        others = [self.second, self.gateway()]
-        with ThreadPoolExecutor(2) as pool:
-            futures = [pool.submit(shop.run, handle_webhook(shop)) for shop in others]
+        with closing(self.gateway()) as third, ThreadPoolExecutor(2) as pool:
+            futures = [pool.submit(shop.run, handle_webhook(shop)) for shop in (self.second, third)]
             self.refund_as_admin(which, None)
             for future in futures:
                 future.result()
-        others[1].close()
 
     @rule(tier=st.one_of(TIERS, TIMED_TIERS), crash_at=CRASH_POINTS)
     def redeem_voucher_twice(self, tier: str, crash_at: int | None) -> None:
@@ -212,7 +240,7 @@ class PaymentStateMachine(RuleBasedStateMachine):
     @rule(days=DAYS, crash_at=CRASH_POINTS)
     def advance_time(self, days: float, crash_at: int | None) -> None:
         self.shift_clock(days)
-        self.ledger.today += days
+        self.ledger.pass_days(days)
         self.attempt(crash_at, self.shop.actions.run_maintenance())
         self.shop.run(self.shop.actions.run_maintenance())
 
@@ -238,7 +266,7 @@ class PaymentStateMachine(RuleBasedStateMachine):
     def settle_renewal_after_restore(self, tier: str, days: float) -> None:
         # This check can't be a Hypothesis `@precondition`. Which payments have been paid depends on races, and
         # Hypothesis fails if the rules it can choose from differ between runs.
-        if self.was_restored or not self.ledger.paid_on:
+        if self.was_restored or not self.ledger.credited_ids:
             return
         self.was_restored = True
         self.pay_at_campay(tier, 1)
@@ -352,9 +380,12 @@ class PaymentStateMachine(RuleBasedStateMachine):
         quota, payments, grants = self.read_account()
         made = list(self.campay.sandbox.transactions.values())
         granted = {each.payment_id: each.storage_bytes for each in grants.values() if each.taken_back_at is None}
+        self.update_ledger(payments, grants)
+        paid = [each for each in payments if each.state == PaymentState.COMPLETED]
+        plan_bytes = quota - self.at_first - sum(each.storage_bytes for each in paid if not each.days)
         # The test itself takes time, so storage that expires in the next few minutes may already have expired.
-        assert quota - self.at_first in {self.ledger.valid_bytes(payments, later) for later in (0, 0.005)}
-        assert {*granted} == {each.payment_id for each in payments if each.state == PaymentState.COMPLETED}
+        assert plan_bytes in {self.ledger.get_plan_bytes(later) for later in (0, 0.005)}
+        assert {*granted} == {each.payment_id for each in paid}
         vouchers = [each for each in payments if each.mode == "voucher"]
         numbers = self.database.rows("SELECT COUNT(receipt_number), COALESCE(MAX(receipt_number), 0) FROM payment")
         assert all(each.receipt_number for each in vouchers)
