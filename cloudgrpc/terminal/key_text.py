@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from datetime import datetime
 
 STATE_LABELS = {"expired": "expired", "blocked": "the account is closed or disabled"}
+BACKUP_KEY_EFFECT = "anything it deletes or replaces skips the trash, and is kept for up to 7 days"
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
@@ -86,9 +87,7 @@ def _message_to_dict(message: pb.AccessKeyInfo | pb.DeviceBackup | pb.MissingFil
 def _describe_access(key: pb.AccessKeyInfo) -> str:
     scope = {"/": "the entire drive", "": "a deleted folder"}.get(key.folder, render.printable(key.folder))
     until = f" until {render.local_time(key.until)}" if key.until else ""
-    warning = (
-        "; anything it deletes or replaces skips the trash, and is kept for up to 7 days" if key.for_backups else ""
-    )
+    warning = f"; {BACKUP_KEY_EFFECT}" if key.for_backups else ""
     return f"{'read' if key.read_only else 'read and write'} {scope}{until}{warning}"
 
 

@@ -218,6 +218,7 @@ def test_shell_warns_that_backup_key_deletes_permanently(idle_cluster: LocalClus
     shell.write("key", next(word for word in added.split() if word.startswith("cgk_")).encode())
     (tmp_path / "empty").mkdir()
     (tmp_path / "empty/c").write_text("c")
+    assert "kept for up to 7 days" in shell.shell("--key-file", "key", "whoami")
     assert "Permanently deleted /a." in shell.shell("--key-file", "key", "rm", "a")
     assert "permanently deleted 1" in shell.shell("--key-file", "key", "sync", "empty", "drive:/", "--delete")
     assert trash_paths(ada) == []

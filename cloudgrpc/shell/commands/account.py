@@ -14,6 +14,7 @@ from cloudgrpc.errors import AccountClosed, InvalidField, LocalFile, NameTaken
 from cloudgrpc.shell import connected_apps
 from cloudgrpc.system.files import is_replaceable, write_private
 from cloudgrpc.terminal import dependents, render
+from cloudgrpc.terminal.key_text import BACKUP_KEY_EFFECT
 from cloudgrpc.terminal.parser import Command, CommandParser
 from cloudgrpc.terminal.subcommands import SubcommandSet, run_action
 
@@ -104,7 +105,7 @@ class AccountCommands:
         key = f"using the {'read-only ' if me.key_read_only else ''}access key {render.printable(me.key_name)}"
         print(f"{key if me.key_name else 'signed in'}{until}")
         if me.key_for_backups:
-            print("key for backups: anything it deletes or replaces is removed immediately and can't be restored")
+            print(f"key for backups: {BACKUP_KEY_EFFECT}")
         if me.closes_at:
             print(
                 f"account closed: your files will be deleted on {render.local_time(me.closes_at)}; to keep them, run: "
