@@ -12,7 +12,7 @@ import pytest
 from cloudgrpc.core.backups.backup_format import BackupHeader, BackupPacker, read
 from cloudgrpc.core.files.attributes import FileAttributes
 from cloudgrpc.core.payments.payment_states import PaymentState
-from cloudgrpc.errors import BackupUnreadable, GatewayNotEmpty
+from cloudgrpc.errors import BackupUnreadable, GatewayNotEmpty, NodeUnknown
 from cloudgrpc.meta import schema, schema_steps
 from cloudgrpc.meta.accounts.accounts import Caller
 from cloudgrpc.meta.accounts.models import AdminKey
@@ -23,6 +23,7 @@ from cloudgrpc.meta.files import changes, copying
 from cloudgrpc.meta.files.attributes import set_attributes
 from cloudgrpc.meta.files.copying import CopyTarget
 from cloudgrpc.meta.models import new_id
+from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.nodes.models import RemovedNode
 from cloudgrpc.meta.payments.models import JoinedRequest
 from cloudgrpc.meta.sharing import contacts, sharing
@@ -173,6 +174,17 @@ def test_restore_advances_event_number_so_existing_followers_miss_nothing(
     with another_database(request, "sqlite", tmp_path) as meta:
         restore(meta, data)
         assert meta.rows("SELECT last_event_number FROM cluster") == [(1_000_077,)]
+
+
+def test_restored_node_must_register_again_because_its_address_may_have_changed(database, request, tmp_path):
+    database.add_node("n1")
+    data = back_up(database)
+    with another_database(request, "sqlite", tmp_path) as meta:
+        restore(meta, data)
+        with pytest.raises(NodeUnknown):
+            meta.run(nodes.record_heartbeat, "n1", "folder of n1", 0, 0, is_read_only=False)
+        meta.add_node("n1")
+        meta.run(nodes.record_heartbeat, "n1", "folder of n1", 0, 0, is_read_only=False)
 
 
 def test_backup_excludes_secrets_and_sessions(database: Meta, request: pytest.FixtureRequest, tmp_path: Path) -> None:

@@ -135,13 +135,17 @@ def describe_contents() -> str:
     return next((label for table, label in tables if table.select().exists()), "")
 
 
-def begin(backup_made_at: int) -> None:
-    """Make the database read-only because it has no changes from after this time, and forget any earlier restore."""
+def begin(backup_made_at: int) -> int:
+    """Make the database read-only because it has no changes from after this time, and forget any earlier restore.
+
+    Return the time of this restore.
+    """
     restored_at = now()
     Cluster.update(restored_at=restored_at, backup_made_at=backup_made_at).execute()
     ReplayCount.delete().execute()
     LastRestore.delete().execute()
     LastRestore.insert(restored_at=restored_at).execute()
+    return restored_at
 
 
 def mark_earlier_point() -> None:

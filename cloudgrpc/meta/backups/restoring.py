@@ -235,7 +235,7 @@ def _insert_part(loader: bulk_loading.BulkLoader, batch: TableRows, tables: list
 
 def _reset_stale_state(header: BackupHeader) -> str:
     """Reset state that may have become stale since the backup, and return the cluster ID."""
-    restore_mode.begin(header.made_at)
+    restored_at = restore_mode.begin(header.made_at)
     Cluster.update(
         is_stopped=False,
         replaced_by=0,
@@ -245,7 +245,8 @@ def _reset_stale_state(header: BackupHeader) -> str:
         master_key_id="",
         digest_key_id="",
     ).execute()
-    Node.update(is_online=False, is_unreachable=False, offline_since_at=now(), inventory_at=None).execute()
+    # A node that has been offline since exactly this time must register again, because its address may have changed.
+    Node.update(is_online=False, is_unreachable=False, offline_since_at=restored_at, inventory_at=None).execute()
     reset_unfinished_work(header.made_at)
     return str(Cluster.get().cluster_id)
 
