@@ -7,7 +7,6 @@ import base64
 import contextlib
 import html
 import logging
-from email.header import Header
 from email.headerregistry import Address, HeaderRegistry, UnstructuredHeader
 from email.message import EmailMessage
 from email.policy import SMTP as SMTP_POLICY
@@ -273,7 +272,7 @@ def _compose_plain(mail: Mail, email: str, subject: str, text: str) -> EmailMess
     message = EmailMessage(policy=SMTP_POLICY)
     message["From"] = Address(name, username=_sender(mail).rpartition("@")[0], domain=domain)
     message["To"] = email
-    message["Subject"] = HeaderRegistry(default_class=_SubjectHeader, use_default_map=False)("Subject", subject)
+    message["Subject"] = subject
     message["Date"] = clock.utc_now()
     message["Message-ID"] = make_msgid(domain=domain)
     # This header prevents out-of-office replies.
@@ -291,16 +290,6 @@ def _add_unsubscribe_headers(message: EmailMessage, url: str) -> None:
     # browser.
     if url.startswith("https:"):
         message["List-Unsubscribe-Post"] = "List-Unsubscribe=One-Click"
-
-
-class _SubjectHeader(UnstructuredHeader):
-    """A header that's encoded as a whole. Python 3.11 encodes it word by word, and misplaces the spaces."""
-
-    name: str
-
-    def fold(self, *, policy: Policy) -> str:
-        encoded = Header(str(self), header_name=self.name).encode(linesep=policy.linesep)
-        return f"{self.name}: {encoded}{policy.linesep}"
 
 
 class _UnfoldedHeader(UnstructuredHeader):

@@ -474,7 +474,9 @@ def test_valid_email_address_appears_unchanged_in_single_header(local: str) -> N
         email = check_email(f"{local}@example.org")
         assume("=?" not in email)
         composed = compose(Mail(user=USER), email, CODE)
-        head = composed.as_bytes().partition(b"\r\n\r\n")[0].replace(b"\r\n ", b" ").split(b"\r\n")
+        # Like the SMTP client, use UTF-8 headers only for an address that needs them.
+        sent = composed.as_bytes(policy=composed.policy.clone(utf8=not email.isascii()))
+        head = sent.partition(b"\r\n\r\n")[0].replace(b"\r\n ", b" ").split(b"\r\n")
         assert [line.partition(b":")[0].decode() for line in head] == HEADERS
         assert [address.addr_spec.replace('"', "") for address in composed["To"].addresses] == [email]
 
