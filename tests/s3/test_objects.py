@@ -60,6 +60,14 @@ def test_header_with_accent_is_returned_byte_for_byte(s3, encoding):
     assert response.headers["Content-Disposition"].encode("latin-1") == disposition
 
 
+def test_signed_read_returns_only_the_stored_disposition(s3):
+    # Copy tools store whatever they read, which would turn a presigned PDF into a download.
+    s3.put("plain.pdf")
+    s3.put("named.pdf", ContentDisposition='inline; filename="Invoice 12.pdf"')
+    assert "ContentDisposition" not in s3.head_object(Key="plain.pdf")
+    assert s3.head_object(Key="named.pdf")["ContentDisposition"] == 'inline; filename="Invoice 12.pdf"'
+
+
 def test_metadata_is_encrypted_and_replaced_with_identical_content(s3):
     s3.put("a", b"same", Metadata={"note": "first-secret"})
     s3.put("a", b"same", Metadata={"other": "second-secret"})
@@ -305,7 +313,7 @@ def test_stored_and_requested_headers_cannot_make_a_browser_run_or_cache_an_obje
     for overrides in ({}, {"ResponseCacheControl": "public, max-age=9", "ResponseContentDisposition": "inline"}):
         headers = s3.get_object(Key="a.html", **overrides)["ResponseMetadata"]["HTTPHeaders"]
         assert headers["content-security-policy"].startswith("sandbox;")
-        assert (headers["content-disposition"], headers["x-content-type-options"]) == ("attachment", "nosniff")
+        assert headers["x-content-type-options"] == "nosniff"
         assert (headers["cache-control"], headers["vary"]) == ("private, no-store, no-transform", "*")
     with rejected(400, "InvalidArgument"):
         s3.read("a.html", ResponseContentType="a\r\nSet-Cookie: b")

@@ -37,14 +37,16 @@ def build_headers(request: S3Request, stored: Mapping[str, str], mime_type: str)
     # Other protocols store whatever type the client reports, which may not be a valid header.
     headers = {"content-type": mime_type if _MIME_TYPE.fullmatch(mime_type) else UNKNOWN_TYPE, **stored}
     headers |= _parse_overrides(request) | _SECURITY_HEADERS
+    # A browser can't navigate with an Authorization header, and programs would store an invented disposition on copies.
+    if not request.is_presigned:
+        return headers
+
     is_attachment = bool(_ATTACHMENT.match(headers.get("content-disposition", "")))
-    is_inline = request.is_presigned and not is_attachment and headers["content-type"] in content_headers.INLINE_TYPES
+    is_inline = not is_attachment and headers["content-type"] in content_headers.INLINE_TYPES
     if not (is_inline or is_attachment):
         headers["content-disposition"] = "attachment"
-    if request.is_presigned:
-        policy = content_headers.choose_policy(headers["content-type"], is_inline=is_inline)
-        headers |= _PRESIGNED_HEADERS | {"Content-Security-Policy": policy.replace(content_headers.OWN_FRAMES, "")}
-    return headers
+    policy = content_headers.choose_policy(headers["content-type"], is_inline=is_inline)
+    return headers | _PRESIGNED_HEADERS | {"Content-Security-Policy": policy.replace(content_headers.OWN_FRAMES, "")}
 
 
 def _parse_overrides(request: S3Request) -> dict[str, str]:

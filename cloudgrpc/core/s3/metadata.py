@@ -111,12 +111,12 @@ def parse_modified_ns(headers: Mapping[str, str]) -> int | None:
 def differs_beyond_attributes(old: Mapping[str, str], new: Mapping[str, str], mime_type: str) -> bool:
     """Return whether an object's new headers change more than its times, mode and owner.
 
-    Clients send back the headers that they were given, which include defaults that aren't stored.
+    Clients send back the headers that they were given, which include the file's type even if it isn't stored here.
     """
 
     def select_others(headers: Mapping[str, str]) -> dict[str, str]:
         others = {name: value for name, value in headers.items() if name not in _ATTRIBUTE_HEADERS}
-        return {"content-type": mime_type, "content-disposition": "attachment"} | others
+        return {"content-type": mime_type} | others
 
     return select_others(old) != select_others(new)
 
