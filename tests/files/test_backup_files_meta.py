@@ -7,6 +7,7 @@ from dataclasses import replace
 import pytest
 
 from cloudgrpc.core.accounts.access_keys import AccessKeyOptions, KeyScope
+from cloudgrpc.errors import LastCopy
 from cloudgrpc.meta.accounts import access_keys
 from cloudgrpc.meta.files import changes, copying, duplicates, largest_files, trash
 from cloudgrpc.meta.files.copying import CopyTarget
@@ -36,7 +37,8 @@ def key(request, database, alice, folder_id):
 
 
 def list_offered(database, person):
-    """Return the paths of a drive's photos, after checking that every list agrees on them."""
+    """Return the paths of a drive's photos, after revoking all keys and checking that every list agrees on them."""
+    database.sql("DELETE FROM access_key")
     largest, _ = database.read(largest_files.list_largest, person, largest_files.START, 99, only_videos=False)
     paths = sorted(item.path for item in largest)
     for photo_filter in (PhotoFilter(), PhotoFilter(joins_live_photos=True), PhotoFilter(since=1)):
@@ -104,15 +106,29 @@ def test_backup_stays_left_out_when_its_folder_is_transferred(database):
     assert list_offered(database, office.editor) == ["/Clients/moved.jpg"]
 
 
+def test_clean_up_leaves_out_a_repository_that_was_copied_into_a_backup_keys_folder(database, alice, folder_id):
+    database.put(alice, "copied", 5, parent_id=database.mkdir(alice, "repository", folder_id))
+    database.put(alice, "config", 5, parent_id=folder_id)
+    database.put(alice, "mine", 5, parent_id=database.mkdir(alice, "documents"))
+    database.run(access_keys.create, alice.email, AccessKeyOptions("regular", ["documents"]), "digest", LIMITS)
+    for key_folder_id in (folder_id, ""):
+        add_backup_key(database, alice, key_folder_id)
+    largest, _ = database.read(largest_files.list_largest, alice, largest_files.START, 99, only_videos=False)
+    assert [item.path for item in largest] == ["/documents/mine"]
+    assert database.read(duplicates.list_page, alice, largest_files.START, 99)[0] == []
+
+
 def test_members_backup_key_hides_nothing_from_owner(database, alice, bob, folder_id):
     database.run(sharing.share, alice, folder_id, bob.email, sharing.Terms("write", None))
     database.put(add_backup_key(database, bob), "a.jpg", 5, parent_id=folder_id)
     assert list_offered(database, alice) == ["/nas/a.jpg"]
 
 
-def test_backup_file_can_still_be_deleted_as_duplicate(database, alice, key, folder_id):
-    file_id = database.put(key, "a.jpg", 5, parent_id=folder_id)
-    database.run(duplicates.trash, alice, file_id, database.put(alice, "b.jpg", 5))
+def test_backup_file_can_be_deleted_as_duplicate_but_is_never_the_kept_copy(database, alice, key, folder_id):
+    file_id, regular_id = database.put(key, "a.jpg", 5, parent_id=folder_id), database.put(alice, "b.jpg", 5)
+    with pytest.raises(LastCopy):
+        database.run(duplicates.trash, alice, regular_id, file_id)
+    database.run(duplicates.trash, alice, file_id, regular_id)
 
 
 def test_content_search_neither_reads_nor_finds_backup_files(database, alice, key, folder_id):

@@ -20,6 +20,7 @@ def test_clean_up_lists_leave_out_what_a_backup_key_wrote(s3):
     dav("MOVE", "/dav.tmp", 201, Destination=f"{dav.address}/repository/dav")
     s3.put("mine", b"same")
     s3.copy_object(Key="restored", CopySource="data/repository/put")
+    user.revoke_key(dav.key_name)
 
     (group,) = user.cluster.storage.ListDuplicates(pb.ListDuplicatesRequest(session_token=user.token)).groups
     largest = user.cluster.storage.ListLargestFiles(pb.ListLargestFilesRequest(session_token=user.token))

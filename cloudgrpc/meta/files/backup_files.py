@@ -15,8 +15,10 @@ from typing import TYPE_CHECKING, Any
 from peewee import SQL, ColumnBase, Expression, ModelUpdate, fn
 
 from cloudgrpc.meta import prepared
+from cloudgrpc.meta.accounts.models import AccessKey
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.models import Entry
+from cloudgrpc.meta.photos import hidden_filter
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Principal
@@ -29,6 +31,17 @@ def is_backup_file(entry: Any = Entry) -> Expression:
     """Return the condition, which is never null, that a file in `Entry` or an alias of it is a backup file."""
     is_in_place = (entry.backup_parent_id == _EMPTY) | (entry.backup_parent_id == fn.COALESCE(entry.parent, _EMPTY))
     return Expression(entry.backup_folder_id != _EMPTY, "AND", is_in_place)
+
+
+def is_in_key_folder(owner_id: str) -> Expression:
+    """Return the condition that `Entry` is anywhere inside a folder that one of its owner's backup keys is limited to.
+
+    A repository that was copied there with another key has no backup files, but its program still needs them all.
+    """
+    folder_ids = AccessKey.select(AccessKey.folder_id).where(AccessKey.account == owner_id, AccessKey.is_for_backups)
+    # Concatenating turns the column into an expression, which stops the database from using an index on it.
+    is_inside: Expression = Entry.parent.concat("").in_(hidden_filter.with_subfolders(folder_ids))
+    return is_inside
 
 
 def is_not_backup_version(owner_id: str, version_id: ColumnBase) -> Expression:

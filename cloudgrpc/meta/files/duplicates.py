@@ -172,8 +172,9 @@ def _can_replace(principal: Principal, kept: AccessibleEntry, file: AccessibleEn
     is_equal = digest != "" and digest == finder.get_digest(deleted_version)
     has_equal_size = kept_version.size_bytes == deleted_version.size_bytes
 
-    # An offline node may never come back, so a file that depends on one can't serve as the kept copy.
-    return is_equal and has_equal_size and not kept_version.is_unreachable
+    # An offline node may never come back, and a backup program may delete its file.
+    may_be_lost = kept_version.is_unreachable or kept_version.is_backup_file
+    return is_equal and has_equal_size and not may_be_lost
 
 
 def _select_next_batch(owner_id: str, start: SizeCursor) -> tuple[Any, SizeCursor | None]:

@@ -73,11 +73,11 @@ def order_by_size(query: Select, owner_id: str, max_bytes: int) -> Select:
 def live_files_query(principal: Principal, *columns: Any) -> Select:
     """Return a query for `columns` of the person's live files, each joined with its newest version.
 
-    Backup files are left out, because deleting one breaks its backup. The caller must add a condition that restricts
-    `Version` to the person's drive.
+    Backup files and the folders of backup keys are left out, because deleting one file breaks a backup. The caller must
+    add a condition that restricts `Version` to the person's drive.
     """
     # CROSS JOIN forces SQLite to read the versions first.
     query = Version.select(*columns).join(Entry, JOIN.CROSS)
     query = query.where(Entry.entry_id == Version.entry, Entry.version_id == Version.version_id)
-    query = query.where(~backup_files.is_backup_file())
+    query = query.where(~backup_files.is_backup_file(), ~backup_files.is_in_key_folder(principal.account_id))
     return tree.filter_live(query, principal.account_id, principal.root_id)

@@ -63,7 +63,7 @@ def trash_duplicate(history: ModelHistory) -> None:
     def delete() -> object:
         return history.call(owner, "TrashDuplicate", file_id=file.entry_id, kept_file_id=kept.entry_id)
 
-    if model.is_live(kept) and kept.content == file.content:
+    if model.is_live(kept) and kept.content == file.content and not kept.is_backup_file:
         delete()
         kept.is_hidden = kept.is_hidden or file.is_hidden
         file.trashed_at_s = history.drive.now_s
