@@ -1,5 +1,7 @@
 """A presigned URL lets anyone read one object for a while. tests/links/test_abuse.py covers the visitors' check."""
 
+from datetime import UTC, datetime, timedelta
+
 import pytest
 import requests
 
@@ -118,3 +120,12 @@ def test_presigned_urls_follow_the_settings_for_public_links(make_cluster, setti
     s3.create_bucket()
     s3.put("a")
     assert [requests.get(s3.presign("a", expires_s=days * DAY_S)).status_code for days in (1, 2)] == statuses
+
+
+def test_presigned_url_dated_in_the_future_is_rejected(s3, monkeypatch):
+    s3.put("a", b"public")
+    with monkeypatch.context() as patch:
+        patch.setattr("botocore.auth.get_current_datetime", lambda: datetime.now(UTC) + timedelta(days=30))
+        url = s3.presign("a")
+    response = requests.get(url)
+    assert (get_error(response), "isn't valid yet" in response.text) == ((403, "AccessDenied"), True)

@@ -7,6 +7,7 @@ import pytest
 from cloudgrpc.actions.s3 import unused_folders as sweeping
 from cloudgrpc.meta.files import changes, trash, tree
 from cloudgrpc.meta.files.changes import MoveTarget
+from cloudgrpc.meta.files.models import Rewind
 from cloudgrpc.meta.links import albums
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.s3 import lookup, targets, write_operations
@@ -140,3 +141,9 @@ def test_sweep_continues_after_a_page_of_folders_in_use(database, alice, folder_
         asyncio.run(task.run_once())
     assert not database.run(tree.is_retained, folder_id)
     assert len(list_folders(database)) == 1 + len(in_use)
+
+
+def test_folder_stays_while_it_is_the_target_of_the_last_rewind(database, alice, folder_id):
+    database.run(lambda: Rewind.create(account=alice.account_id, folder_id=folder_id, target_at=1, began_at=2))
+    sweep(database)
+    assert list_folders(database) == ["a", "b", "data"]
