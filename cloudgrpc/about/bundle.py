@@ -15,7 +15,7 @@ from pathlib import Path
 import msgspec
 from msgspec import Struct
 
-from cloudgrpc.about.licences import CHECKOUT, Licence, gather, without_x265
+from cloudgrpc.about.licences import CHECKOUT, Licence, find_runtime_packages, gather, without_x265
 
 FILE = Path(__file__).with_name("bundle.json")
 GIT_TIMEOUT_S = 5.0
@@ -31,14 +31,19 @@ class BuildInfo(Struct, frozen=True):
     licences: list[Licence]
 
 
-def load_build_info() -> BuildInfo:
-    """Return the information recorded for this build or, in a checkout, its current state."""
+def load_build_info(*, needs_licences: bool) -> BuildInfo:
+    """Return the information recorded for this build or, in a checkout, its current state.
+
+    Without `needs_licences`, a checkout only lists its packages' versions, because finding their licences is slow.
+    """
     if FILE.is_file():
         return msgspec.json.decode(FILE.read_bytes(), type=BuildInfo)
     if getattr(sys, "frozen", False):
         # This executable was built without bundle.json.
         return BuildInfo("", [])
-    return from_checkout()
+    if needs_licences:
+        return from_checkout()
+    return BuildInfo(_get_commit(), [Licence(each.name, each.version, "", "") for each in find_runtime_packages()])
 
 
 def from_checkout() -> BuildInfo:

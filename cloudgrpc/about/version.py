@@ -42,7 +42,7 @@ RULE = "=" * 79
 
 def run(load: Callable[[], Config], args: argparse.Namespace) -> None:
     """Print the version, components and schemas, or the licences."""
-    build = load_build_info()
+    build = load_build_info(needs_licences=args.licences)
     if args.licences:
         _print_licences(build.licences, is_json=args.json)
         return
