@@ -48,6 +48,17 @@ def test_adding_list_leaves_current_members_roles_and_end_dates(office, database
     }
 
 
+def test_adding_list_leaves_a_parents_member_who_already_has_the_role(office, database):
+    editor = office.add_member(office.parent, "write")
+    viewer = office.add_member(office.parent, "read")
+    add = partial(database.run, sharing.share_with_all, office.owner, office.clients, [editor.email, viewer.email])
+
+    assert add(READ, notify=True).already_members == [editor.email, viewer.email]
+    assert add(Terms("write", None), notify=True).shared == [viewer.email]
+    # A share of its own would outlast the parent's end date.
+    assert [name for _, name, _ in office.received(editor) if name == "Clients"] == []
+
+
 @pytest.mark.parametrize("join", ["open", "invitation"])
 def test_share_email_limit_spares_accounts_unless_sign_up_is_open(database, alice, join):
     colleagues = [database.enroll().email for _ in range(YOUNG.share_mails + 1)]

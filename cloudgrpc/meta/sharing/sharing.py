@@ -173,19 +173,28 @@ def share_with_all(
 ) -> AddedPeople:
     """Share an entry with every address, or with none of them if any fails.
 
-    Current members keep their own terms. With `notify`, email each new recipient.
+    Current members keep their own terms, and so does a parent folder's member who already has this role. With `notify`,
+    email each new recipient.
     """
     entry = _get_shareable_entry(principal, entry_id, terms)
-    current = Share.select().where(Share.entry == entry.entry_id, Share.email.in_(emails), _is_active())
-    current_terms = {member.email: Terms(member.permission, member.until_at) for member in current}
-    # Members aren't skipped, because being added by address lifts the restrictions of joining through a link.
+    current = list(Share.select().where(Share.entry.in_(entry.path_ids), Share.email.in_(emails), _is_active()))
+    own_terms = {
+        each.email: Terms(each.permission, each.until_at) for each in current if each.entry_id == entry.entry_id
+    }
+    covered = {each.email for each in current if _gives_role(each, terms.permission)}
+    shared = [email for email in emails if email not in own_terms and email not in covered]
+    # The entry's own members aren't skipped, because being added by address lifts the restrictions of joining by link.
     for email in emails:
-        create_or_update(principal, entry, email, current_terms.get(email, terms))
-    shared = [email for email in emails if email not in current_terms]
+        if email in own_terms or email not in covered:
+            create_or_update(principal, entry, email, own_terms.get(email, terms))
     unmailed = [
         email for email in shared if notify and not _notify(principal, entry, email, is_sign_up_open=is_sign_up_open)
     ]
-    return AddedPeople(shared, [email for email in emails if email in current_terms], unmailed)
+    return AddedPeople(shared, [email for email in emails if email in own_terms or email in covered], unmailed)
+
+
+def _gives_role(share: Share, permission: str) -> bool:
+    return not share.is_suspended and share.permission in {permission, "write"}
 
 
 def create_or_update(
