@@ -187,3 +187,12 @@ def test_restored_photo_stays_hidden_if_its_hidden_folder_is_in_trash(database, 
             database.run(changes.trash, alice, entry_id)
         database.run(trash.restore, alice, photo_id, trash.RestoreTarget(None, resolves_conflicts=True), LIMITS)
     assert shown(database, alice) == ["/plain.jpg"]
+
+
+def test_imported_location_is_withheld_from_a_photo_that_others_can_open(database, alice):
+    folder = database.mkdir(alice, "Class")
+    database.run(sharing.share, alice, folder, "bob@example.org", sharing.Terms("read", None))
+    photo = read_entry(database, alice, database.put(alice, "a.jpg", 1, parent_id=folder))
+    marks = [ImportedMetadata(photo.file_id, location=(4.0, 9.5))]
+    asyncio.run(HiddenPhotos(database.database).import_marks(alice, marks, "Photos"))
+    assert database.read(locations.read, photo.version_id)[1] is None

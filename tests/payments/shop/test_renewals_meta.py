@@ -139,3 +139,8 @@ def test_countdown_restarts_if_needed_storage_is_sold_out(database, warned, quan
     offer = replace(MONTH, quantity=quantity, storage_bytes=quantity * MONTH.storage_bytes)
     database.run(rejected_sales.record, warned.account_id, SOLD_OUT, offer)
     assert (not database.rows("SELECT 1 FROM countdown")) == is_restarted
+
+
+def test_countdown_continues_if_a_gift_is_sold_out(database, warned):
+    database.run(rejected_sales.record, warned.account_id, SOLD_OUT, replace(MONTH, is_gift=True))
+    assert database.rows("SELECT 1 FROM countdown")

@@ -156,3 +156,11 @@ def test_withdrawn_offer_takes_its_file_requests_offer_with_it(office, database,
         database.run(folder_offers.withdraw, office.owner.account_id, offer_id)
 
     assert [offer.folder.name for offer in database.read(folder_offers.list_pending, office.editor)] == ["Plans"]
+
+
+def test_member_of_several_parents_is_added_with_their_best_share(office, database):
+    office.share(office.mbarga, office.editor, "write")
+    member = office.add_member(office.parent)
+    office.share(office.clients, member, "write")
+    accept_with_parent_members(office, office.offer(office.mbarga))
+    assert (office.editor.email, "Mbarga", "write") in office.received(member)
