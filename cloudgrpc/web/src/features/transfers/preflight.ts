@@ -8,7 +8,7 @@ import type { ConflictChoices, ExistingItem } from "../files/index.ts";
 import { findStoredSizes, flagPossibleDuplicates } from "./contents/deduplication.ts";
 import { runInWorker } from "./contents/worker_client.ts";
 import { getUploads, notifyChanged } from "./list.ts";
-import { dirname, reserveName } from "./names.ts";
+import { dirname, joinPath, reserveName } from "./names.ts";
 import { loadRecords, saveRecords, TAB_ID, type UploadRecord } from "./resuming/saved_uploads.ts";
 import { withRetries } from "./sending/retries.ts";
 import { toRecord } from "./sending/sending.ts";
@@ -45,6 +45,9 @@ export async function prepareUploads(batch: Batch, uploads: Upload[], emptyFolde
     if (isDone) Object.assign(upload, { stored, state: "done" });
     return !isDone;
   });
+  // A rival may have just arrived. Its name is avoided below, as if it were still on its way.
+  const rivalPaths = new Set(findRivals(batch, open, finished).map(getNormalizedPath));
+  for (const upload of open) if (rivalPaths.has(getNormalizedPath(upload))) taken.delete(upload.path);
   const repairs = await prepareRepairs(open, taken);
   const clashing = open.filter((upload) => taken.has(upload.path) && !repairs.has(upload));
   const choices = clashing.length ? await askAboutConflicts(batch, clashing, taken, open.length) : undefined;
@@ -128,6 +131,10 @@ function findRivals(batch: Batch, uploads: Upload[], finished: Set<Upload>): Upl
     named.has(other) && !finished.has(other) && other.batch !== batch &&
     other.batch.target.folderId === batch.target.folderId && !fingerprints.has(other.fingerprint)
   );
+}
+
+function getNormalizedPath({ path, name }: Upload): string {
+  return joinPath(dirname(path), normalizeName(name));
 }
 
 /** Add numbers to files that have the same name, as scans and photos from some phones do. */

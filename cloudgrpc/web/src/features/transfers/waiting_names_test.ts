@@ -1,5 +1,6 @@
 import { deepStrictEqual as equal } from "node:assert";
 import { browserTest } from "../../lib/testing/browser.ts";
+import type { ExistingItem } from "../files/index.ts";
 import type { Folders } from "./folders.ts";
 import { addToList, getUploads, removeFromList } from "./list.ts";
 import { prepareUploads } from "./preflight.ts";
@@ -28,5 +29,18 @@ browserTest("upload doesn't avoid the name of an earlier one that has since been
   const later = addScan("the second");
   await prepareUploads(later.batch, [later]);
   equal(later.name, "Scan.pdf");
+  removeFromList(getUploads());
+});
+
+browserTest("waiting upload is numbered even if the one with its name arrives first", async () => {
+  const [first, second] = [addScan("first"), addScan("the second")];
+  const surveyed = Promise.withResolvers<Map<string, ExistingItem>>();
+  second.batch.folders.survey = () => surveyed.promise;
+  const preparing = prepareUploads(second.batch, [second]);
+  await prepareUploads(first.batch, [first]);
+  first.state = "done";
+  surveyed.resolve(new Map([["Scan.pdf", { id: "first", version: 1 } as ExistingItem]]));
+  await preparing;
+  equal([second.name, second.expectedVersion], ["Scan (2).pdf", first.expectedVersion]);
   removeFromList(getUploads());
 });
