@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 2bd216a3966878317a264338df6fbf0278f1d0c58bc6090760dae60d2f3352d8
+# sha256 of the proto: fa72c5879e1b35f937918bf0b9d07270b4bac19e2a03501550ed52af4f66e682

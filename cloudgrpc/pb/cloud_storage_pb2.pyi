@@ -17370,7 +17370,7 @@ class ListPaymentsRequest(_message.Message):
     preview_refund: _builtins.bool
     """if exactly one payment matches, show what refunding it would do"""
     search: _builtins.str
-    """anything on the receipt, such as its number, a reference, a name, a phone number or the amount"""
+    """the receipt number, a reference, a name, a phone number or the amount"""
     only_owed: _builtins.bool
     """only payments with an owed_amount"""
     def __init__(

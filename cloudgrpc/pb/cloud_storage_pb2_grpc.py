@@ -3903,7 +3903,8 @@ class SharingServiceServicer:
 
     def ShareWithList(self, request, context):
         """Share a file or folder with every email address in a pasted list. Works like ShareFile, except that current
-        members keep their permission and expiry time. If the request fails, nothing is shared with any of them.
+        members keep their permission and expiry time, and no share is created for a parent folder's member who already has
+        the permission. If the request fails, nothing is shared with any of them.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -1329,7 +1329,8 @@ class SharingServiceStub:
     """List what the caller has shared, and with whom."""
     ShareWithList: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ShareWithListRequest, _cloud_storage_pb2.ShareWithListResponse]
     """Share a file or folder with every email address in a pasted list. Works like ShareFile, except that current
-    members keep their permission and expiry time. If the request fails, nothing is shared with any of them.
+    members keep their permission and expiry time, and no share is created for a parent folder's member who already has
+    the permission. If the request fails, nothing is shared with any of them.
     """
     UnshareFile: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.UnshareFileRequest, _cloud_storage_pb2.UnshareFileResponse]
     """Remove a person from an item and its contents or from everything, or leave a share that the caller received."""
@@ -1407,7 +1408,8 @@ class SharingServiceAsyncStub(SharingServiceStub):
     """List what the caller has shared, and with whom."""
     ShareWithList: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ShareWithListRequest, _cloud_storage_pb2.ShareWithListResponse]  # type: ignore[assignment]
     """Share a file or folder with every email address in a pasted list. Works like ShareFile, except that current
-    members keep their permission and expiry time. If the request fails, nothing is shared with any of them.
+    members keep their permission and expiry time, and no share is created for a parent folder's member who already has
+    the permission. If the request fails, nothing is shared with any of them.
     """
     UnshareFile: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.UnshareFileRequest, _cloud_storage_pb2.UnshareFileResponse]  # type: ignore[assignment]
     """Remove a person from an item and its contents or from everything, or leave a share that the caller received."""
@@ -1494,7 +1496,8 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ShareWithListResponse, _abc.Awaitable[_cloud_storage_pb2.ShareWithListResponse]]:
         """Share a file or folder with every email address in a pasted list. Works like ShareFile, except that current
-        members keep their permission and expiry time. If the request fails, nothing is shared with any of them.
+        members keep their permission and expiry time, and no share is created for a parent folder's member who already has
+        the permission. If the request fails, nothing is shared with any of them.
         """
 
     @_abc_1.abstractmethod

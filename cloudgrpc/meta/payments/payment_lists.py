@@ -13,6 +13,7 @@ from cloudgrpc.core.payments import phone, transaction_ids
 from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import rows
+from cloudgrpc.meta.payments import text_search
 from cloudgrpc.meta.payments.models import (
     IS_OWED,
     IS_REAL_MONEY,
@@ -55,7 +56,7 @@ class PaymentListFilter:
     reference: str = ""
     # Whether `since` and `until` apply to the date paid, as in the shop report, instead of the date started.
     by_date_paid: bool = False
-    # Anything on the receipt.
+    # A name, number, reference or amount on the receipt.
     search: str = ""
     only_owed: bool = False
 
@@ -112,16 +113,18 @@ def _is_on_receipt(text: str) -> Expression:
     for column in (Payment.email, Payment.tier_name, Payment.payer, Payment.place_name, Payment.refund_reason):
         # Short numbers appear in too many addresses and phone numbers.
         if not text.isdigit() or len(text) >= MIN_SEARCHED_ID_DIGITS:
-            clause |= column.contains(text)
+            clause |= text_search.contains(column, text)
     customers = Account.select(Account.account_id).where(
-        Account.full_name.contains(text) | (Account.email == text.lower())
+        text_search.contains(Account.full_name, text) | (Account.email == text.lower())
     )
-    clause |= Payment.account_id.in_(customers) | (Payment.place_number == text)
+    clause |= Payment.account_id.in_(customers)
     compact = re.sub(r"[\s,+#-]", "", text).lower()
+    clause |= fn.REPLACE(Payment.place_number, " ", "") == (compact or text)
     if len(compact) >= MIN_SEARCHED_ID_DIGITS:
         clause |= Payment.payment_id.startswith(compact)
     if number := re.fullmatch(r"([0-9]{1,15})(?:[a-z]{3,4})?", compact):
-        clause |= (Payment.receipt_number == int(number[1])) | (Payment.amount_xaf == int(number[1]))
+        for column in (Payment.receipt_number, Payment.amount_xaf, Payment.received_amount):
+            clause |= column == int(number[1])
     if re.fullmatch(f"[0-9*•]{{{MIN_SEARCHED_PHONE_DIGITS},}}", compact):
         masked = [phone.mask(compact), phone.mask(CAMPAY_CALLING_CODE + compact)]
         clause |= Payment.phone.in_(masked) | Payment.payer.endswith(compact.lstrip("0") or compact)

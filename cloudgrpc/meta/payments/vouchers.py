@@ -19,7 +19,7 @@ from cloudgrpc.meta.accounts import overcommit
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.payments import crediting, payments, plans
+from cloudgrpc.meta.payments import crediting, payments, plans, text_search
 from cloudgrpc.meta.payments.models import Payment, Voucher
 
 if TYPE_CHECKING:
@@ -67,7 +67,7 @@ def get_page(after: tuple[int, str] | None, limit: int, search: str = "") -> lis
     """
     query = Voucher.select().where(_IS_ADMIN_VOUCHER).order_by(Voucher.created_at.desc(), Voucher.digest.desc())
     if search:
-        has_text = Voucher.note.contains(search) | Voucher.tier_name.contains(search)
+        has_text = text_search.contains(Voucher.note, search) | text_search.contains(Voucher.tier_name, search)
         has_code = Voucher.digest == voucher_codes.hash_code(search)
         query = query.where(has_text | has_code | Voucher.digest.startswith(search))
     if after:

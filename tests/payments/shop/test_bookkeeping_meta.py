@@ -78,14 +78,17 @@ def test_money_is_owed_until_marked_as_returned_even_after_a_replay(database, al
 def test_search_finds_payment_by_anything_on_its_receipt(database, alice, bob):
     other_id = order_transfer(database, bob, replace(MONTH, name="Week", amount_xaf=900), payer="254700000002")
     payment_id = buy(database, alice, replace(MONTH, amount_xaf=1500))
-    database.sql(f"UPDATE account SET full_name = 'Ngo Bell' WHERE account_id = '{alice.account_id}'")
+    database.sql(f"UPDATE account SET full_name = 'Aïcha Ngo Bell' WHERE account_id = '{alice.account_id}'")
     columns = "reference = 'ab-cd', operator_reference = 'MP26.01'"
     database.sql(f"UPDATE payment SET {columns} WHERE payment_id = '{payment_id}'")
     grouped_id = f"{payment_id[:8]} {payment_id[8:16]}".upper()
     phones = ("670 00 00 01", "+237670000001", "67* ** ** 01")
     for text in ("1", "1 500 FCFA", "month", "ngo bell", alice.email, grouped_id, "ab-cd", "mp26.01.", *phones):
         assert list_ids(database, search=text) == [payment_id], text
-    for text in ("m-pesa", "5123456", "0700 000 002"):
+    for text in ("AÏCHA", "aicha ngo", "Mönth"):
+        assert list_ids(database, search=text) == [payment_id], text
+    database.sql(f"UPDATE payment SET received_amount = 1200 WHERE payment_id = '{other_id}'")
+    for text in ("m-pesa", "5123456", "512 34 56", "0700 000 002", "1200"):
         assert list_ids(database, search=text) == [other_id], text
     for text in ("%", "9" * 30, "nobody"):
         assert not list_ids(database, search=text), text
@@ -94,8 +97,8 @@ def test_search_finds_payment_by_anything_on_its_receipt(database, alice, bob):
 def test_vouchers_are_found_by_search_and_revoked_by_batch(database, alice):
     used, lost, also_lost, kept = map(hash_code, "ABCD")
     database.run(vouchers.add, [used, lost, also_lost], MONTH, "Kiosk", "boss")
-    database.run(vouchers.add, [kept], MONTH, "Kiosk in Kribi", "boss")
-    for text in ("kribi", "d-", kept[:12]):
+    database.run(vouchers.add, [kept], MONTH, "Kiosk in Édéa", "boss")
+    for text in ("édéa", "EDEA", "d-", kept[:12]):
         assert [found.digest for found in database.read(vouchers.get_page, None, 10, text)] == [kept]
     database.run(vouchers.redeem, alice, used, GENEROUS_POLICY, "")
     assert database.run(vouchers.revoke_batch, used[:12], "boss") == 2

@@ -63,7 +63,7 @@ export function PaymentsPage(): JSX.Element {
       {cluster.value.paymentsAttention && <PaymentsNeedingDecision />}
       <MoneyToReturn />
       <Filters apply={(fields) => setSearch(fields.search)}>
-        <Field label={t("Search by anything on the receipt")} name="search" type="search" maxLength={200} />
+        <Field label={t("Search by name, number or amount")} name="search" type="search" maxLength={200} />
       </Filters>
       <details open={!!first}>
         <summary>{t("Filter")}</summary>
