@@ -54,8 +54,12 @@ def decode(content: bytes, errors: InvalidBytes = "strict") -> str:
 
 
 def decode_export(content: bytes) -> str:
-    """Decode a list, a statement or other text that Excel or Word may have saved. Raises: NotUnicodeError for NUL."""
-    return _normalise_lines(decode_any(content))
+    """Decode a list, a statement or other text that Excel or Word may have saved.
+
+    Raises: NotUnicodeError for NUL, or for invalid bytes in a Unicode file, which would change an address or a name.
+    """
+    text = decode_any(content)
+    return decode(content) if REPLACEMENT in text else _normalise_lines(text)
 
 
 def decode_any(content: bytes) -> str:

@@ -115,6 +115,13 @@ def test_kit_in_old_encoding_restores_usable_files(tmp_path: Path, encoding: str
     assert ensure_cluster_secret(config).current == SECRET
 
 
+@pytest.mark.parametrize("name", ["secrets/master.key", "secrets/admin.key"])
+def test_kit_converts_key_file_in_old_encoding(tmp_path: Path, name: str) -> None:
+    text = "# clé de 2026\n" + "k" * 44
+    (tmp_path / "kit").write_bytes(secrets_backup.build_archive({name: text.encode("cp1252")}))
+    assert text_files.decode(secrets_backup.read(tmp_path / "kit")[name]) == text
+
+
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-32", "cp1252"])
 @pytest.mark.parametrize("text", ["", "é", "café", "été", "«\u00a0payé\u00a0» 5 €\nCAFÉ\u00a0:"])
 def test_export_is_read_exactly(text: str, encoding: str, caplog: pytest.LogCaptureFixture) -> None:
@@ -124,6 +131,13 @@ def test_export_is_read_exactly(text: str, encoding: str, caplog: pytest.LogCapt
 
 def test_byte_that_windows_1252_lacks_does_not_garble_the_rest() -> None:
     assert text_files.decode_any(b"\xe9l\xe8ve \x81").startswith("élève ")
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig"])
+def test_export_with_a_line_added_in_another_encoding_is_rejected(encoding: str) -> None:
+    content = "Zoé Hélène;zoe@example.org\r\n".encode(encoding) + "éric@example.org\r\n".encode("cp1252")
+    with pytest.raises(text_files.NotUnicodeError, match="line 2 "):
+        text_files.decode_export(content)
 
 
 def test_export_with_nul_is_rejected() -> None:
