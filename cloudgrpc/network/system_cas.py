@@ -7,6 +7,7 @@ truststore can't replace this module: gRPC and libpq need a file, and it trusts 
 
 from __future__ import annotations
 
+import logging
 import os
 import ssl
 import sys
@@ -14,6 +15,8 @@ from contextlib import suppress
 from pathlib import Path
 
 lazy import certifi
+
+log = logging.getLogger(__name__)
 
 # Paths of the system CA bundle on Debian, Fedora and macOS.
 SYSTEM_BUNDLES = ("/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/cert.pem")
@@ -49,8 +52,13 @@ def create_default_context(ca_file: str = "") -> ssl.SSLContext:
     Raises: OSError.
     """
     context = create_empty_context()
-    if not ca_file:
-        context.load_default_certs()
-    for path in {ca_file} if ca_file else {find_ca_file(), certifi.where()}:
-        context.load_verify_locations(path)
+    if ca_file:
+        context.load_verify_locations(ca_file)
+        return context
+    context.load_default_certs()
+    for path in {find_ca_file(), certifi.where()}:
+        try:
+            context.load_verify_locations(path)
+        except ssl.SSLError as error:
+            log.warning("ignoring the certificate authorities in %s, because the file is damaged: %s", path, error)
     return context

@@ -51,6 +51,14 @@ def test_system_bundle_is_preferred_to_the_one_that_comes_with_python(tmp_path, 
     assert system_cas.find_ca_file() == bundle
 
 
+def test_damaged_private_ca_is_named_and_does_not_stop_the_public_ones(tmp_path, caplog):
+    lines = SelfSignedCertificate.make(tmp_path).file.read_text(encoding="ascii").splitlines(keepends=True)
+    (tmp_path / "cert.pem").write_text("".join(lines[:2] + lines[3:]), encoding="ascii")
+    public = list_trusted(ssl.create_default_context(cafile=certifi.where()))
+    assert list_trusted(system_cas.create_default_context()) == public
+    assert str(tmp_path / "cert.pem") in caplog.text
+
+
 def test_private_ca_does_not_replace_the_public_ones(tmp_path):
     SelfSignedCertificate.make(tmp_path).file.rename(tmp_path / "cert.pem")
     assert list_trusted(system_cas.create_default_context()) >= list_trusted(
