@@ -29,9 +29,9 @@ def run(_load: object, args: argparse.Namespace) -> None:
 def _add_command(parser: argparse.ArgumentParser, command: CommandNode) -> None:
     """Copy a command and all below it into one parser. The program itself has a separate one for many of them."""
     for option in command.options:
-        if option.metavar:
-            nargs = argparse.OPTIONAL if option.may_lack else None
-            action = parser.add_argument(*option.names, action="append", nargs=nargs, help=option.meaning)
+        # If a value is optional, shtab would replace the next option that's being typed with a value.
+        if option.metavar and not option.may_lack:
+            action = parser.add_argument(*option.names, action="append", help=option.meaning)
             _set_values(action, option.values)
         else:
             parser.add_argument(*option.names, action="store_true", help=option.meaning)

@@ -52,6 +52,7 @@ COMPLETIONS = {
     "shell pay his": "history",
     "completion f": "fish",
     "gateway --data-dir fold": "folder",
+    "serve --recover --dis": "--disk",
 }
 # Inputs with no completions, because only a gateway knows the values or the option isn't meant for users.
 NO_COMPLETIONS = ["node ", "shell ls ti", "gateway --exit-with-p", "gateway --port fo"]
