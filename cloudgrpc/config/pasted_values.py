@@ -1,4 +1,7 @@
-"""Tidy the settings that admins usually paste, before they're validated."""
+"""Tidy the settings that admins usually paste, before they're validated.
+
+No library can do this, because what may be removed depends on the setting.
+"""
 
 from __future__ import annotations
 
