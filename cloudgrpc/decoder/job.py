@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, BinaryIO
 
 import msgspec
+import PIL
 
 from cloudgrpc.decoder import (
     confinement,
@@ -121,7 +122,9 @@ def _list_code_folders(paths: list[str]) -> list[str]:
     A whole prefix such as /opt is too broad, because it may also contain keys.
     """
     bundle = getattr(sys, "_MEIPASS", "")
-    python_paths = [bundle, sys.executable] if bundle else [sysconfig.get_path("stdlib"), sysconfig.get_path("platlib")]
+    # Pillow imports some of its modules late. After `pip install --user`, it isn't in Python's own site-packages.
+    packages = [sysconfig.get_path("platlib"), *PIL.__path__]
+    python_paths = [bundle, sys.executable] if bundle else [sysconfig.get_path("stdlib"), *packages]
     folders = {Path(path).resolve().parent for path in paths}
     return [*python_paths, *paths, *(str(folder.with_name("lib")) for folder in folders if folder.name == "bin")]
 

@@ -9,6 +9,7 @@ import re
 import resource
 import subprocess
 import sys
+import sysconfig
 import textwrap
 from pathlib import Path
 
@@ -21,6 +22,7 @@ from cloudgrpc.decoder.messages import Conversion, ScanRequest
 from cloudgrpc.decoder.process import Decoder, iter_pieces
 from support.files.media_files import DOUALA, heic, jpeg, video
 from support.processes.installed_programs import installed
+from support.processes.program import ROOT
 
 pytestmark = pytest.mark.quick
 
@@ -81,6 +83,20 @@ def test_sandbox_allows_no_folder_with_settings_keys_or_other_files(folder):
 
 
 @pytest.mark.lengthy
+@needs_landlock
+@pytest.mark.lengthy
+def test_sandbox_decodes_with_packages_outside_pythons_own_folder(tmp_path):
+    """That's where `pip install --user` puts them."""
+    script = (
+        "from cloudgrpc import config; from cloudgrpc.doctor import checks_previews;"
+        "print(next(checks_previews.run_checks(config.Config())))"
+    )
+    environment = {**os.environ, "PYTHONPATH": os.pathsep.join([str(ROOT), sysconfig.get_path("platlib")])}
+    command = [Path(sys.executable).resolve(), "-c", script]
+    result = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=True)
+    assert "available for images" in result.stdout
+
+
 def test_photo_converted_to_jpeg_has_no_location():
     with Image.open(io.BytesIO(convert(heic(position=DOUALA), "jpeg"))) as photo:
         assert not photo.getexif().get_ifd(ExifTags.IFD.GPSInfo)
