@@ -210,7 +210,7 @@ def test_tus_partial_chunk_is_encrypted_in_database(browser: CookieClient) -> No
     upload = TusClientUpload(browser, b"a secret " * 100)
     upload.send(0, 600)
     ((stored,),) = stored_tails(upload)
-    assert b"secret" not in base64.urlsafe_b64decode(stored + "==")
+    assert b"secret" not in base64.b64decode(stored + "==")
 
 
 def test_tus_limits_uploads_with_partial_chunk_per_account(browser: CookieClient) -> None:
