@@ -142,7 +142,7 @@ def test_setup_flags_configure_postgresql_and_invalid_answer_changes_nothing(wor
     server.sh("curl -s 127.0.0.3:9090/healthz", exit_code=7)
     assert "photos200-year" in server.sh("cloudgrpc admin price")
     assert "PostgreSQL" in server.sh("cloudgrpc admin --status")
-    server.sh("sed -i 's/^# trash_days.*/trash_days = 7  # mine/' /var/lib/cloudgrpc/config.toml")
+    server.sh(r"sed -i '/^\[drive\]/a trash_days = 7  # mine' /var/lib/cloudgrpc/config.toml")
     server.sh("cloudgrpc setup --yes --name Grenier; grep 'trash_days = 7  # mine' /var/lib/cloudgrpc/config.toml")
     assert "Grenier" in server.sh("cloudgrpc admin site")
     restarted = server.sh("grep gateway /run/starts").split()[-2:]
