@@ -123,8 +123,8 @@ def _is_on_receipt(text: str) -> Expression:
     if len(compact) >= MIN_SEARCHED_ID_DIGITS:
         clause |= Payment.payment_id.startswith(compact)
     if number := re.fullmatch(r"([0-9]{1,15})(?:[a-z]{3,4})?", compact):
-        for column in (Payment.receipt_number, Payment.amount_xaf, Payment.received_amount):
-            clause |= column == int(number[1])
+        for number_column in (Payment.receipt_number, Payment.amount_xaf, Payment.received_amount):
+            clause |= number_column == int(number[1])
     if re.fullmatch(f"[0-9*•]{{{MIN_SEARCHED_PHONE_DIGITS},}}", compact):
         masked = [phone.mask(compact), phone.mask(CAMPAY_CALLING_CODE + compact)]
         clause |= Payment.phone.in_(masked) | Payment.payer.endswith(compact.lstrip("0") or compact)
