@@ -775,8 +775,8 @@ class PlanShrinking(Notification):
     give_up_days = 7
     subject = "Your storage will decrease soon"
     closing = (
-        "You don't need to renew, because you already have a smaller plan that starts then. If your files exceed your "
-        "new storage limit, you won't be able to add new ones."
+        "You don't need to renew, because you already have a smaller plan that will start when this one expires. If "
+        "your files exceed your new storage limit, you won't be able to add new ones."
     )
     closing_without_shop = PlanExpiring.closing_without_shop
     bytes: int
