@@ -23,6 +23,8 @@ MAX_BOM_BYTES = 3
 LINE_BREAK = re.compile(f"(?:\r\r\n|\r\n?|\n){BOM}?")
 # The Windows `copy` command appends this to files.
 CTRL_Z = "\x1a"
+# An unassigned character.
+ASCII_CRLF_AS_UTF_16 = "\u0a0d"
 # Latin-1 accepts any bytes, so the library never has to guess. Its guesses garble short French texts.
 DOCUMENT_ENCODINGS = ("utf-8", "windows-1252", "latin-1")
 
@@ -50,7 +52,7 @@ def decode(content: bytes, errors: InvalidBytes = "strict") -> str:
         text, _ = webencodings.decode(content, "utf-8", errors=errors)
     except UnicodeDecodeError as error:
         raise NotUnicodeError(error.object.count(b"\n", 0, error.start) + 1) from None
-    return _normalise_lines(text)
+    return _normalise_lines(text, content)
 
 
 def decode_export(content: bytes) -> str:
@@ -59,7 +61,7 @@ def decode_export(content: bytes) -> str:
     Raises: NotUnicodeError for NUL, or for invalid bytes in a Unicode file, which would change an address or a name.
     """
     text = decode_any(content)
-    return decode(content) if REPLACEMENT in text else _normalise_lines(text)
+    return decode(content) if REPLACEMENT in text else _normalise_lines(text, content)
 
 
 def decode_any(content: bytes) -> str:
@@ -96,9 +98,13 @@ def read_line(stream: TextIO, limit: int = -1) -> str:
     return configure_stream(stream).readline(limit).removeprefix(BOM)
 
 
-def _normalise_lines(text: str) -> str:
+def _normalise_lines(text: str, content: bytes) -> str:
     text = LINE_BREAK.sub("\n", text.removesuffix(CTRL_Z))
     # NUL is valid Unicode, but it means UTF-16 without a byte-order mark, or a file that isn't text.
     if "\0" in text:
         raise NotUnicodeError(text.count("\n", 0, text.index("\0")) + 1)
+    # PowerShell 5 creates UTF-16 files, and other shells append ASCII to them. That's valid UTF-16 too, but the added
+    # lines would be silently lost. Their line breaks give them away.
+    if content.startswith(codecs.BOM_UTF16_LE) and (content.endswith(b"\n") or ASCII_CRLF_AS_UTF_16 in text):
+        raise NotUnicodeError(text.partition(ASCII_CRLF_AS_UTF_16)[0].count("\n") + 1)
     return text

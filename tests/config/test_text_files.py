@@ -140,6 +140,14 @@ def test_export_with_a_line_added_in_another_encoding_is_rejected(encoding: str)
         text_files.decode_export(content)
 
 
+@pytest.mark.parametrize("added", [b"payroll/\r\n", b"payroll\n", b"tax\r\nbanks\r\n", b"hr\r\nx\0"])
+@pytest.mark.parametrize("decode", [text_files.decode, text_files.decode_export])
+def test_utf_16_file_with_ascii_appended_is_rejected(decode, added: bytes) -> None:
+    """PowerShell 5 creates the file, and `echo payroll/ >> FILE` in another shell appends to it."""
+    with pytest.raises(text_files.NotUnicodeError, match=r"line 2 .* save the file as UTF-8"):
+        decode("*.tmp\r\n".encode("utf-16") + added)
+
+
 def test_export_with_nul_is_rejected() -> None:
     with pytest.raises(text_files.NotUnicodeError):
         text_files.decode_export("ann@example.org".encode("utf-16-le"))
