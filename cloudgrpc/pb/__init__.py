@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: fa72c5879e1b35f937918bf0b9d07270b4bac19e2a03501550ed52af4f66e682
+# sha256 of the proto: f7f5fbbb26a4b376ea4e3496dd1e65e59963cc0a30d364ca186d8228fc2a3152

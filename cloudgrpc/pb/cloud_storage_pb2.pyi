@@ -18753,7 +18753,7 @@ class MatchStatementResponse(_message.Message):
     transactions: _builtins.int
     """number of recognised rows with a transaction ID"""
     rounded_ids: _builtins.int
-    """number of IDs lost because a spreadsheet rounded them"""
+    """number of rows whose ID or phone number a spreadsheet rounded"""
     @_builtins.property
     def findings(self) -> _containers.RepeatedCompositeFieldContainer[Global___StatementFinding]:
         """one for each open claim"""

@@ -100,7 +100,7 @@ def _add(client: AdminClient, args: argparse.Namespace) -> None:
         return
     print(f"Transactions recognised: {recognised}. New incoming transactions: {reply.added}.")
     if reply.comparison.rounded_ids:
-        print("Some transaction IDs were rounded by a spreadsheet app. Use the original file you downloaded.")
+        print("A spreadsheet app rounded some IDs or phone numbers. Use the original file you downloaded.")
     print(f"Claims {'confirmed' if args.confirm else 'that --confirm would confirm'}: {len(matched)}.")
     _print_unverified(listing)
 

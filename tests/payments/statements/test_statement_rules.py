@@ -288,6 +288,33 @@ def test_ids_converted_to_numbers_by_spreadsheet_match_or_count_as_rounded():
     assert count_rounded_ids(entries) == 1
 
 
+def _read_transfer(transaction_id, payer, payee):
+    statement = f"Id;Type;From;To;Amount;Balance\n{transaction_id};Transfer;{payer};{payee};1500;1600"
+    return read_statement(statement, "XAF", ["237670000001"])
+
+
+@pytest.mark.parametrize(
+    "cells",
+    [
+        ("41000000001.0", "237670000002.0", "237670000001.0"),
+        ("41,000,000,001.00", "237,670,000,002.00", "237,670,000,001.00"),
+        ("41.000.000.001", "237.670.000.002", "237.670.000.001"),
+        ("41\u202f000\u202f000\u202f001,00", "237\u202f670\u202f000\u202f002,00", "237 670 000 001,00"),
+        ("4.1000000001E+10", "2.37670000002E+11", "2,37670000001E+11"),
+        ("41000000001", "23767000000\uff12", "23767000000\uff11"),
+    ],
+)
+def test_ids_and_phone_numbers_survive_a_spreadsheets_number_format(cells):
+    (entry,) = _read_transfer(*cells)
+    assert (entry.transaction_id, entry.party_number, entry.kind) == ("41000000001", "237670000002", "received")
+    assert count_rounded_ids([entry]) == 0
+
+
+def test_phone_number_rounded_by_spreadsheet_is_reported():
+    (entry,) = _read_transfer("41000000001", "2,3767E+11", "237670000001")
+    assert (entry.party_number, count_rounded_ids([entry])) == ("", 1)
+
+
 @given(st.sampled_from([(MPESA, "TLA1000006"), (MPESA_PDF, "TLA1000006"), (MESSAGES, "TLA1000002")]), st.data())
 def test_truncated_or_corrupt_statement_never_matches_outgoing_payment(sample, data):
     statement, paid_out_id = sample

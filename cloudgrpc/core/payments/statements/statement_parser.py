@@ -40,8 +40,9 @@ def read_message(text: str, currency: str, own_numbers: Sequence[str] = ()) -> E
 
 
 def count_rounded_ids(entries: Iterable[Entry]) -> int:
-    """Count the IDs that a spreadsheet has destroyed by rounding them like numbers."""
-    return sum(bool(tables.ROUNDED_ID.search(entry.text)) for entry in entries if not entry.transaction_id)
+    """Count the rows whose ID or phone number a spreadsheet has destroyed by rounding it."""
+    incomplete = (entry for entry in entries if not entry.transaction_id or not entry.party_number)
+    return sum(bool(tables.ROUNDED_ID.search(entry.text)) for entry in incomplete)
 
 
 def _split_entries(text: str) -> Iterator[tuple[int, str]]:

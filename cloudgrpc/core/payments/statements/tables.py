@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.payments import money, transaction_ids
 from cloudgrpc.core.payments.statements import amounts, dates, entries, parties
 from cloudgrpc.core.payments.statements.entries import Entry, StatementEntryKind, normalise_words
+from cloudgrpc.text.invisible_characters import clean_number
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -112,8 +113,10 @@ _MONEY = (*_MONEY_IN, StatementColumn.DEBIT, StatementColumn.BALANCE_BEFORE, Sta
 # A heading may end in its currency, as in "Paid In (KES)" or "Montant FCFA".
 _CURRENCY_IN_HEADING = re.compile(r"\(([^()]*)\)\W*$|(?<=[a-z] )([A-Z]{3,4})$")
 
-# Spreadsheets treat an all-digit ID as a number, and may add decimals or round it to something like 1.15E+10.
-_ADDED_DECIMALS = re.compile(r"(?<=\d{3})[.,]0{1,2}$")
+# Spreadsheets treat an all-digit ID or phone number as a number. They may add thousands separators or decimals, or
+# use an exponent, which usually rounds it to something like 1.15E+10.
+_FORMATTED_NUMBER = re.compile(r"(\d{1,3}(?:[.,' ]\d{3}){2,}|\d{3,})(?:[.,]0{1,2})?")
+_WITH_EXPONENT = re.compile(r"(\d)[.,](\d+)E\+(\d\d)", re.IGNORECASE)
 ROUNDED_ID = re.compile(r"\b\d(?:[.,]\d+)?E\+\d\d\b", re.IGNORECASE)
 
 
@@ -140,6 +143,15 @@ class _StatementRow:
     def cell(self, column: StatementColumn) -> str:
         index = self.header.places.get(column, len(self.cells))
         return self.cells[index] if index < len(self.cells) else ""
+
+    def identifier(self, column: StatementColumn) -> str:
+        """Return a cell that contains an ID or a phone number, without any number format that kept all its digits."""
+        cell = clean_number(self.cell(column))
+        if formatted := _FORMATTED_NUMBER.fullmatch(cell):
+            return re.sub(r"\D", "", formatted[1])
+        scientific = _WITH_EXPONENT.fullmatch(cell)
+        is_exact = scientific and len(scientific[2]) == int(scientific[3])
+        return scientific[1] + scientific[2] if scientific and is_exact else cell
 
     def has(self, column: StatementColumn) -> bool:
         return column in self.header.places
@@ -252,8 +264,8 @@ def _parse_row(row: _StatementRow, conventions: _Conventions, currency: str, own
     amount = row.amount(StatementColumn.DEBIT if is_debit else row.money_column)
     currency_name = amount.currency_name if amount else ""
     balance = row.amount(StatementColumn.BALANCE)
-    transaction_id = _parse_id(row.cell(StatementColumn.ID))
-    linked_id = _parse_id(row.cell(StatementColumn.LINKED_ID))
+    transaction_id = _parse_id(row.identifier(StatementColumn.ID))
+    linked_id = _parse_id(row.identifier(StatementColumn.LINKED_ID))
     time_text = f"{row.cell(StatementColumn.DATE)} {row.cell(StatementColumn.TIME)}".strip()
     party = _get_party_text(row, kind)
     return Entry(
@@ -276,10 +288,10 @@ def _parse_row(row: _StatementRow, conventions: _Conventions, currency: str, own
 
 
 def _parse_id(cell: str) -> str:
-    """Return the ID in a cell without spreadsheet formatting, or "" for a cell such as "N/A" or "Total"."""
+    """Return the ID in a cell, or "" for a cell such as "N/A" or "Total"."""
     if ROUNDED_ID.search(cell):
         return ""
-    cleaned = re.sub(r"[^A-Z0-9._-]", "", entries.simplify(_ADDED_DECIMALS.sub("", cell)).upper())
+    cleaned = re.sub(r"[^A-Z0-9._-]", "", entries.simplify(cell).upper())
     return cleaned if transaction_ids.has_usable_length(cleaned) else ""
 
 
@@ -290,7 +302,7 @@ def _get_party_text(row: _StatementRow, kind: StatementEntryKind) -> str:
         if kind in (StatementEntryKind.PAID_OUT, StatementEntryKind.REVERSAL)
         else StatementColumn.SENDER
     )
-    cell = row.cell(StatementColumn.PARTY) or row.cell(side).removeprefix("FRI:").removesuffix("/MSISDN")
+    cell = row.identifier(StatementColumn.PARTY) or row.identifier(side).removeprefix("FRI:").removesuffix("/MSISDN")
     return cell or parties.from_details(entries.strip_account(row.cell(StatementColumn.DETAILS)))
 
 
@@ -388,7 +400,7 @@ def _infer_direction_by_balance(before: StatementAmount, after: StatementAmount)
 
 def _is_to_own_number(row: _StatementRow, own_numbers: Sequence[str]) -> bool:
     """Return whether the row's recipient is one of the admin's payment numbers."""
-    return parties.is_own_number(row.cell(StatementColumn.RECIPIENT), own_numbers)
+    return parties.is_own_number(row.identifier(StatementColumn.RECIPIENT), own_numbers)
 
 
 def _is_nonzero(amount: StatementAmount | None) -> bool:

@@ -99,7 +99,7 @@ function ImportResult({ added = 0, comparison = {} }: ImportTransactionsResponse
       {!!comparison.roundedIds && (
         <p class="note warn">
           {t(
-            "Some IDs were rounded by a spreadsheet app (for example, 4.1E+10). Use the original file you downloaded.",
+            "A spreadsheet app rounded some IDs or phone numbers (like 4.1E+10). Use the original file you downloaded.",
           )}
         </p>
       )}
