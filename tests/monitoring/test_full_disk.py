@@ -118,6 +118,29 @@ def test_gateway_on_full_disk_starts_alerts_serves_downloads_and_recovers(make_c
         assert downloads()
 
 
+def test_status_reports_full_server_disk_and_lack_of_inodes_while_node_has_space(make_cluster, tmp_path):
+    cluster = make_cluster(nodes=0, start=False, cluster_accepted_copies=1)
+    with mounted("size=64m,nr_inodes=2000") as disk:
+        cluster.data = disk / "data"
+        cluster.start_gateway()
+        shutil.copytree(cluster.data / "secrets", tmp_path / "node/secrets")
+        cluster.start_node("node1", data=tmp_path / "node")
+        cluster.wait(lambda: admin_json(cluster, "--status")["can_write"], what="a writable node")
+
+        fill(disk / "filler")
+        status = admin_json(cluster, "--status")
+        assert (status["state"], status["can_write"], status["health"]) == ("disk_low", False, 0)
+
+        (disk / "filler").unlink()
+        with suppress(OSError):
+            for number in range(2000):
+                (disk / str(number)).touch()
+        assert "disk_low.inodes" in warning_codes(cluster)
+        # SQLite needs no new files, so most uploads still work.
+        cluster.wait(lambda: admin_json(cluster, "--status")["can_write"], what="a writable server")
+        cluster.stop_gateway()
+
+
 def test_full_postgres_disk_is_alerted_until_it_has_space(make_production, postgres, httpserver):
     httpserver.expect_request("/topic").respond_with_data("")
     database = postgres.fresh_database()

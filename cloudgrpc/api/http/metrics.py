@@ -166,7 +166,7 @@ def _build_status_metrics(status: ClusterStatus) -> Iterator[Metric]:
     yield _build_scalar_gauge(
         "counted_timestamp_seconds", "When chunks, files and payments were last counted.", totals.counted_at / 1e6
     )
-    yield _build_scalar_gauge("can_write", "Whether enough nodes are accepting new chunks.", status.can_write)
+    yield _build_scalar_gauge("can_write", "Whether the nodes and the database can store new files.", status.can_write)
     yield _build_scalar_gauge(
         "restored",
         "Whether the database was restored from a backup and hasn't been reconciled yet.",

@@ -149,8 +149,9 @@ class ClusterHealthInputs:
 
     @property
     def can_write(self) -> bool:
-        is_rejecting = any(isinstance(warning, admin_warnings.DatabaseRejectsWrites) for warning in self.others)
-        return self.has_write_quorum and not is_rejecting
+        # Match the exact types, because most uploads still work on a disk that has only run out of inodes.
+        blocking = (admin_warnings.DatabaseRejectsWrites, admin_warnings.ServerDiskFull)
+        return self.has_write_quorum and not any(type(warning) in blocking for warning in self.others)
 
 
 def compute_score(inputs: ClusterHealthInputs) -> float:
