@@ -278,6 +278,7 @@ def test_scrub_wait_reports_damaged_copies(site: LocalCluster, alice: GrpcUser) 
     (chunk,) = site.chunks_of(alice.upload("flipped.bin", os.urandom(5000)).file_id)
     holder = site.holders(chunk)[0]
     assert "All copies are intact" in admin(site, "scrub", "--wait", "--yes")
+    assert "All copies are intact" not in admin(site, "scrub", "node1", "--wait", "--yes")
     path = site.chunk_files(holder)[chunk]
     data = path.read_bytes()
     path.write_bytes(data[:-1] + bytes([data[-1] ^ 1]))

@@ -207,4 +207,5 @@ def test_second_disk_that_other_files_fill_stops_uploads_and_lack_of_inodes_is_n
             for number in range(2000):
                 (disk / str(number)).touch()
         cluster.wait(lambda: "run out of inodes" in admin(cluster, "--nodes"), what="the reason")
+        assert uploads_stop()
         cluster.stop("node2")
