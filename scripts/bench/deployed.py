@@ -18,8 +18,8 @@ from bench import peers, releases
 from bench.drive import Drive
 from bench.high_latency import HighLatencyBenchmark
 from bench.machines import BenchSite, Stopwatch
-from bench.ops import GIB, MIB, SMALL_BYTES, check_same_size, random_file
-from bench.results import BEFORE, MINIO, ONE_BY_ONE, OURS, SEAWEEDFS, DeploymentResults
+from bench.ops import GIB, MIB, NODES, SMALL_BYTES, check_same_size, random_file
+from bench.results import BEFORE, MINIO, ONE_BY_ONE, OURS, SEAWEEDFS, SERVE, DeploymentResults
 
 if TYPE_CHECKING:
     import argparse
@@ -106,7 +106,7 @@ def measure(disk: Path, files: Path, options: argparse.Namespace) -> DeploymentR
     try:
         with ExitStack() as cleanup:
             site = BenchSite(disk, cleanup)
-            drive = Drive(site, site.cluster)
+            drive = Drive(site, site.cluster, site.storage)
             comparison = DeploymentBenchmark(site, files, results)
             if "zip" in parts:
                 with results.attempt("zip"):
@@ -116,6 +116,9 @@ def measure(disk: Path, files: Path, options: argparse.Namespace) -> DeploymentR
                 with results.attempt("high latency"):
                     HighLatencyBenchmark(site, drive, files, options.size // options.far_divisor, results).measure()
             systems: dict[str, System] = {OURS: drive} if "near" in parts else {}
+            if systems:
+                with results.attempt(f"starting {SERVE}"):
+                    systems[SERVE] = _start_like_serve(site)
             if systems and options.baseline:
                 with results.attempt(f"starting {options.baseline}"):
                     systems[BEFORE] = _start_baseline(site, options.baseline)
@@ -136,7 +139,14 @@ def _start_baseline(site: BenchSite, commit: str) -> Drive:
     cluster.checkout = site.folder / "baseline-source"
     releases.unpack(commit, cluster.checkout)
     cluster.settings = releases.filter_known_settings(cluster.checkout, cluster.settings)
-    return Drive(site, cluster)
+    return Drive(site, cluster, site.storage)
+
+
+def _start_like_serve(site: BenchSite) -> Drive:
+    """Start a cluster as `serve` and Docker do: its nodes are on the gateway's machine, without direct transfers."""
+    cluster = site.add_cluster("serve")
+    cluster.settings["node_direct"] = False
+    return Drive(site, cluster, [cluster.hosts["gateway"]] * NODES)
 
 
 def table(results: DeploymentResults, options: argparse.Namespace) -> str:

@@ -24,11 +24,13 @@ COOKIE = "__Host-cloudgrpc"
 
 
 class Drive:
-    def __init__(self, site: BenchSite, cluster: HomeCluster) -> None:
+    """A running cluster with a node on each of `node_hosts`, and one user."""
+
+    def __init__(self, site: BenchSite, cluster: HomeCluster, node_hosts: list[NetworkHost]) -> None:
         self._site = site
         self._cluster = cluster
         cluster.start()
-        for number, host in enumerate(site.storage, 1):
+        for number, host in enumerate(node_hosts, 1):
             cluster.add_node(f"node{number}", host, capacity_gb=CAPACITY_MB // 1024)
         self.pids = [program.pid for program in cluster.programs.values()]
         self._user = cluster.enroll("bench@example.org")

@@ -197,13 +197,13 @@ def main(words: list[str]) -> int:
 
 
 def measure_transfers(options: argparse.Namespace) -> int:
-    # Estimate the disk space needed. Each round uploads its file by up to three methods (about ten for S3), and each
+    # Estimate the disk space needed. Each round uploads its file by up to four methods (about 14 for S3), and each
     # upload is stored twice. Small files take up whole disk blocks.
     size = options.size or 0
     count = options.files or 0
-    copies = 6
+    copies = 8
     if options.only == "s3":
-        copies = 24 if "transfers" in options.parts else 2
+        copies = 30 if "transfers" in options.parts else 2
     needed = 1 << 30 if options.only == "photos" else (size * copies + count * 131_072) * options.rounds
     in_memory = RAM_DISK.is_dir() and shutil.disk_usage(RAM_DISK).free > size * 3
     needed += 0 if in_memory else size * 3

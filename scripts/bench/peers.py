@@ -19,6 +19,14 @@ REGION = "us-east-1"
 KEY_ID = "bench"
 SECRET = secrets.token_hex(16)
 KEYS = {"AWS_ACCESS_KEY_ID": KEY_ID, "AWS_SECRET_ACCESS_KEY": SECRET}
+MINIO_SETTINGS = {
+    "MINIO_ROOT_USER": KEY_ID,
+    "MINIO_ROOT_PASSWORD": SECRET,
+    "MINIO_STORAGE_CLASS_STANDARD": "EC:1",
+    **dict.fromkeys(["MINIO_UPDATE", "MINIO_CALLHOME_ENABLE", "MINIO_BROWSER"], "off"),
+    # Allow MinIO to use drives on the system disk.
+    "MINIO_CI_CD": "on",
+}
 START_TIMEOUT_S = 45.0
 
 # The number of small files transferred concurrently.
@@ -49,10 +57,15 @@ class ObjectStore:
     def _request(self, host: NetworkHost, requests: list[str]) -> None:
         config_file = self._site.folder / "requests"
         config_file.write_text("\n".join(requests))
-        signing = ["--aws-sigv4", f"aws:amz:{REGION}:s3", "-u", f"{KEY_ID}:{SECRET}"]
-        headers = ["-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD", "-H", "Expect:"]
-        parallel = ["--http1.1", "--fail-early", "--parallel", "--parallel-immediate", "--parallel-max", CONCURRENCY]
-        self._site.curl(host, *signing, *headers, *parallel, "-K", config_file)
+        self._site.curl(host, *build_curl_flags(KEY_ID, SECRET, CONCURRENCY), "-K", config_file)
+
+
+def build_curl_flags(key_id: str, secret: str, connections: int) -> list[str]:
+    """Return the flags that make curl sign its S3 requests, and spread them over this many connections."""
+    signing = ["--aws-sigv4", f"aws:amz:{REGION}:s3", "-u", f"{key_id}:{secret}"]
+    headers = ["-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD", "-H", "Expect:"]
+    parallel = ["--http1.1", "--fail-early", "--parallel", "--parallel-immediate", "--parallel-max", str(connections)]
+    return [*signing, *headers, *parallel]
 
 
 def start_seaweedfs(site: BenchSite) -> ObjectStore:
@@ -79,12 +92,8 @@ def start_seaweedfs(site: BenchSite) -> ObjectStore:
 def start_minio(site: BenchSite) -> ObjectStore:
     """Start three servers with one parity shard, which, like two replicas, survives losing one machine."""
     drives = [f"https://{host.address}:9000{site.folder}/minio{n}/drive" for n, host in enumerate(site.storage)]
-    env = {"MINIO_ROOT_USER": KEY_ID, "MINIO_ROOT_PASSWORD": SECRET, "MINIO_STORAGE_CLASS_STANDARD": "EC:1"}
-    env |= dict.fromkeys(["MINIO_UPDATE", "MINIO_CALLHOME_ENABLE", "MINIO_BROWSER"], "off")
-    # Allow MinIO to use drives on the system disk.
-    env["MINIO_CI_CD"] = "on"
     args = ["minio", "server", "--certs-dir", site.certs, *drives]
-    pids = [site.serve(host, f"minio{number}", args, env) for number, host in enumerate(site.storage)]
+    pids = [site.serve(host, f"minio{number}", args, MINIO_SETTINGS) for number, host in enumerate(site.storage)]
     return ObjectStore(site, f"https://{site.storage[0].address}:9000", pids)
 
 

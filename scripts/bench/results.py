@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
 
 OURS = "CloudGrpc"
+SERVE = "default `serve`"
 BEFORE = "before"
 SEAWEEDFS = "SeaweedFS"
 MINIO = "MinIO"
@@ -80,23 +81,29 @@ class DeploymentResults:
         baseline_headings = [baseline, f"ratio to {baseline}"] if baseline else []
         headings = ["as deployed", *COLUMNS, *baseline_headings, "compared with", "ratio", "target ratio"]
         lines = [headings, ["---"] * len(headings)]
+        serve_lines = []
         for key, figures in self.figures().items():
-            row = ROWS[key]
-            formatted = {system: f"{value:,.{row.digits}f}" for system, value in figures.items()}
-            cells = [row.title.format(**facts), *(formatted.get(system, "") for system in COLUMNS)]
-            if baseline:
-                before = figures.pop(BEFORE, 0)
-                cells += (
-                    [formatted[BEFORE], f"{figures[OURS] / before:.2f}"] if before and OURS in figures else ["", ""]
-                )
-            target = f"{'≤' if row.is_cost else '≥'} {row.aim:g}"
-            others = {system: value for system, value in figures.items() if system != OURS and value}
-            if OURS not in figures or not others:
-                lines.append([*cells, "", "", target])
-                continue
-            best = (min if row.is_cost else max)(others, key=others.__getitem__)
-            ratio = round(figures[OURS] / others[best], 2)
-            is_met = ratio <= row.aim if row.is_cost else ratio >= row.aim
-            compared = best if best in COLUMNS else f"{best}: {formatted[best]}"
-            lines.append([*cells, compared, f"{ratio:.2f}", target if is_met else f"{target}, **missed**"])
-        return "\n".join(f"| {' | '.join(cells)} |" for cells in lines)
+            title = ROWS[key].title.format(**facts)
+            if SERVE in figures:
+                peers = {system: value for system, value in figures.items() if system in COLUMNS}
+                serve_figures = peers | {OURS: figures.pop(SERVE)}
+                serve_lines.append([f"{SERVE}: {title}", *_format_cells(ROWS[key], serve_figures, baseline)])
+            lines.append([title, *_format_cells(ROWS[key], figures, baseline)])
+        return "\n".join(f"| {' | '.join(cells)} |" for cells in lines + serve_lines)
+
+
+def _format_cells(row: DeploymentResultRow, figures: dict[str, float], baseline: str) -> list[str]:
+    formatted = {system: f"{value:,.{row.digits}f}" for system, value in figures.items()}
+    cells = [formatted.get(system, "") for system in COLUMNS]
+    if baseline:
+        before = figures.get(BEFORE)
+        cells += [formatted[BEFORE], f"{figures[OURS] / before:.2f}"] if before and OURS in figures else ["", ""]
+    target = f"{'≤' if row.is_cost else '≥'} {row.aim:g}"
+    others = {system: value for system, value in figures.items() if system not in {OURS, BEFORE} and value}
+    if OURS not in figures or not others:
+        return [*cells, "", "", target]
+    best = (min if row.is_cost else max)(others, key=others.__getitem__)
+    ratio = round(figures[OURS] / others[best], 2)
+    is_met = ratio <= row.aim if row.is_cost else ratio >= row.aim
+    compared = best if best in COLUMNS else f"{best}: {formatted[best]}"
+    return [*cells, compared, f"{ratio:.2f}", target if is_met else f"{target}, **missed**"]

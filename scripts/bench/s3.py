@@ -1,12 +1,14 @@
-"""Measure S3 transfers, with the same clients on CloudGrpc and SeaweedFS in turn. Both store and flush two copies.
+"""Measure S3 transfers, with the same clients on CloudGrpc, SeaweedFS and MinIO in turn.
 
-A server's CPU time includes its nodes or volume servers. A large upload is also compared with one WebDAV PUT.
+The first two store and flush two copies, and MinIO stores 1.5. A server's CPU time includes its nodes or volume
+servers. A large upload is also compared with one WebDAV PUT.
 """
 
 from __future__ import annotations
 
 import filecmp
 import os
+import random
 import shutil
 from collections import defaultdict
 from contextlib import ExitStack
@@ -15,17 +17,17 @@ from functools import partial
 from statistics import median
 from typing import TYPE_CHECKING
 
-from bench import dav, local_seaweedfs, ops, peers, s3_listings
+from bench import dav, local_minio, local_seaweedfs, ops, peers, s3_listings
 from bench.machines import Stopwatch
-from bench.results import OURS, SEAWEEDFS
-from bench.s3_clients import S3Clients
+from bench.results import MINIO, OURS, SEAWEEDFS
+from bench.s3_clients import SMALL_FILE_CONCURRENCY, S3Clients
 from bench.web import WebBenchResult
 from environment import say
 from support.processes.program import free_port
 
 if TYPE_CHECKING:
     import argparse
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Iterator, Mapping
     from pathlib import Path
 
     from bench.ops import TransferBenchmark
@@ -33,6 +35,9 @@ if TYPE_CHECKING:
 MAX_CPU_RATIO = 1.5
 # Memory use is compared with that for a file this many times smaller.
 SMALLER_BY = 4
+
+# The measurements of each round, keyed by method and then by server.
+Watches = defaultdict[str, defaultdict[str, list[Stopwatch]]]
 
 
 @dataclass(frozen=True)
@@ -58,8 +63,8 @@ def measure(disk: Path, files: Path, options: argparse.Namespace) -> list[WebBen
 
 
 def _measure_transfers(disk: Path, files: Path, options: argparse.Namespace) -> Iterator[WebBenchResult]:
-    if not shutil.which("rclone"):
-        raise SystemExit("error: this needs rclone")
+    if not shutil.which("rclone") or not shutil.which("curl"):
+        raise SystemExit("error: this needs rclone and curl")
     source = ops.random_file(files / "big", options.size)
     with ops.running(disk / "cluster", web_port=free_port(), **dav.UNLIMITED) as bench:
         key = bench.user.add_key()
@@ -73,6 +78,13 @@ def _measure_transfers(disk: Path, files: Path, options: argparse.Namespace) -> 
                 servers.append(S3BenchServer(SEAWEEDFS, peer_clients, seaweedfs.pids))
             else:
                 say(local_seaweedfs.MISSING)
+            if shutil.which("minio"):
+                minio = local_minio.LocalMinIO(disk / "minio", cleanup)
+                servers.append(
+                    S3BenchServer(MINIO, S3Clients(minio.port, peers.KEY_ID, peers.SECRET, files), minio.pids)
+                )
+            else:
+                say(local_minio.MISSING)
             yield from _measure_big_file(bench, key.key, servers, source, options.rounds)
             yield from _measure_small_files(servers, files, options)
         yield from _measure_memory(bench, clients, source)
@@ -85,7 +97,7 @@ def _measure_big_file(
     back = source.with_name("back")
     dav_job = ["upload-dav", bench.cluster.settings["web_port"], dav_key, source]
     dav_samples = []
-    watches: dict[tuple[str, str], list[Stopwatch]] = defaultdict(list)
+    watches: Watches = defaultdict(lambda: defaultdict(list))
     for number in range(rounds):
         say(f"large file, round {number + 1} …")
         os.sync()
@@ -93,9 +105,9 @@ def _measure_big_file(
         for server in servers:
             for client, upload in server.clients.list_uploaders().items():
                 transfer = partial(upload, source, f"{client}-{number}")
-                watches[server.name, f"{client} upload"].append(server.measure(transfer))
+                watches[f"{client} upload"][server.name].append(server.measure(transfer))
             transfer = partial(server.clients.download_with_rclone, f"rclone-{number}", back)
-            watches[server.name, "rclone download"].append(server.measure(transfer))
+            watches["rclone download"][server.name].append(server.measure(transfer))
             if not filecmp.cmp(source, back, shallow=False):
                 raise RuntimeError(f"{server.name} returned other bytes")
             back.unlink()
@@ -104,34 +116,84 @@ def _measure_big_file(
     dav_cpu_s = webdav.cpu_s_per_gib["gateway"] + webdav.cpu_s_per_gib["nodes"]
     yield WebBenchResult(f"{OURS}, WebDAV PUT: MiB/s", webdav.mib_s)
     yield WebBenchResult("  server CPU, s/GiB", dav_cpu_s)
-    for (name, method), measured in watches.items():
-        cpu_s = median(watch.servers_cpu_s for watch in measured) * ops.GIB / size_bytes
-        seconds = median(watch.seconds for watch in measured)
-        yield WebBenchResult(f"{name}, {method}: MiB/s", size_bytes / ops.MIB / seconds)
-        yield WebBenchResult("  server CPU, s/GiB", cpu_s)
-        if name == OURS and method.endswith("upload"):
-            yield WebBenchResult("  CPU relative to WebDAV", cpu_s / dav_cpu_s, MAX_CPU_RATIO)
+    for method, by_server in watches.items():
+        yield from _compare(
+            method,
+            by_server,
+            amount=size_bytes / ops.MIB,
+            speed_unit="MiB/s",
+            cpu_scale=ops.GIB / size_bytes,
+            cpu_unit="s/GiB",
+        )
+        if method.endswith("upload"):
+            cpu_s = _find_median_cpu_s(by_server[OURS]) * ops.GIB / size_bytes
+            yield WebBenchResult(f"{OURS}, {method}: CPU relative to WebDAV", cpu_s / dav_cpu_s, MAX_CPU_RATIO)
 
 
 def _measure_small_files(
     servers: list[S3BenchServer], files: Path, options: argparse.Namespace
 ) -> Iterator[WebBenchResult]:
+    names = [f"{number:05}.bin" for number in range(options.files)]
+    shuffled_names = random.sample(names, len(names))
+    downloaders: dict[str, Callable[[S3Clients, str, Path], None]] = {
+        "in order": S3Clients.download_with_rclone,
+        "shuffled": partial(S3Clients.download_with_curl, names=shuffled_names, connections=SMALL_FILE_CONCURRENCY),
+        "in order, one connection": partial(S3Clients.download_with_curl, names=names, connections=1),
+    }
     source = files / "small"
     source.mkdir()
-    for number in range(options.files):
-        ops.random_file(source / f"{number:05}.bin", ops.SMALL_BYTES)
-    seconds: dict[str, list[float]] = defaultdict(list)
+    back = files / "small-back"
+    watches: Watches = defaultdict(lambda: defaultdict(list))
     for number in range(options.rounds):
-        for server in servers:
-            key = f"small-{number}"
-            back = files / f"{server.name}-{key}"
-            upload = server.measure(partial(server.clients.upload_with_rclone, source, key))
-            download = server.measure(partial(server.clients.download_with_rclone, key, back))
-            ops.check_same_size(back, source)
-            seconds[f"{server.name}, rclone upload"].append(upload.seconds)
-            seconds[f"{server.name}, rclone download"].append(download.seconds)
-    for name, rounds in seconds.items():
-        yield WebBenchResult(f"{name}: small files per second", options.files / median(rounds))
+        say(f"small files, round {number + 1} …")
+        for index, (order, download) in enumerate(downloaders.items()):
+            # Each download gets new files, so that it finds nothing that an earlier one left in a server's cache.
+            key = f"small-{number}-{index}"
+            for name in names:
+                ops.random_file(source / name, ops.SMALL_BYTES)
+            for server in servers:
+                transfer = partial(server.clients.upload_with_rclone, source, key)
+                watches["4 KiB PUT"][server.name].append(server.measure(transfer))
+                transfer = partial(download, server.clients, key, back)
+                watches[f"4 KiB GET {order}"][server.name].append(server.measure(transfer))
+                ops.check_same_size(back, source)
+                shutil.rmtree(back)
+    for method, by_server in watches.items():
+        yield from _compare(
+            method,
+            by_server,
+            amount=options.files,
+            speed_unit="files/s",
+            cpu_scale=1000 / options.files,
+            cpu_unit="ms per file",
+        )
+
+
+def _compare(
+    method: str,
+    by_server: Mapping[str, list[Stopwatch]],
+    *,
+    amount: float,
+    speed_unit: str,
+    cpu_scale: float,
+    cpu_unit: str,
+) -> Iterator[WebBenchResult]:
+    """Yield each server's speed and CPU time, and each peer's CPU time divided by ours.
+
+    `amount` per second is in `speed_unit`, and CPU seconds times `cpu_scale` are in `cpu_unit`.
+    """
+    our_cpu_s = _find_median_cpu_s(by_server[OURS])
+    for name, watches in by_server.items():
+        cpu_s = _find_median_cpu_s(watches)
+        yield WebBenchResult(f"{name}, {method}: {speed_unit}", amount / median(watch.seconds for watch in watches))
+        yield WebBenchResult(f"  server CPU, {cpu_unit}", cpu_s * cpu_scale)
+        # A tiny run can take less than one clock tick.
+        if name != OURS and our_cpu_s:
+            yield WebBenchResult("  its CPU time divided by ours", cpu_s / our_cpu_s)
+
+
+def _find_median_cpu_s(watches: list[Stopwatch]) -> float:
+    return median(watch.servers_cpu_s for watch in watches)
 
 
 def _measure_memory(bench: TransferBenchmark, clients: S3Clients, source: Path) -> Iterator[WebBenchResult]:

@@ -1,5 +1,7 @@
 """Transfer files with boto3, the AWS CLI and rclone, using each one's default part size and concurrency.
 
+rclone always reads a folder in order, so curl makes the reads that need another order or a single connection.
+
 The servers are on loopback without TLS, where boto3 and the AWS CLI would sign each body's SHA-256. That's turned off,
 because they don't do it over TLS.
 """
@@ -15,7 +17,7 @@ from boto3.s3.transfer import S3Transfer  # type: ignore[import-untyped]
 from botocore.credentials import Credentials  # type: ignore[import-untyped]
 
 from bench.dav import run_rclone
-from bench.peers import BUCKET
+from bench.peers import BUCKET, build_curl_flags
 
 # isort: split
 from support.clients.s3_client import REGION, connect
@@ -25,6 +27,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
+SMALL_FILE_CONCURRENCY = 8
 AWS_CONFIG = "[default]\ns3 =\n  addressing_style = path\n  payload_signing_enabled = false\n"
 
 
@@ -56,6 +59,13 @@ class S3Clients:
     def download_with_rclone(self, key: str, target: Path) -> None:
         self._copy_with_rclone(f":s3:{BUCKET}/{key}", str(target))
 
+    def download_with_curl(self, key: str, target: Path, names: list[str], connections: int) -> None:
+        """Download these files of a folder, in the given order."""
+        requests = [f"output = {target / name}\nurl = {self._origin}/{BUCKET}/{key}/{name}" for name in names]
+        flags = build_curl_flags(self._key_id, self._secret, connections)
+        command = ["curl", "-q", "-fsS", "--no-progress-meter", "--create-dirs", *flags, "-K", "-"]
+        subprocess.run(command, env={"PATH": os.environ["PATH"]}, input="\n".join(requests), text=True, check=True)
+
     def _put(self, source: Path, key: str) -> None:
         with source.open("rb") as file:
             self._api.put_object(Bucket=BUCKET, Key=key, Body=file)
@@ -83,5 +93,5 @@ class S3Clients:
         server = ["--s3-provider=Other", f"--s3-endpoint={self._origin}", f"--s3-region={REGION}"]
         keys = [f"--s3-access-key-id={self._key_id}", f"--s3-secret-access-key={self._secret}"]
         # By default, rclone sends a file of up to 200 MiB in one request, so a smaller run wouldn't test its parts.
-        flags = ["--s3-upload-cutoff=8Mi", "--transfers=8", "--retries=1"]
+        flags = ["--s3-upload-cutoff=8Mi", f"--transfers={SMALL_FILE_CONCURRENCY}", "--retries=1"]
         run_rclone(self._home, "copyto", source, target, *server, *keys, *flags)

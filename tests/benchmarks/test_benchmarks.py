@@ -90,6 +90,7 @@ def test_main_table_has_our_figure_in_every_row_and_compares_with_baseline() -> 
         installed(program)
     _headings, _rule, *rows = run_tiny("--parts", "near", "zip", "far", "--baseline", RELEASE_0_6_0).splitlines()
     assert re.match(rf"\|[^|]+\| {FIGURE} \|  \|  \| {FIGURE} \| \d+\.\d\d \|", rows[0]), rows[0]
+    assert any(row.startswith("| default `serve`: ") for row in rows)
     assert [row for row in rows if not re.match(rf"\|[^|]+\| {FIGURE} \|", row)] == []
 
 
@@ -107,8 +108,11 @@ def test_webdav_benchmark_compares_with_rclone_server() -> None:
 def test_s3_benchmark_measures_uploads_listings_and_deletion() -> None:
     rclone = Path(installed(NEWER_RCLONE))
     figures = run_tiny("--only", "s3", "--peers", str(rclone.parent))
-    for row in ("CloudGrpc, rclone upload", "CPU relative to WebDAV", "last page", "PostgreSQL, deleting"):
+    for row in ("CloudGrpc, rclone upload", "relative to WebDAV", "GET shuffled", "last page", "PostgreSQL, deleting"):
         assert row in figures
+    assert ("MinIO, 4 KiB PUT" in figures) == any(
+        Path(folder, "minio").exists() for folder in (rclone.parent, *os.get_exec_path())
+    )
 
 
 def test_main_table_includes_peer_figures() -> None:
