@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.core.accounts.access_keys import is_access_key
 from cloudgrpc.core.accounts.admin_roles import AdminIdentity, AdminRole
 from cloudgrpc.core.nodes.peers import CURRENT_PEER, PeerInfo
-from cloudgrpc.errors import CloudError, DatabaseUnavailable, ImportSessionLimited, Internal, NotOffered
+from cloudgrpc.errors import CloudError, DatabaseUnavailable, ImportSessionLimited, Internal, NotOffered, Overloaded
 from cloudgrpc.network.rpc_rules import load_rules, method_name, needs_next_role
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.system import clock
@@ -75,6 +75,8 @@ IMPORT_RPCS = frozenset(
         "SharingService/CreateAlbum",
     }
 )
+# When to retry a request that a stopping gateway has rejected. The retry usually reaches another gateway.
+STOPPING_RETRY_AFTER_S = 2
 ROLES = {pb.Rule.VIEW_ROLE: AdminRole.VIEW, pb.Rule.OPERATE_ROLE: AdminRole.OPERATE, pb.Rule.OWN_ROLE: AdminRole.OWN}
 NEXT_ROLE = {AdminRole.VIEW: AdminRole.OPERATE, AdminRole.OPERATE: AdminRole.OWN}
 
@@ -218,7 +220,9 @@ class RequestRunner:
         *,
         adapt_advice: AdaptAdvice,
         wait_for_first_check: Callable[[], Awaitable[None]],
+        is_draining: Callable[[], bool],
     ) -> None:
+        self._is_draining = is_draining
         self._wait_for_first_check = wait_for_first_check
         self._adapt_advice = adapt_advice
         self._metrics = metrics
@@ -233,6 +237,10 @@ class RequestRunner:
         NodeService requests aren't counted. Raises: TooManyCalls, Overloaded, DriveRestored, DriveMoving.
         """
         CURRENT_PEER.set(peer)
+        # Nodes are still needed for the final changes, and health checks tell clients to use another gateway.
+        if self._is_draining() and method.startswith(PREFIX) and not method.startswith(NODE_SERVICE):
+            # This is the one error that every client, including older ones, retries even for a change.
+            raise Overloaded(seconds=STOPPING_RETRY_AFTER_S)
         if peer.host and not method.startswith(NODE_SERVICE):
             await self._limiter.take(peer)
         if method.startswith(DEFERRABLE_SERVICES):

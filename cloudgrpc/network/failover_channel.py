@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, cast
 import grpc
 from grpc_health.v1 import health_pb2, health_pb2_grpc
 
+from cloudgrpc.errors import Overloaded
 from cloudgrpc.network import rpc, rpc_rules, tls_diagnosis
 
 if TYPE_CHECKING:
@@ -115,7 +116,7 @@ class _Method:
 
 
 class _UnaryMethod(_Method):
-    """An RPC that is retried on another gateway if it's read-only or was never sent."""
+    """An RPC that is retried on another gateway if it's read-only or was never started."""
 
     def __call__(self, request: object, **options: Any) -> Any:
         return self.with_call(request, **options)[0]
@@ -137,7 +138,9 @@ class _UnaryMethod(_Method):
 
 
 def can_retry(failure: grpc.Call, request: object) -> bool:
-    """Return whether a call can be retried: it got no response, and it's read-only or was never sent."""
+    """Return whether a call can be retried: it was never sent or started, or it's read-only and got no response."""
+    if isinstance(rpc.error_of(failure, peer=""), Overloaded):
+        return True
     is_unsent = (failure.details() or "").startswith(tls_diagnosis.NEVER_CONNECTED)
     return rpc.get_effective_status(failure) in UNREACHABLE_CODES and (is_unsent or rpc_rules.is_read_only(request))
 

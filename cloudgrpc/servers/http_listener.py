@@ -34,7 +34,7 @@ log = logging.getLogger(__name__)
 MAX_CONNECTIONS = 2000
 BACKLOG = 1024
 
-
+DRAIN_POLL_S = 0.1
 STOP_TIMEOUT_S = 1.0
 
 # The first byte of every TLS connection: the record type of a handshake.
@@ -104,6 +104,7 @@ class HttpListener:
         # Includes the tasks of closed connections whose requests are still running.
         self._tasks: set[asyncio.Task[None]] = set()
         self._accepting: asyncio.Task[None] | None = None
+        self._is_draining = False
 
     async def start(self) -> int:
         """Start listening, and return the port. Raises: PortInUse, AddressUnusable."""
@@ -114,9 +115,12 @@ class HttpListener:
         self._accepting.add_done_callback(lambda _: listener.close())
         return int(listener.getsockname()[1])
 
-    @property
-    def is_busy(self) -> bool:
-        return not all(connection.client.is_idle for connection in self._connections.values())
+    async def drain(self) -> None:
+        """Wait for the requests that are running now. From now on, each response closes its connection."""
+        self._is_draining = True
+        busy = {task: connection.client for task, connection in self._connections.items()}
+        while busy := {task: client for task, client in busy.items() if not (task.done() or client.is_idle)}:  # noqa: ASYNC110 - no event says that a connection is idle
+            await asyncio.sleep(DRAIN_POLL_S)
 
     async def stop(self) -> None:
         """Stop listening. Requests in progress have one second to finish."""
@@ -198,7 +202,7 @@ class HttpListener:
                     tls = {}
                     client.switch_to_plain_http()
                 await asyncio.get_running_loop().connect_accepted_socket(lambda: client, accepted, **tls)
-                await http_connection.serve(self._app, client)
+                await http_connection.serve(self._app, client, lambda: self._is_draining)
                 await client.drain()
                 with client.idle():
                     await client.finish()

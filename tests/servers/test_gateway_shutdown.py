@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import http.client
 import operator
 import os
 import shutil
@@ -9,6 +10,7 @@ import signal
 import threading
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import ExitStack, closing, contextmanager, suppress
+from copy import copy
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -17,8 +19,9 @@ import pytest
 import requests
 
 from cloudgrpc.client.session import Gateway
-from cloudgrpc.errors import DatabaseUnavailable, SchemaNewer
+from cloudgrpc.errors import DatabaseUnavailable, Overloaded, SchemaNewer
 from cloudgrpc.meta.postgres_slots import MAX_CONNECTIONS
+from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.servers.gateway.proxy_readiness import DRAIN_TIMEOUT_S
 from support.clients.dav_client import DavClient
@@ -33,6 +36,8 @@ from support.servers.tcp_proxy import TcpProxy
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
+
+    from support.clients.grpc_user import GrpcUser
 
     Pair = tuple[LocalCluster, LocalCluster]
 
@@ -111,6 +116,105 @@ def test_stopping_gateway_fails_readiness_and_finishes_upload(pair: Pair, protoc
         upload.result()
     assert first.gateway.wait() == 0
     assert DavClient(replace(user, cluster=second)).read("/film") == data
+
+
+@contextmanager
+def stop_during_upload(cluster: LocalCluster, dav: DavClient) -> Iterator[None]:
+    """Run the block while a stopping gateway is rejecting new requests and waiting for one upload."""
+    held = copy(dav)
+    with ThreadPoolExecutor() as threads, TcpProxy(dav.port) as connection:
+        held.address = f"http://{connection.address}/dav"
+        connection.up.hold_after(1 << 19)
+        upload = threads.submit(held, "PUT", "/film", 201, bytes(1 << 20))
+        connection.up.wait_held()
+        os.kill(cluster.gateway.pid, signal.SIGTERM)
+        try:
+            cluster.wait(lambda: is_rejecting(dav.user), DRAIN_TIMEOUT_S / 2, "new calls being rejected")
+            yield
+        finally:
+            connection.up.release()
+        upload.result()
+
+
+def is_rejecting(user: GrpcUser) -> bool:
+    try:
+        user.cluster.files.ListFiles(pb.ListFilesRequest(session_token=user.token), timeout=CALL_S)
+    except grpc.RpcError as error:
+        return isinstance(rpc.error_of(error, ""), Overloaded)
+    return False
+
+
+def test_stopping_gateway_rejects_new_requests_on_open_connection(pair: Pair) -> None:
+    first, _ = pair
+    dav = DavClient(new_user(first))
+    with closing(http.client.HTTPConnection(HOST, dav.port, timeout=CALL_S)) as connection:
+
+        def list_files() -> http.client.HTTPResponse:
+            connection.request("PROPFIND", "/dav/", headers={"Authorization": f"Bearer {dav.key}", "Depth": "1"})
+            response = connection.getresponse()
+            response.read()
+            return response
+
+        assert not list_files().will_close
+        with stop_during_upload(first, dav):
+            response = list_files()
+    assert response.status == 503
+    assert response.headers["Retry-After"]
+    # A new connection lets a TCP load balancer choose another gateway.
+    assert response.will_close
+    assert first.gateway.wait() == 0
+
+
+def test_stopping_gateway_does_not_wait_for_requests_that_it_will_reject(pair: Pair) -> None:
+    first, _ = pair
+    dav = DavClient(new_user(first))
+    finished = threading.Event()
+    with ExitStack() as cleanup:
+        cleanup.callback(finished.set)
+        with stop_during_upload(first, dav):
+            # The gateway can't reject this call until its request arrives.
+            late_call = first.channel.stream_stream("/cloudstorage.FileService/DownloadFile")(iter(finished.wait, True))
+            cleanup.callback(late_call.cancel)
+            assert is_rejecting(dav.user)
+        assert first.gateway.wait(DRAIN_TIMEOUT_S / 2) == 0
+
+
+def test_file_survives_rclone_deleting_it_after_stopping_gateway_rejects_upload(pair: Pair) -> None:
+    first, second = pair
+    dav = DavClient(new_user(first))
+    dav.agent = "rclone/v1.73.3"
+    dav("PUT", "/notes", 201, b"old")
+    other = copy(dav)
+    other.address = f"http://{HOST}:{second.settings['web_port']}/dav"
+    with stop_during_upload(first, dav):
+        dav("PUT", "/notes", 503, b"new")
+        other("DELETE", "/notes", 409)
+    assert other.read("/notes") == b"old"
+
+
+def test_client_sends_change_to_next_gateway_when_stopping_gateway_rejects_it(pair: Pair) -> None:
+    first, second = pair
+    user = new_user(first)
+    request = pb.CreateFolderRequest(session_token=user.token, folder_name="before")
+    with Gateway(f"{first.address},{second.address}") as gateway, ThreadPoolExecutor() as threads:
+        stopped = threading.Event()
+        created: list[object] = []
+
+        def create_folders() -> None:
+            while not stopped.is_set():
+                request.folder_name = os.urandom(8).hex()
+                created.append(gateway.call(gateway.files.CreateFolder, request))
+
+        gateway.call(gateway.files.CreateFolder, request)
+        job = threads.submit(create_folders)
+        try:
+            with stop_during_upload(first, DavClient(user)):
+                # One call may have started before the rejections did.
+                expected = len(created) + 2
+                first.wait(lambda: job.done() or len(created) >= expected, what="more folders")
+        finally:
+            stopped.set()
+        job.result()
 
 
 def test_last_gateway_stops_without_waiting_for_upload(pair: Pair) -> None:

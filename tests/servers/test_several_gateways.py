@@ -170,8 +170,7 @@ def test_rolling_restart_causes_no_failed_requests(pair: Pair) -> None:
             futures = [threads.submit(work, drive, f"/{name}{number}") for name in "abc"]
             try:
                 assert rounds.acquire(timeout=PATIENCE_S)
-                # The workers may never leave the gateway idle, and it then drains for as long as it's allowed to.
-                assert cluster.gateway.stop(seconds=DRAIN_TIMEOUT_S + PATIENCE_S) == Exit.OK
+                assert cluster.gateway.stop(seconds=DRAIN_TIMEOUT_S / 2) == Exit.OK
                 wait_for_heartbeat(cluster)
             finally:
                 stop.set()

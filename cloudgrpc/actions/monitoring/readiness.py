@@ -23,6 +23,8 @@ class ReadinessCheck:
     def __init__(self, nodes: NodeRegistry, list_missing_keys: Callable[[], list[str]]) -> None:
         self._list_missing_keys = list_missing_keys
         self.is_stopping = False
+        # Whether new requests are rejected. That starts after `is_stopping`, once the proxy has had time to notice.
+        self.is_draining = False
         self._nodes = nodes
         self._shared_check = SingleFlight(self._run_check, PATIENCE_S)
 

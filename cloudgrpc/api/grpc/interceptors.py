@@ -110,8 +110,10 @@ class TransferTracker(grpc.aio.ServerInterceptor):
     def __init__(self) -> None:
         self._calls: set[asyncio.Task[Any]] = set()
 
-    def is_busy(self) -> bool:
-        return bool(self._calls)
+    async def drain(self) -> None:
+        """Wait for the transfers that are running now."""
+        if self._calls:
+            await asyncio.wait(self._calls.copy())
 
     async def intercept_service(
         self, continuation: Callable[[grpc.HandlerCallDetails], Awaitable[Handler]], details: grpc.HandlerCallDetails

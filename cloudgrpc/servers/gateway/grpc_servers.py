@@ -117,6 +117,7 @@ def build_request_runner(components: GatewayComponents) -> RequestRunner:
         adapt_advice=components.users.site.adapt_advice,
         # At startup, requests wait until the database has been compared with the nodes, in case it's outdated.
         wait_for_first_check=components.database.timelines.wait_for_first_check,
+        is_draining=lambda: components.monitoring.readiness.is_draining,
     )
 
 

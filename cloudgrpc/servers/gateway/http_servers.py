@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import shlex
 from typing import TYPE_CHECKING
 
@@ -100,9 +101,9 @@ class HttpServers:
         self._listeners.append(listener)
         return port
 
-    def is_busy(self) -> bool:
-        """Return whether any HTTP request is still in progress."""
-        return any(listener.is_busy for listener in self._listeners)
+    async def drain(self) -> None:
+        """Wait for the HTTP requests that are running now."""
+        await asyncio.gather(*(listener.drain() for listener in self._listeners))
 
     async def stop(self) -> None:
         for listener in self._listeners:

@@ -1,8 +1,8 @@
 """Tell the reverse proxy whether to send requests to this gateway.
 
 The proxy polls each gateway's readiness check, and balances requests across those that pass. When a gateway is told to
-stop, it first fails the check and then finishes its in-flight requests (connection draining). This lets
-gateways restart one at a time without failing any requests.
+stop, it first fails the check, and then rejects new requests while it finishes the running ones (connection draining).
+This lets gateways restart one at a time without failing any requests.
 """
 
 from __future__ import annotations
@@ -13,17 +13,18 @@ import logging
 import os
 import threading
 import time
-from contextlib import closing
+from contextlib import closing, suppress
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import CloudError, DatabaseUnavailable
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Awaitable, Callable, Sequence
 
     from cloudgrpc.actions.monitoring.readiness import ReadinessCheck
     from cloudgrpc.actions.nodes.gateway_list import GatewayList
     from cloudgrpc.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.api.grpc.health import HealthReporter
     from cloudgrpc.config import Config
 
 log = logging.getLogger(__name__)
@@ -55,12 +56,20 @@ class ProxyReadiness:
     """
 
     def __init__(
-        self, config: Config, nodes: NodeRegistry, gateways: GatewayList, readiness: ReadinessCheck, stop: asyncio.Event
+        self,
+        config: Config,
+        nodes: NodeRegistry,
+        gateways: GatewayList,
+        readiness: ReadinessCheck,
+        stop: asyncio.Event,
+        *,
+        health: HealthReporter,
     ) -> None:
         self._config = config
         self._nodes = nodes
         self._gateways = gateways
         self._readiness = readiness
+        self._health = health
         self._stop = stop
         self._started_s = time.monotonic()
         self._is_watched_by_proxy = False
@@ -79,18 +88,21 @@ class ProxyReadiness:
         except CloudError:
             return False
 
-    async def wait_until_drained(self, is_busy: Callable[[], bool]) -> None:
-        """Wait until the gateway is told to stop, the proxy has noticed, and in-flight requests have finished."""
+    async def wait_until_drained(self, *drains: Callable[[], Awaitable[None]]) -> None:
+        """Wait until the gateway is told to stop, the proxy has noticed, and running requests have finished.
+
+        Each of `drains` waits for the requests that one server is running when it's called.
+        """
         await self._stop.wait()
         deadline = time.monotonic() + DRAIN_TIMEOUT_S
         self._readiness.is_stopping = True
         withdrawal = asyncio.create_task(self._gateways.withdraw())
         # Unlike `asyncio.timeout`, this doesn't wait for a stuck transaction to be cancelled.
         await asyncio.wait([withdrawal], timeout=WITHDRAW_TIMEOUT_S)
-        await self._drain(is_busy, deadline)
+        await self._drain(drains, deadline)
         _exit_if_stuck(withdrawal)
 
-    async def _drain(self, is_busy: Callable[[], bool], deadline: float) -> None:
+    async def _drain(self, drains: Sequence[Callable[[], Awaitable[None]]], deadline: float) -> None:
         has_remote_gateway = self._has_remote_gateway()
         may_have_load_balancer = has_remote_gateway and bool(self._config.http.port)
         if self._is_watched_by_proxy or may_have_load_balancer:
@@ -98,8 +110,12 @@ class ProxyReadiness:
         # If there's no other gateway, waiting for in-flight requests would only prolong the outage for everyone else.
         if not (has_remote_gateway or await self._is_local_gateway_in_service()):
             return
-        while is_busy() and time.monotonic() < deadline:  # noqa: ASYNC110 - no event says that a port is idle
-            await asyncio.sleep(0.1)
+        # Fail the gRPC health check first, because a rejected client uses it to choose its next gateway.
+        await self._health.stop()
+        self._readiness.is_draining = True
+        with suppress(TimeoutError):
+            async with asyncio.timeout(deadline - time.monotonic()):
+                await asyncio.gather(*(drain() for drain in drains))
 
     def _has_remote_gateway(self) -> bool:
         hostnames = self._gateways.serving_hosts.copy()

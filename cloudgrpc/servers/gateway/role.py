@@ -172,7 +172,12 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
             cluster_credentials = rpc.server_credentials(certificates.tls, demand=True)
             rpc.listen(cluster_server, *config.own_cluster_endpoint, "[cluster] listen", cluster_credentials)
         proxy_readiness = ProxyReadiness(
-            config, components.cluster.nodes, components.cluster.gateways, components.monitoring.readiness, stop
+            config,
+            components.cluster.nodes,
+            components.cluster.gateways,
+            components.monitoring.readiness,
+            stop,
+            health=components.monitoring.health,
         )
         http = HttpServers(proxy_readiness)
         await http.start(config, components, database, user_rpcs, certificates)
@@ -187,9 +192,7 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
             # work continues while in-flight requests finish.
             await run_until_stopped(
                 asyncio.Event(),
-                proxy_readiness.wait_until_drained(
-                    lambda: http.is_busy() or components.monitoring.grpc_transfers.is_busy()
-                ),
+                proxy_readiness.wait_until_drained(http.drain, components.monitoring.grpc_transfers.drain),
                 full_disk.run(),
                 *_build_background_coroutines(config, components, certificates),
             )
