@@ -6,7 +6,6 @@ import asyncio
 import errno
 import itertools
 import logging
-import resource
 import socket
 from collections import Counter
 from contextlib import suppress
@@ -20,6 +19,7 @@ from cloudgrpc.network.tcp_acceptor import accept, wait_until_readable
 from cloudgrpc.network.tls_contexts import create_server_context
 from cloudgrpc.servers import http_connection
 from cloudgrpc.servers.client_socket import ClientSocket
+from cloudgrpc.servers.process import MAX_CONNECTIONS, OTHER_PORT_SHARE, get_open_file_limit
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
@@ -31,7 +31,6 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-MAX_CONNECTIONS = 2000
 BACKLOG = 1024
 
 DRAIN_POLL_S = 0.1
@@ -74,7 +73,8 @@ class HttpListener:
     Pass 0 as `port` to use any free port. `flag` is the command-line option to mention in errors about the port. `tls`
     returns the certificate for each new connection, or is None for plain HTTP. With `is_tls_optional`, the port
     serves both, and the app must check each request's scheme. `silence_s` is how long the app waits before giving up on
-    a silent sender. Connections from `proxies` may stay idle for longer.
+    a silent sender. Connections from `proxies` may stay idle for longer. `file_share` is the fraction of the open file
+    limit that the connections may use.
     """
 
     def __init__(
@@ -88,6 +88,7 @@ class HttpListener:
         is_tls_optional: bool = False,
         silence_s: float = 30.0,
         proxies: TrustedProxies = NO_PROXIES,
+        file_share: float = OTHER_PORT_SHARE,
     ) -> None:
         self._proxies = proxies
         self._gather_s = min(GATHER_S, silence_s / 4)
@@ -97,8 +98,7 @@ class HttpListener:
         self._flag = flag
         self._context = create_server_context(tls) if tls else None
         self._is_tls_optional = is_tls_optional
-        max_files, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
-        self._max_connections = min(MAX_CONNECTIONS, max_files // 2) if max_files > 0 else MAX_CONNECTIONS
+        self._max_connections = min(MAX_CONNECTIONS, int(get_open_file_limit() * file_share))
         self._connections: dict[asyncio.Task[None], _AcceptedConnection] = {}
         self._by_address = Counter[str]()
         # Includes the tasks of closed connections whose requests are still running.

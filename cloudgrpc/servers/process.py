@@ -20,6 +20,15 @@ if TYPE_CHECKING:
 MAX_OPEN_FILES = 65_536
 LAST_CALLS_S = 0.2
 
+# The number of connections beyond which a server closes idle ones.
+MAX_CONNECTIONS = 2000
+
+# The fraction of the open file limit that each kind of port may use. Even a gateway with all its ports full (one web,
+# two gRPC and two other HTTP ports) has some left for its database and files.
+WEB_PORT_SHARE = 1 / 2
+GRPC_PORT_SHARE = 1 / 8
+OTHER_PORT_SHARE = 1 / 16
+
 
 def run_async(main: Coroutine[Any, Any, None]) -> None:
     """Run a coroutine, using uvloop if it's installed: it handles 40-55% more unary gRPC calls per second."""
@@ -58,6 +67,11 @@ def raise_open_file_limit() -> None:
         # macOS has an additional limit, and may reject this value.
         with contextlib.suppress(ValueError, OSError):
             resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
+
+
+def get_open_file_limit() -> int:
+    soft, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
+    return MAX_OPEN_FILES if soft == resource.RLIM_INFINITY else min(soft, MAX_OPEN_FILES)
 
 
 def create_stop_event() -> asyncio.Event:

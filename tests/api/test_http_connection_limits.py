@@ -10,8 +10,7 @@ from typing import TYPE_CHECKING
 import pytest
 import requests
 
-from cloudgrpc.servers.http_listener import MAX_CONNECTIONS
-from cloudgrpc.servers.process import raise_open_file_limit
+from cloudgrpc.servers.process import MAX_CONNECTIONS, raise_open_file_limit
 from support.clients.dav_client import DavClient
 from support.clusters.settings import IDLE
 from support.clusters.tls_cluster import TlsCluster

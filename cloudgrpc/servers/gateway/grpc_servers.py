@@ -9,8 +9,6 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-import grpc
-
 from cloudgrpc.actions.encryption.first_recovery_code import FirstRecoveryCode, find_step
 from cloudgrpc.api.calls import CredentialGuard, GuardedRpc, RequestRunner
 from cloudgrpc.api.grpc.admin.service import AdminService
@@ -38,6 +36,8 @@ from cloudgrpc.pb import cloud_storage_pb2_grpc as services
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+
+    import grpc
 
     from cloudgrpc.config import Config
     from cloudgrpc.core.encryption.rotation import AnySecret
@@ -147,7 +147,7 @@ def build_client_server(
         ClusterSecretInterceptor(secret),
         components.monitoring.grpc_transfers,
     ]
-    server = grpc.aio.server(interceptors=interceptors, options=rpc.SERVER_OPTIONS)
+    server = components.monitoring.grpc_connections.create_server(interceptors, rpc.SERVER_OPTIONS)
     grpc_only_rpcs = _build_credential_guard(components).wrap_servicers(
         _build_direct_service(components), JoinService(components.cluster.node_certificates)
     )
@@ -215,7 +215,7 @@ def build_cluster_server(components: GatewayComponents, secret: AnySecret) -> gr
         ClusterSecretInterceptor(secret),
         CertificateInterceptor(ALLOWED_ON_GATEWAYS, components.cluster.node_certificates.refusal),
     ]
-    server = grpc.aio.server(interceptors=interceptors, options=rpc.cluster_options())
+    server = components.monitoring.grpc_connections.create_server(interceptors, rpc.cluster_options())
     _add_node_service(components, server)
     return server
 

@@ -15,6 +15,7 @@ from cloudgrpc.servers.gateway import offered_release
 from cloudgrpc.servers.gateway.grpc_servers import build_admin_service, build_request_runner
 from cloudgrpc.servers.gateway.proxy_readiness import IN_SERVICE_PATH, ProxyReadiness
 from cloudgrpc.servers.gateway.web_url import get_web_app_url, has_tls
+from cloudgrpc.servers.process import WEB_PORT_SHARE
 from cloudgrpc.trust.secrets import DIGEST, ensure_shared_secret
 
 if TYPE_CHECKING:
@@ -278,6 +279,7 @@ def _build_web_listener(
         is_tls_optional=bool(proxies.networks),
         silence_s=config.drive.silence_s,
         proxies=proxies,
+        file_share=WEB_PORT_SHARE,
     )
 
 

@@ -168,9 +168,10 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
         )
         # With TLS, nodes get their own port, which demands a certificate from every caller.
         cluster_server = build_cluster_server(components, secret) if certificates else None
+        grpc_ports = [port]
         if certificates and cluster_server:
-            cluster_credentials = rpc.server_credentials(certificates.tls, demand=True)
-            rpc.listen(cluster_server, *config.own_cluster_endpoint, "[cluster] listen", cluster_credentials)
+            credentials = rpc.server_credentials(certificates.tls, demand=True)
+            grpc_ports.append(rpc.listen(cluster_server, *config.own_cluster_endpoint, "[cluster] listen", credentials))
         proxy_readiness = ProxyReadiness(
             config,
             components.cluster.nodes,
@@ -193,6 +194,7 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
             await run_until_stopped(
                 asyncio.Event(),
                 proxy_readiness.wait_until_drained(http.drain, components.monitoring.grpc_transfers.drain),
+                components.monitoring.grpc_connections.run(*grpc_ports),
                 full_disk.run(),
                 *_build_background_coroutines(config, components, certificates),
             )

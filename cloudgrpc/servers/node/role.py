@@ -8,8 +8,6 @@ import time
 from functools import partial
 from typing import TYPE_CHECKING
 
-import grpc
-
 from cloudgrpc.actions.nodes.node_disk import NodeDisk
 from cloudgrpc.actions.nodes.rejected_requests import RejectedRequestLog
 from cloudgrpc.api.grpc.health import HealthReporter, full_service_names
@@ -22,6 +20,7 @@ from cloudgrpc.core.nodes.node_registration import MAX_BYTES, NODE_ID, ZONE, ZON
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import CertificateRevoked, NodeRemoved, PapersExpired, UsageWrong
 from cloudgrpc.network import rpc
+from cloudgrpc.servers.grpc_connections import GrpcConnections
 from cloudgrpc.servers.node import joining, rejoining, storage
 from cloudgrpc.servers.node.direct_server import DirectServer
 from cloudgrpc.servers.node.membership import ClusterMembership, NodeProfile, NodeTrustState
@@ -37,6 +36,8 @@ from cloudgrpc.trust.secrets import ensure_cluster_secret
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Callable
+
+    import grpc
 
     from cloudgrpc.chunks.base import NodeStore
     from cloudgrpc.config import Config
@@ -120,7 +121,10 @@ async def serve(
         metrics = ProcessMetrics()
         health = HealthReporter(readiness.check_readiness, full_service_names("NodeService"))
         direct = DirectServer(store, config.node, metrics, trust.tls if trust else None)
-        server = _build_server(store, readiness, secret, config, metrics, trust=trust, direct=direct)
+        connections = GrpcConnections()
+        server = _build_server(
+            store, readiness, secret, config, metrics, trust=trust, direct=direct, connections=connections
+        )
         health.add_to(server)
         port = _listen(server, direct, host, port, trust)
         http = _build_http_listener(metrics, store, readiness, host, http_port) if http_port else None
@@ -174,6 +178,7 @@ async def serve(
                 membership.run(),
                 dialer.run(),
                 health.run(),
+                connections.run(port),
                 *storage.create_background_work(store, config),
                 *([_keep_renewed(config, credentials, membership, secret)] if credentials else []),
                 direct.run(),
@@ -248,6 +253,7 @@ def _build_server(
     *,
     trust: NodeTrustState | None,
     direct: DirectServer,
+    connections: GrpcConnections,
 ) -> grpc.aio.Server:
     """Build the gRPC server that serves chunks to gateways and other nodes. `trust` is None for plaintext."""
     interceptors = [
@@ -257,7 +263,7 @@ def _build_server(
         ClusterSecretInterceptor(secret),
         readiness,
     ]
-    server = grpc.aio.server(interceptors=interceptors, options=rpc.cluster_options() if trust else rpc.SERVER_OPTIONS)
+    server = connections.create_server(interceptors, rpc.cluster_options() if trust else rpc.SERVER_OPTIONS)
 
     # Used to fetch a chunk from another node when a gateway asks this node to make a copy.
     def connect_to_node(node_id: str, host: str, port: int) -> RemoteStore:

@@ -22,6 +22,7 @@ from cloudgrpc.api.grpc.interceptors import TransferTracker
 from cloudgrpc.core.accounts.site import from_config
 from cloudgrpc.servers.gateway.alerting import AlertProbes, build_alerts
 from cloudgrpc.servers.gateway.placeholder_secrets import PlaceholderSecretMonitor
+from cloudgrpc.servers.grpc_connections import GrpcConnections
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.encryption.master_keys import MasterKeys
@@ -56,6 +57,7 @@ class MonitoringComponents:
         self.speeds = SpeedMonitor(shared.metrics, TrafficLog(config.data_folder, config.gateway.number))
         sample_speeds = make_periodic_task(self.speeds.run_once, speeds.SAMPLE_INTERVAL_S, begins_with_pause=True)
         registry.add(process_tasks={"speeds": sample_speeds}, close=self.speeds.close)
+        self.grpc_connections = GrpcConnections()
         self.grpc_transfers = TransferTracker()
         self.readiness = ReadinessCheck(cluster.nodes, master_keys.list_missing)
         registry.add(close=self.readiness.close)
