@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import asyncio
 from functools import partial
+from itertools import batched
 
 import pytest
 
 from cloudgrpc.actions.sharing.sharing import ShareManager
+from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.core.accounts.email_priority import YOUNG, EmailPriority
 from cloudgrpc.core.accounts.site import SiteSettings
-from cloudgrpc.errors import InvalidField, Missing, OwnerBlocked, ShareUnknown
+from cloudgrpc.errors import InvalidField, Missing, OwnerBlocked, ShareUnknown, TooManyShares
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import changes
 from cloudgrpc.meta.links import albums, invitation_links, links
@@ -19,6 +21,7 @@ from cloudgrpc.meta.sharing.sharing import Terms
 from photos.test_sidecars_meta import send_as_visitor
 from support.metadata.meta_database import HOUR, LIMITS
 from support.metadata.office import Office
+from support.metadata.query_cost import measure_work
 
 pytestmark = pytest.mark.quick
 
@@ -28,6 +31,25 @@ READ = Terms("read", None)
 @pytest.fixture
 def office(database):
     return Office(database)
+
+
+@pytest.mark.lengthy
+def test_adding_list_to_large_share_reads_members_a_few_times_and_keeps_to_the_limit(new_database):
+    owner = new_database.enroll(quota=1)
+    limit = item_limits.SHARES.for_quota(1)
+    add = partial(sharing.share_with_all, owner, new_database.mkdir(owner, "class"), terms=READ, notify=False)
+    emails = [f"pupil{number}@example.org" for number in range(limit + 1)]
+    small_share_work = new_database.run(measure_work, partial(add, emails[:50]))
+    for batch in batched(emails[50:-51], 200, strict=False):
+        new_database.run(add, batch)
+
+    with pytest.raises(TooManyShares):
+        new_database.run(add, emails[-51:])
+    assert new_database.rows("SELECT COUNT(*) FROM share") == [(limit - 50,)]
+
+    large_share_work = new_database.run(measure_work, partial(add, emails[-50:]))
+    # Reading a member takes a row on PostgreSQL, and about ten steps on SQLite.
+    assert large_share_work - small_share_work < limit * (10 if new_database.is_postgres else 100)
 
 
 def test_adding_list_leaves_current_members_roles_and_end_dates(office, database):

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.accounts.mailboxes import hash_email
 from cloudgrpc.core.files.link_policy import INVITATION_PERMISSIONS
+from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.backups import revocations
 from cloudgrpc.meta.backups.models import InvitationLimit
@@ -23,6 +24,8 @@ from cloudgrpc.meta.sharing.models import Share
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
+
+    from peewee import ModelSelect
 
     from cloudgrpc.meta.backups.journal import Row
     from cloudgrpc.meta.files.tree import AccessibleEntry
@@ -59,7 +62,7 @@ def add(owner_id: str, folder_ids: Collection[str], email: str, kind: LimitKind)
 def find(path_ids: Sequence[str], email: str) -> LimitKind | None:
     """Return a person's limit for the folder at the end of a path, or None if they have none."""
     # Maintenance replaces an expired share with a limit. Reading them in this order always finds one of the two.
-    if Share.select().where(Share.entry.in_(path_ids), Share.email == email, Share.until_at <= now()).exists():
+    if _select_expired_shares(path_ids, email, now()):
         return LimitKind.REMOVED
     _, kind = max(_list_limits(path_ids, _find_account_id(email), email), default=(0, LimitKind.LIFTED))
     return None if kind == LimitKind.LIFTED else LimitKind(kind)
@@ -85,14 +88,27 @@ def replay(limit: Row) -> None:
 
 
 def _find_account_id(email: str) -> str:
-    return str(Account.select(Account.account_id).where(Account.email == email).scalar() or "")
+    return _select_account_id(email) or ""
 
 
 def _list_limits(folder_ids: Sequence[str], account_id: str, email: str) -> list[tuple[int, str]]:
     """Return the time and kind of each of a person's limits on these folders."""
-    is_person = InvitationLimit.email_hash == hash_email(email)
-    if account_id:
-        is_person |= InvitationLimit.account_id == account_id
-    query = InvitationLimit.select(InvitationLimit.recorded_at, InvitationLimit.kind).where(is_person)
-    batches = tree.split_batches(folder_ids)
-    return [limit for batch in batches for limit in rows(query.where(InvitationLimit.folder_id.in_(batch)))]
+    # A limit for an address has "" as its account ID, whereas NULL matches nothing.
+    return _select_limits(folder_ids, account_id or None, hash_email(email))
+
+
+@prepared.row(str)
+def _select_account_id(email: str) -> ModelSelect[Account]:
+    return Account.select(Account.account_id).where(Account.email == email)
+
+
+@prepared.rows(str)
+def _select_expired_shares(ids: Sequence[str], email: str, moment: int) -> ModelSelect[Share]:
+    return Share.select(Share.share_id).where(Share.entry.in_(ids), Share.email == email, Share.until_at <= moment)
+
+
+@prepared.rows(tuple[int, str])
+def _select_limits(ids: Sequence[str], account_id: str | None, email_hash: str) -> ModelSelect[InvitationLimit]:
+    is_person = (InvitationLimit.email_hash == email_hash) | (InvitationLimit.account_id == account_id)
+    query = InvitationLimit.select(InvitationLimit.recorded_at, InvitationLimit.kind)
+    return query.where(InvitationLimit.folder_id.in_(ids), is_person)

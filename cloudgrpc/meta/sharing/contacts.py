@@ -18,7 +18,7 @@ from cloudgrpc.meta.sharing import share_tombstones, typed_addresses
 from cloudgrpc.meta.sharing.models import Contact, Share
 
 if TYPE_CHECKING:
-    from peewee import Expression, ModelSelect
+    from peewee import Expression, ModelDelete, ModelInsert, ModelSelect
 
 
 def get_consent(email: str, owner_email: str) -> str:
@@ -56,14 +56,15 @@ def set_consent(email: str, owner_email: str, answer: str, *, typed_email: str |
 
     Passing WAITING deletes the contact. `typed_email` is the owner's former address, if a block was made with it.
     """
-    Contact.delete().where(_is_contact(email, owner_email)).execute()
+    _delete(email, owner_email)
     if answer != WAITING:
-        contact = Contact.insert(email=email, other_email=owner_email, consent=answer, typed_email=typed_email)
-        contact.on_conflict_ignore().execute()
+        _insert(email, owner_email, answer, typed_email)
     if answer == BLOCKED:
         notifications.withdraw_from_sender(email, {owner_email, typed_email or owner_email})
 
-    not_accepted = shares_from(email, owner_email) & (Share.consent != ACCEPTED)
+    if not _has_unaccepted_shares(email, owner_email):
+        return
+    not_accepted = _is_unaccepted(email, owner_email)
     # Accepted shares reach the recipient's sync apps, so each one needs a tombstone when it ends.
     if answer == ACCEPTED:
         # This must run before the update, because afterwards the condition matches nothing.
@@ -113,3 +114,23 @@ def _is_contact(email: str, owner_email: str) -> Expression:
 @prepared.row(str)
 def _select_consent(email: str, owner_email: str) -> ModelSelect[Contact]:
     return Contact.select(Contact.consent).where(_is_contact(email, owner_email))
+
+
+def _is_unaccepted(email: str, owner_email: str) -> Expression:
+    return shares_from(email, owner_email) & (Share.consent != ACCEPTED)
+
+
+@prepared.exists
+def _has_unaccepted_shares(email: str, owner_email: str) -> ModelSelect[Share]:
+    return Share.select(Share.share_id).where(_is_unaccepted(email, owner_email)).limit(1)
+
+
+@prepared.change
+def _delete(email: str, owner_email: str) -> ModelDelete:
+    return Contact.delete().where(_is_contact(email, owner_email))
+
+
+@prepared.change
+def _insert(email: str, owner_email: str, answer: str, typed_email: str | None) -> ModelInsert:
+    contact = Contact.insert(email=email, other_email=owner_email, consent=answer, typed_email=typed_email)
+    return contact.on_conflict_ignore()

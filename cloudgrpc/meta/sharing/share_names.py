@@ -115,13 +115,15 @@ def find_free_folder_name(email: str, *, avoids_trash: bool, also: str = "") -> 
     With `avoids_trash`, the names of deleted entries are avoided too, because an app may still be syncing to one of
     those paths.
     """
-    root_id = Account.select(Account.root_id).where(Account.email == email).scalar()
+    root_id = _find_root_id(email)
+    if not root_id:
+        return DEFAULT_FOLDER_NAME
 
     def is_taken(name: str) -> bool:
-        trashed = Entry.select(Entry.entry_id).where(Entry.trashed_from_id == root_id, Entry.name_key == name)
-        return name == also or tree.find_live_child(root_id, name) is not None or (avoids_trash and trashed.exists())
+        is_live = tree.find_live_child(root_id, name) is not None
+        return name == also or is_live or (avoids_trash and _is_in_trash(root_id, name))
 
-    return make_unique(DEFAULT_FOLDER_NAME, is_taken) if root_id else DEFAULT_FOLDER_NAME
+    return make_unique(DEFAULT_FOLDER_NAME, is_taken)
 
 
 def make_unique(name: str, is_taken: Callable[[str], bool]) -> str:
@@ -175,3 +177,13 @@ def _is_taken(email: str, owner: str, key: str) -> ModelSelect[ShareName]:
 def _list_due_names(moment: int, limit: int) -> ModelSelect[ShareName]:
     query = ShareName.select(ShareName.email, ShareName.owner, ShareName.entry_id)
     return query.where(ShareName.check_at <= moment).order_by(ShareName.check_at).limit(limit)
+
+
+@prepared.row(str)
+def _find_root_id(email: str) -> ModelSelect[Account]:
+    return Account.select(Account.root_id).where(Account.email == email)
+
+
+@prepared.exists
+def _is_in_trash(folder_id: str, key: str) -> ModelSelect[Entry]:
+    return Entry.select(Entry.entry_id).where(Entry.trashed_from_id == folder_id, Entry.name_key == key).limit(1)

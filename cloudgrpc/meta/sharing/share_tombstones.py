@@ -36,7 +36,7 @@ from cloudgrpc.meta.sharing.models import Share, ShareName
 from cloudgrpc.meta.sharing.share_names import owner_folder_name
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Iterable, Iterator, Sequence
 
     from cloudgrpc.meta.files.change_tokens import ReceivedShareState
     from cloudgrpc.meta.files.tree import Principal
@@ -80,8 +80,16 @@ def watch(shares: Any, *, ended_at: int | None = None) -> None:
 
     Each `ShareName` gets a copy of the data that apps need to recognise the share after it ends.
     """
+    _watch_rows(rows(_select_watched(shares)), ended_at)
+
+
+def watch_if_accepted(share_id: str) -> None:
+    _watch_rows(_select_accepted(share_id), ended_at=None)
+
+
+def _select_watched(shares: Any) -> ModelSelect[Share]:
     root = Entry.alias()
-    query = (
+    return (
         Share.select(Share.email, Account.email, Share.entry, Entry.entry_number, Entry.kind, root.entry_number)
         .join(Entry)
         .switch(Share)
@@ -89,7 +97,15 @@ def watch(shares: Any, *, ended_at: int | None = None) -> None:
         .join(root, on=(root.entry_id == Account.root_id))
         .where(shares)
     )
-    for email, owner_email, entry_id, entry_number, kind, owner_number in rows(query):
+
+
+@prepared.rows(tuple[str, str, str, int, str, int])
+def _select_accepted(share_id: str) -> ModelSelect[Share]:
+    return _select_watched((Share.share_id == share_id) & (Share.consent == ACCEPTED))
+
+
+def _watch_rows(shares: Sequence[tuple[str, str, str, int, str, int]], ended_at: int | None) -> None:
+    for email, owner_email, entry_id, entry_number, kind, owner_number in shares:
         _watch_name(
             email,
             owner_folder_name(owner_email),

@@ -38,7 +38,7 @@ from cloudgrpc.meta.sharing import contacts, folder_offers, share_names, share_t
 from cloudgrpc.meta.sharing.models import Share, is_unexpired
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
     from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
     from cloudgrpc.meta.sharing.share_tombstones import ShareTombstone
@@ -184,9 +184,8 @@ def share_with_all(
     covered = {each.email for each in current if _gives_role(each, terms.permission)}
     shared = [email for email in emails if email not in own_terms and email not in covered]
     # The entry's own members aren't skipped, because being added by address lifts the restrictions of joining by link.
-    for email in emails:
-        if email in own_terms or email not in covered:
-            create_or_update(principal, entry, email, own_terms.get(email, terms))
+    added = {email: own_terms.get(email, terms) for email in emails if email in own_terms or email not in covered}
+    _create_or_update_all(principal, entry, added)
     unmailed = [
         email for email in shared if notify and not _notify(principal, entry, email, is_sign_up_open=is_sign_up_open)
     ]
@@ -206,21 +205,44 @@ def create_or_update(
 
     Raises: TooManyShares, FolderTransferRunning unless the change only restricts access.
     """
+    (result,) = _create_or_update_all(principal, entry, {email: terms}, link_id=link_id)
+    return result
+
+
+def _create_or_update_all(
+    principal: Principal, entry: AccessibleEntry, terms_by_email: Mapping[str, Terms], *, link_id: str = ""
+) -> list[tuple[str, bool]]:
+    """Do `create_or_update` for each address. Whatever reads all of an entry's or owner's shares is only done once."""
+    emails = list(terms_by_email)
     if not link_id:
-        _end_former_holders_share(principal, entry, email)
-    folder_offers.end_lapsed_for(entry.owner_id, email)
-    condition = (Share.entry == entry.entry_id) & (Share.email == email)
+        _end_former_holders_shares(principal, entry, emails)
+    for email in emails:
+        folder_offers.end_lapsed_for(entry.owner_id, email)
+    condition = (Share.entry == entry.entry_id) & Share.email.in_(emails)
     for expired in fetch_records(_ShareRow, _select_shares().where(condition & (Share.until_at <= now()))):
         _expire(expired)
-    existing = Share.get_or_none(condition)
-    if existing is None or not _only_restricts(existing, terms):
+    existing = {share.email: share for share in Share.select().where(condition)}
+    new_count = len(emails) - len(existing)
+    if new_count or not all(_only_restricts(share, terms_by_email[email]) for email, share in existing.items()):
         entry.check_not_transferring()
+    if new_count:
+        _check_share_limit(entry, new_count)
+    return [
+        (_save(principal, entry, email, terms, existing.get(email), link_id=link_id), email not in existing)
+        for email, terms in terms_by_email.items()
+    ]
+
+
+def _save(
+    principal: Principal, entry: AccessibleEntry, email: str, terms: Terms, existing: Share | None, *, link_id: str
+) -> str:
+    """Write a share that has passed its checks, and return its ID."""
     if entry.is_folder and not link_id:
         _update_invitation_limit(entry, email, existing, terms)
     share_id: str = existing.share_id if existing else new_id()
     if existing is None:
-        _check_share_limit(entry)
-        Share.create(
+        prepared.insert_row(
+            Share,
             share_id=share_id,
             entry=entry.entry_id,
             account=entry.owner_id,
@@ -236,18 +258,18 @@ def create_or_update(
         # An empty `link_id` means that the owner added the recipient directly. Keep it empty even if they use a link
         # later, so that they never count as a visitor.
         if existing.link_id:
-            Share.update(link_id=link_id).where(Share.share_id == share_id).execute()
+            prepared.update_row(Share.share_id, share_id, link_id=link_id)
         if existing.typed_email and not link_id:
             # The owner has learnt the new address.
             Share.update(typed_email=None).where(Share.share_id == share_id).execute()
         if Terms(existing.permission, existing.until_at) == terms and not existing.is_suspended:
-            return share_id, False
+            return share_id
         change = Share.update(permission=terms.permission, until_at=terms.until_at, is_suspended=False)
         change.where(Share.share_id == share_id).execute()
         # Record a revocation so that restoring a backup doesn't bring back the old terms.
         revocations.record(RevocationKind.SHARE, share_id)
     # An accepted share reaches the recipient's sync apps, so it needs a tombstone when it ends.
-    share_tombstones.watch((Share.share_id == share_id) & (Share.consent == ACCEPTED))
+    share_tombstones.watch_if_accepted(share_id)
     # By sharing with someone directly, the owner also accepts that person's shares, unless the owner has blocked them.
     if not link_id and contacts.get_consent(entry.owner_email, email) == WAITING:
         contacts.set_consent(entry.owner_email, email, ACCEPTED)
@@ -260,7 +282,7 @@ def create_or_update(
         link_id=link_id,
     )
     record(event, principal, entry.owner_id, by=email if link_id else None)
-    return share_id, existing is None
+    return share_id
 
 
 def unshare(principal: Principal, share_id: str) -> str:
@@ -451,12 +473,13 @@ def _get_shareable_entry(principal: Principal, entry_id: str, terms: Terms) -> A
     return entry
 
 
-def _end_former_holders_share(principal: Principal, entry: AccessibleEntry, email: str) -> None:
-    """End an unaccepted share that still shows an address, though its recipient has moved to another one.
+def _end_former_holders_shares(principal: Principal, entry: AccessibleEntry, emails: Sequence[str]) -> None:
+    """End the unaccepted shares that still show these addresses, though their recipients have moved to other ones.
 
     An address means whoever has it now. The owner sees one share for it, so the former holder mustn't keep another.
     """
-    is_left_behind = (Share.entry == entry.entry_id) & _is_shown_as(email) & (Share.email != email)
+    address = typed_addresses.select_share_address()
+    is_left_behind = (Share.entry == entry.entry_id) & address.in_(emails) & (Share.email != address)
     for row in fetch_records(_ShareRow, _select_shares().where(is_left_behind & _is_active())):
         _delete_share(principal, row)
 
@@ -636,14 +659,14 @@ def _bar_rejoining(ended: Sequence[_ShareRow]) -> None:
         invitation_limits.add(owner_id, ids, email, LimitKind.REMOVED)
 
 
-def _check_share_limit(entry: AccessibleEntry) -> None:
-    """Check that the owner can create another share.
+def _check_share_limit(entry: AccessibleEntry, new_count: int) -> None:
+    """Check that the owner can create this many more shares.
 
     Raises: TooManyShares, which can also be caused by a very large number of ended shares.
     """
     limit = quota.get_item_limit(entry.owner_id, item_limits.SHARES)
-    is_full = Share.select().where(Share.account == entry.owner_id).count() >= limit
-    if is_full or share_names.count(entry.owner_email) >= 2 * limit:
+    is_full = Share.select().where(Share.account == entry.owner_id).count() + new_count > limit
+    if is_full or share_names.count(entry.owner_email) + new_count > 2 * limit:
         raise TooManyShares(most=limit)
 
 
