@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import re
 from contextlib import suppress
 from dataclasses import replace
@@ -54,6 +55,10 @@ if TYPE_CHECKING:
 BODY_TIMEOUT_S = 30.0
 
 ENTRIES_PER_WRITE = 100
+
+# A listing lets other requests run after describing this many entries, which takes about 1 ms. Writing doesn't, unless
+# the client has fallen behind. One save needs dozens of turns of the event loop, so each must be short.
+ENTRIES_PER_TURN = 10
 
 FOLDER_TEXT = "This is a WebDAV folder. Open this URL in a file manager or another WebDAV client.\n"
 _ARCHIVE = re.compile(r"(?:application/)?(?:x-)?(zip|tar)")
@@ -240,7 +245,12 @@ class DavMethods:
         """Return the multistatus `response` elements for these resources."""
         if dav.has_app_prefix:
             await self._resources.add_extras(dav.caller, resources, properties.get_requested_extras(requested))
-        return "".join(properties.describe(dav, resource, requested) for resource in resources)
+        elements = []
+        for resource in resources:
+            elements.append(properties.describe(dav, resource, requested))
+            if len(elements) % ENTRIES_PER_TURN == 0:
+                await asyncio.sleep(0)
+        return "".join(elements)
 
     async def _add_dimensions(
         self, dav: DavRequest, resource: DavResource, requested: bodies.RequestedProperties
