@@ -43,8 +43,9 @@ MAX_PAGE_SIZE = 1000
 # Entries deleted per transaction. Kept small because each entry may be a large folder.
 DELETE_BATCH_SIZE = 100
 
-# Emptying needs no event for each entry, and `large_deletions.limit_batch` shortens a batch of large folders.
-EMPTY_BATCH_SIZE = 1000
+# Emptying needs no event for each entry, and `large_deletions.limit_batch` shortens a batch of large folders. A batch
+# takes about 50 ms, and another user's save waits for one before each of its own transactions.
+EMPTY_BATCH_SIZE = 250
 
 # How long the background sweep pauses after each batch while a trash is being emptied.
 SWEEP_PAUSE_S = 1.0
@@ -52,8 +53,8 @@ SWEEP_PAUSE_S = 1.0
 # Entries restored per transaction. Kept small because the transaction blocks other writers.
 RESTORE_BATCH_SIZE = 25
 
-# Rows removed per transaction, so that other writers get a turn between batches.
-SWEEP_BATCH_SIZE = 250
+# Rows removed per transaction, so that other writers get a turn between batches. A batch takes about 30 ms.
+SWEEP_BATCH_SIZE = 100
 
 DAY_US = 86_400_000_000
 
