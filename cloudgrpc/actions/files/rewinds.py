@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Principal
 
 # A transaction blocks other writers, so each one applies only a few steps.
-STEPS_PER_TRANSACTION = 25
+STEPS_PER_TRANSACTION = 50
 
 # A request or maintenance run returns after this many steps. The next one has to make a new plan.
 STEPS_PER_CALL = 10_000

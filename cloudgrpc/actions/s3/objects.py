@@ -34,8 +34,9 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.s3.lookup import ObjectRequest, ReadableObject
     from cloudgrpc.meta.s3.write_operations import ObjectCopy
 
-# Other users' writes wait for each transaction of a batch deletion. A key takes about 2 ms of CPU time.
-DELETIONS_PER_TRANSACTION = 20
+# Other users' writes wait for each transaction of a batch deletion. A key takes about 0.2 ms of CPU time, or
+# 1 ms with a backup key.
+DELETIONS_PER_TRANSACTION = 50
 
 
 class S3Objects:
@@ -130,8 +131,9 @@ class S3Objects:
 
     async def delete(self, requests: Sequence[ObjectRequest]) -> list[CloudError | None]:
         """Move objects to the trash, and return each one's error, if any."""
-        # A folder is only removed once it's empty, so its contents go first.
-        order = sorted(range(len(requests)), key=lambda index: -requests[index].key.rstrip("/").count("/"))
+        # A folder is only removed once it's empty, so its contents go first. Neighbours are deleted together.
+        keys = [request.key for request in requests]
+        order = sorted(range(len(keys)), key=lambda index: (-keys[index].rstrip("/").count("/"), keys[index]))
         outcomes: dict[int, CloudError | None] = {}
         for start in range(0, len(order), DELETIONS_PER_TRANSACTION):
             indexes = order[start : start + DELETIONS_PER_TRANSACTION]

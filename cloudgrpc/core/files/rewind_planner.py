@@ -432,10 +432,18 @@ class RewindPlanner:
 
 
 def _sort_top_down(tree: DriveTree, entry_ids: Iterable[str]) -> list[str]:
-    """Sort entries by depth, breaking ties by name and ID so that plans are deterministic."""
-    return sorted(
-        entry_ids, key=lambda entry_id: (len(tree.get_id_path(entry_id)), tree.states[entry_id].name, entry_id)
-    )
+    """Sort entries by depth, breaking ties by name and ID so that plans are deterministic.
+
+    Entries in the same folder are kept together, so that their steps can be applied as a group.
+    """
+
+    def get_sort_key(entry_id: str) -> tuple[int, str, str, str, str]:
+        state = tree.states[entry_id]
+        folder_id = state.parent_id or ""
+        folder_name = tree.states[folder_id].name if folder_id in tree.states else ""
+        return len(tree.get_id_path(entry_id)), folder_name, folder_id, state.name, entry_id
+
+    return sorted(entry_ids, key=get_sort_key)
 
 
 def _is_numbered(name: str, plain_name: str) -> bool:

@@ -12,7 +12,9 @@ Invitation limits and retired shares are stored, replayed and expired in the sam
 
 from __future__ import annotations
 
-from peewee import ColumnBase, ModelDelete, ModelSelect, Value, fn
+import functools
+
+from peewee import ColumnBase, ModelDelete, ModelInsert, ModelSelect, Value, fn
 
 from cloudgrpc.core.accounts.mailboxes import hash_email
 from cloudgrpc.core.backups.revocations import RevocationKind
@@ -50,11 +52,21 @@ def record_address(email: str) -> None:
 
 def store(table: type[Revocation | InvitationLimit | RetiredShare], *, recorded_at: int, **key: str) -> None:
     """Add a row, or move its timestamp forward to `recorded_at`."""
-    table.insert(recorded_at=recorded_at, **key).on_conflict(
-        conflict_target=get_primary_key(table),
-        update={table.recorded_at: recorded_at},
-        where=table.recorded_at < recorded_at,
-    ).execute()
+    _prepare_store(table, *key)(recorded_at, *key.values())
+
+
+@functools.cache
+def _prepare_store(
+    table: type[Revocation | InvitationLimit | RetiredShare], *columns: str
+) -> prepared.PreparedQuery[..., int]:
+    def build(recorded_at: int, *values: str) -> ModelInsert:
+        return table.insert(recorded_at=recorded_at, **dict(zip(columns, values, strict=True))).on_conflict(
+            conflict_target=get_primary_key(table),
+            update={table.recorded_at: recorded_at},
+            where=table.recorded_at < recorded_at,
+        )
+
+    return prepared.change(build)
 
 
 def get_recorded_at(kind: RevocationKind, subject: str, entry_id: str = "") -> int:

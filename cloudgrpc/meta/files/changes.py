@@ -10,12 +10,13 @@ from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.core.files.folder_history import FolderHistoryChange
 from cloudgrpc.errors import FolderCycle, FolderNotEmpty, Missing, NameTaken, OtherDrive, VersionMoved
+from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.db import now, rows
+from cloudgrpc.meta.db import is_postgres, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import backup_deletions, entry_updates, kept_items, preconditions, totals, tree
 from cloudgrpc.meta.files.descriptions import Folder
-from cloudgrpc.meta.files.entry_updates import DropEntries, MoveEntry, PurgeEntry, TrashEntry
+from cloudgrpc.meta.files.entry_updates import DropEntries, MoveEntry, PurgeEntry, TrashEntries
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.names import name_columns
 from cloudgrpc.meta.models import new_id
@@ -141,16 +142,30 @@ def trash(principal: Principal, entry_id: str, conditions: DeleteConditions = NO
     OwnerOnly, VersionMoved, FolderNotEmpty, PreconditionFailed.
     """
     entry = lock_entry(principal, entry_id, conditions.kind_label).check_movable("file_id")
+    check_removal(principal, entry, conditions)
+    trash_all(principal, [entry])
+    return not tree.is_history_disabled(principal, entry.owner_id)
+
+
+def trash_all(principal: Principal, entries: Sequence[AccessibleEntry]) -> None:
+    """Do what `trash` does for distinct entries of one folder, once they have passed `check_movable`.
+
+    The caller must have locked the drive before looking them up.
+    """
+    if not entries:
+        return
     # A backup access key bypasses the trash in its owner's drive.
-    if tree.is_history_disabled(principal, entry.owner_id):
-        backup_deletions.report_if_older_than_key(principal, entry.entry_id, entry.owner_path)
-        purge(principal, entry_id, conditions, is_kept=True)
-        return False
-    check_removal(principal, Entry.get_by_id(entry.entry_id), conditions)
-    entry_updates.apply([TrashEntry(principal, entry)])
-    event = kinds.EntryTrashed(path=entry.owner_path, entry_id=entry.entry_id)
-    record(event, principal, entry.owner_id, entry.seen_path, change=FolderHistoryChange("deleted", entry.path_entries))
-    return True
+    if tree.is_history_disabled(principal, entries[0].owner_id):
+        for entry in entries:
+            backup_deletions.report_if_older_than_key(principal, entry.entry_id, entry.owner_path)
+            purge(principal, entry.entry_id, is_kept=True)
+        return
+    entry_updates.apply([TrashEntries(principal, entries)])
+    with prepared.batch_inserts(events.insert):
+        for entry in entries:
+            event = kinds.EntryTrashed(path=entry.owner_path, entry_id=entry.entry_id)
+            change = FolderHistoryChange("deleted", entry.path_entries)
+            record(event, principal, entry.owner_id, entry.seen_path, change=change)
 
 
 def purge(
@@ -176,7 +191,7 @@ def purge(
         live = None
         path = tree.get_owner_path(entry_id)
         change = None
-    check_removal(principal, Entry.get_by_id(entry_id), conditions)
+    check_removal(principal, live or Entry.get_by_id(entry_id), conditions)
     size = entry_updates.apply([PurgeEntry(principal, entry_id, live, is_kept)])[entry_id]
     event_kind = kinds.EntryKept if is_kept else kinds.EntryPurged
     record(event_kind(path=path, entry_id=entry_id, bytes=size), principal, principal.account_id, change=change)
@@ -256,9 +271,10 @@ def _build_kept_holder(newest: Version, size_bytes: int, moment: int) -> Entry:
 
 def lock_entry(principal: Principal, entry_id: str, what: str = "File") -> AccessibleEntry:
     """Lock the drive that contains an entry, and return the entry's current state. Raises: Missing."""
-    owner_id = tree.resolve_entry(principal, entry_id, what).owner_id
-    tree.lock([owner_id])
-    return tree.resolve_entry(principal, entry_id, what)
+    entry = tree.resolve_entry(principal, entry_id, what)
+    tree.lock([entry.owner_id])
+    # SQLite has a single writer, so the entry can't have changed in the meantime.
+    return tree.resolve_entry(principal, entry_id, what) if is_postgres() else entry
 
 
 def join_path(folder_path: str, name: str) -> str:
@@ -320,7 +336,7 @@ def _check_path_limits(moved: AccessibleEntry, target: AccessibleEntry, name: st
     tree.check_path_limits(target, name, limits, height, longest)
 
 
-def check_removal(principal: Principal, entry: Entry, conditions: DeleteConditions) -> None:
+def check_removal(principal: Principal, entry: Entry | AccessibleEntry, conditions: DeleteConditions) -> None:
     """Check that an entry meets the conditions for deleting it. The caller must have locked the drive.
 
     Raises: Missing, VersionMoved, PreconditionFailed, FolderNotEmpty.

@@ -41,7 +41,7 @@ from cloudgrpc.meta.sharing import shared_versions
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
+    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal, StoredEntry
 
 
 @dataclass(frozen=True)
@@ -55,11 +55,11 @@ class MoveEntry:
 
 
 @dataclass(frozen=True)
-class TrashEntry:
-    """Move a live entry to its owner's trash."""
+class TrashEntries:
+    """Move live entries from one folder to their owner's trash."""
 
     principal: Principal
-    entry: AccessibleEntry
+    entries: Sequence[AccessibleEntry]
 
 
 @dataclass(frozen=True)
@@ -67,7 +67,7 @@ class RestoreEntry:
     """Move an entry from the trash, or from a folder in the trash, to a live folder."""
 
     principal: Principal
-    entry: Entry
+    entry: StoredEntry
     folder: AccessibleEntry
     name: str
     # When the entry, or the folder that contains it, was deleted.
@@ -240,7 +240,7 @@ class EraseDrive:
 
 Update = (
     MoveEntry
-    | TrashEntry
+    | TrashEntries
     | RestoreEntry
     | PurgeEntry
     | ReviveEntry
@@ -285,23 +285,23 @@ class _Batch:
         """Return the batch's timestamp. The clock is read lazily, because that costs a query on PostgreSQL."""
         return self.given_time or now()
 
-    def record_state(self, principal: Principal, entry_id: str, *, is_loss: bool = False) -> None:
-        """Record an entry's state for a rewind. Call this before writing the entry's row."""
-        if entry_id not in self.recorded_ids:
-            self.recorded_ids.add(entry_id)
-            undo_log.record_state(principal, entry_id, self.moment, is_loss=is_loss)
+    def record_state(self, principal: Principal, *entry_ids: str, is_loss: bool = False) -> None:
+        """Record entries' states for a rewind. Call this before writing their rows."""
+        new_ids = [entry_id for entry_id in entry_ids if entry_id not in self.recorded_ids]
+        self.recorded_ids.update(new_ids)
+        undo_log.record_states(principal, new_ids, self.moment, is_loss=is_loss)
 
-    def record_loss(self, principal: Principal, owner_id: str, entry_id: str, *, is_folder: bool = False) -> None:
-        """Record an entry's state before it's deleted or overwritten, and watch for a mass change."""
-        self.record_state(principal, entry_id, is_loss=True)
-        mass_changes.record_loss(principal, owner_id, is_folder=is_folder)
+    def record_loss(self, principal: Principal, owner_id: str, *entry_ids: str, has_folder: bool = False) -> None:
+        """Record entries' states before they're deleted or overwritten, and watch for a mass change."""
+        self.record_state(principal, *entry_ids, is_loss=True)
+        mass_changes.record_loss(principal, owner_id, has_folder=has_folder)
 
 
 def _apply_one(update: Update, batch: _Batch) -> None:  # noqa: C901, PLR0912 - one case for each kind
     match update:
         case MoveEntry():
             _move(update, batch)
-        case TrashEntry():
+        case TrashEntries():
             _trash(update, batch)
         case RestoreEntry():
             _restore(update, batch)
@@ -361,22 +361,33 @@ def _move(update: MoveEntry, batch: _Batch) -> None:
         media.add_if_needed(entry.version_id)
 
 
-def _trash(update: TrashEntry, batch: _Batch) -> None:
-    entry = update.entry
-    withdrawals.record_deletion(entry)
+def _trash(update: TrashEntries, batch: _Batch) -> None:
+    first = update.entries[0]
+    entry_ids = [entry.entry_id for entry in update.entries]
+    withdrawals.record_deletions(update.entries)
     # The undo record ends exactly at `trashed_at`, so it shows where the entry was deleted from.
-    batch.record_loss(update.principal, entry.owner_id, entry.entry_id, is_folder=entry.is_folder)
-    prepared.update_row(
-        Entry.entry_id,
-        entry.entry_id,
-        parent=None,
-        trashed_at=batch.moment,
-        trashed_from_id=entry.parent_id,
-        trashed_path="/" + "/".join(entry.owner_names[:-1]),
-        trashed_by=tree.get_device_id(update.principal),
-        moved_to_id=None,
-        deleted_by="" if entry.is_own else update.principal.account_id,
+    has_folder = any(entry.is_folder for entry in update.entries)
+    batch.record_loss(update.principal, first.owner_id, *entry_ids, has_folder=has_folder)
+    _mark_trashed(
+        entry_ids,
+        batch.moment,
+        folder_path="/" + "/".join(first.owner_names[:-1]),
+        device_id=tree.get_device_id(update.principal),
+        member_id="" if first.is_own else update.principal.account_id,
     )
+
+
+@prepared.deferred
+def _mark_trashed(ids: Sequence[str], moment: int, *, folder_path: str, device_id: str, member_id: str) -> ModelUpdate:
+    return Entry.update(
+        parent=None,
+        trashed_at=moment,
+        trashed_from_id=Entry.parent,
+        trashed_path=folder_path,
+        trashed_by=device_id,
+        moved_to_id=None,
+        deleted_by=member_id,
+    ).where(Entry.entry_id.in_(ids))
 
 
 def _restore(update: RestoreEntry, batch: _Batch) -> None:
@@ -461,7 +472,7 @@ def _make_live(entry_id: str, folder_id: str, name: str, placement: _Placement) 
 
 def _purge(update: PurgeEntry, batch: _Batch) -> None:
     if update.live_entry:
-        withdrawals.record_deletion(update.live_entry)
+        withdrawals.record_deletions([update.live_entry])
     # The undo record lets a rewind list what it can't bring back.
     batch.record_state(update.owner, update.entry_id)
     owner_id = update.owner.account_id
@@ -505,13 +516,10 @@ def _revive(update: ReviveEntry) -> None:
 
 def _drop(update: DropEntries, batch: _Batch) -> None:
     owner_id = update.owner_id
-    sizes = dict.fromkeys(update.entry_ids, 0)
     prefer_indexes()
     large_deletions.subtract(owner_id, update.entry_ids)
-    for entry_ids in tree.split_batches(update.entry_ids):
-        tops = Entry.entry_id.in_(entry_ids)
-        sizes |= tree.sum_subtree_bytes(tops)
-        _purge_query(batch.moment).where(tops).execute()
+    sizes = dict.fromkeys(update.entry_ids, 0) | tree.sum_subtree_bytes_by_id(update.entry_ids)
+    _mark_purged(batch.moment, update.entry_ids)
     quota.release(owner_id, sum(sizes.values()))
     quota.cancel_purged_credits(owner_id)
     batch.freed_bytes |= sizes
@@ -581,6 +589,11 @@ def _write_version(file_id: str, version_id: str, moment: int, source_id: str) -
 
 def _purge_query(moment: int, kept_at: Any = None) -> ModelUpdate:
     return Entry.update(parent=None, trashed_at=None, trashed_from_id=None, purged_at=moment, kept_at=kept_at)
+
+
+@prepared.change
+def _mark_purged(moment: int, ids: Sequence[str]) -> ModelUpdate:
+    return _purge_query(moment).where(Entry.entry_id.in_(ids))
 
 
 @prepared.change

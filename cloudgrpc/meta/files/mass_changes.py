@@ -107,10 +107,10 @@ class _Tally:
         return self.change.entry_count + self.change.overwritten_count + self.refused_count
 
 
-def record_loss(principal: Principal, owner_id: str, *, is_folder: bool) -> None:
+def record_loss(principal: Principal, owner_id: str, *, has_folder: bool) -> None:
     """Schedule a count of the deletions and overwrites by the person's device, and start a hold on a burst.
 
-    The caller must have locked the drive and recorded the entry's previous state.
+    The caller must have locked the drive and recorded the entries' previous states.
     """
     key_id = tree.get_device_id(principal)
     if not key_id or tree.is_history_disabled(principal, owner_id):
@@ -127,7 +127,7 @@ def record_loss(principal: Principal, owner_id: str, *, is_folder: bool) -> None
     burst_at = max(since_at, moment - BURST_US)
     # A deleted folder may contain any number of files, so it counts as a burst by itself. The hold extends back to the
     # device's first change in the window.
-    if is_folder or len(_list_first_losses(owner_id, key_id, burst_at)) == BURST_ENTRIES:
+    if has_folder or len(_list_first_losses(owner_id, key_id, burst_at)) == BURST_ENTRIES:
         _start_hold(owner_id, key_id, _get_first_change_at(owner_id, key_id, since_at) or None)
 
 

@@ -6,8 +6,10 @@ idempotent: if it's interrupted, or the drive changes while it's running, it con
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections import Counter
+from dataclasses import dataclass, replace
 from functools import cached_property
+from itertools import groupby, takewhile
 from typing import TYPE_CHECKING
 
 from peewee import ModelSelect, fn
@@ -62,11 +64,11 @@ from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.photos.models import Media
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence, Set
+    from collections.abc import Iterable, Sequence, Set
 
     from cloudgrpc.core.files.rewind_changes import RewindChange
     from cloudgrpc.core.files.rewind_planner import RewindSimulation, RewindStep
-    from cloudgrpc.meta.files.tree import DriveLimits, Principal
+    from cloudgrpc.meta.files.tree import DriveLimits, Principal, StoredEntry
 
 # The job queue takes over a rewind if no step has been applied for this long.
 IDLE_TIMEOUT_US = 60_000_000
@@ -273,9 +275,13 @@ def apply_steps(plan: RewindPlan, steps: Sequence[RewindStep], limits: DriveLimi
     # The earlier rewind has only just been stopped, so it may have applied steps that this plan doesn't know about.
     if interrupts_another:
         return RewindProgress(needs_new_plan=True)
-    progress = _apply_in_order(plan, steps, limits)
+    # Stop at an entry that someone else has changed. The next plan will skip it. This must be checked before any step
+    # is applied, because until they're marked, the steps look like someone else's changes.
+    changed_ids = undo_log.filter_changed([step.entry_id for step in steps], job.began_at)
+    valid_steps = list(takewhile(lambda step: step.entry_id not in changed_ids, steps))
+    progress = _apply_in_order(plan, _group_steps(valid_steps), limits)
     undo_log.mark_as_rewind(job.account_id, timestamp)
-    return progress
+    return replace(progress, needs_new_plan=True) if changed_ids else progress
 
 
 def finish(job: RewindJob, *, is_complete: bool) -> None:
@@ -374,56 +380,89 @@ def _begin(job: RewindJob, moment: int) -> None:
     holds.add_for_rewind(job.account_id, job.began_at, until_at)
 
 
-def _apply_in_order(plan: RewindPlan, steps: Sequence[RewindStep], limits: DriveLimits) -> RewindProgress:
-    """Apply steps in order, stopping if one is rejected or someone else has since changed its entry.
+def _apply_in_order(plan: RewindPlan, groups: Iterable[Sequence[RewindStep]], limits: DriveLimits) -> RewindProgress:
+    """Apply groups of steps in order, stopping if a step is rejected or would trash someone else's changes.
 
     A step that has already been applied is skipped, but still counted.
     """
+    taken_count = 0
+    for group in groups:
+        progress = _apply_group(plan, group, limits)
+        if progress.needs_new_plan and len(group) > 1:
+            # Nothing has changed yet. Take the steps one by one, to get as far as possible and find the culprit.
+            progress = _apply_in_order(plan, [[step] for step in group], limits)
+        taken_count += progress.taken_count
+        if progress.needs_new_plan:
+            return replace(progress, taken_count=taken_count)
+    return RewindProgress(taken_count)
+
+
+def _group_steps(steps: Sequence[RewindStep]) -> list[list[RewindStep]]:
+    """Group consecutive steps that trash files from one folder, or restore files into one. Others stay single."""
+    step_counts = Counter(step.entry_id for step in steps)
+    # An entry with several steps won't stay as it is now.
+    entries = tree.list_stored([entry_id for entry_id, count in step_counts.items() if count == 1])
+    files = {entry.entry_id: entry for entry in entries if entry.kind == "file"}
+
+    def get_group_key(step: RewindStep) -> object:
+        file = files.get(step.entry_id)
+        if file and step.goes_to_trash:
+            return "trash", file.parent_id
+        if file and file.trashed_at is not None and step.place and not step.version_id:
+            return "restore", step.place[0]
+        return object()
+
+    return [list(group) for _, group in groupby(steps, get_group_key)]
+
+
+def _apply_group(plan: RewindPlan, steps: Sequence[RewindStep], limits: DriveLimits) -> RewindProgress:
+    """Apply all of a group's steps, or none.
+
+    Only a single step can involve a folder's contents or a kept item, so those are checked for the first step alone.
+    """
     job = plan.job
-    changed_ids = undo_log.filter_changed([step.entry_id for step in steps], job.began_at)
-    for taken_count, step in enumerate(steps):
-        # The next plan will skip entries that someone else has changed.
-        if step.entry_id in changed_ids:
-            return RewindProgress(taken_count, needs_new_plan=True)
-        if _is_applied(plan, step):
-            continue
-        if step.goes_to_trash and _has_changed_contents(step.entry_id, job.began_at):
-            return RewindProgress(taken_count, needs_new_plan=True)
-        try:
-            kept_restores.prepare_rewind(job, step.entry_id, step.version_id)
-            _apply_step(job, step, limits)
-        except _STEP_ERRORS:
-            return RewindProgress(taken_count, failed_id=step.entry_id, needs_new_plan=True)
+    entries = {entry.entry_id: entry for entry in tree.list_stored([step.entry_id for step in steps])}
+    pending = [step for step in steps if not _is_applied(plan, step, entries.get(step.entry_id))]
+    if not pending:
+        return RewindProgress(len(steps))
+    first = pending[0]
+    if first.goes_to_trash and _has_changed_contents(first.entry_id, job.began_at):
+        return RewindProgress(needs_new_plan=True)
+    try:
+        kept_restores.prepare_rewind(job, first.entry_id, first.version_id)
+        _revert(job, pending, limits)
+    except _STEP_ERRORS:
+        return RewindProgress(failed_id=first.entry_id, needs_new_plan=True)
     return RewindProgress(len(steps))
 
 
-def _is_applied(plan: RewindPlan, step: RewindStep) -> bool:
+def _is_applied(plan: RewindPlan, step: RewindStep, entry: StoredEntry | None) -> bool:
     """Return whether another worker on the same rewind has already applied a step.
 
     There can be two workers if planning takes longer than `IDLE_TIMEOUT_US`, or if a client sends another request while
     the job queue is continuing its rewind.
     """
-    current = _get_current_state(step.entry_id)
-    if current is None:
+    if entry is None:
         return False
-    parent_id, name, version_id = current
     if step.goes_to_trash:
         # A trashed or purged entry has no parent.
-        return parent_id is None
+        return entry.parent_id is None
     if step.version_id:
         # A step sets the version, folder and name in one transaction, so checking the version is enough.
-        return version_id == step.version_id
-    return (parent_id, name) in {step.place, plan.final_places[step.entry_id]}
+        return entry.version_id == step.version_id
+    return (entry.parent_id, entry.name) in {step.place, plan.final_places[step.entry_id]}
 
 
-def _apply_step(job: RewindJob, step: RewindStep, limits: DriveLimits) -> None:
-    """Revert one entry: move it to the trash, or restore its earlier folder and name, version, or both.
+def _revert(job: RewindJob, steps: Sequence[RewindStep], limits: DriveLimits) -> None:
+    """Revert a group's entries: move them to the trash, or restore their earlier folder and name, version, or both.
 
     `step.place` is the folder and name to go back to, or None if they don't change. An entry that isn't live is
     restored there from the trash. `options.reveals` allows content that a link or share has never shown.
     """
+    # The first step says what to do, because only steps of the same kind are grouped.
+    step = steps[0]
     if step.goes_to_trash:
-        changes.trash(job, step.entry_id)
+        changes.trash_all(job, [tree.resolve_entry(job, each.entry_id).check_movable("file_id") for each in steps])
         return
     version_updates = []
     if step.version_id:
@@ -441,9 +480,8 @@ def _apply_step(job: RewindJob, step: RewindStep, limits: DriveLimits) -> None:
     elif tree.is_ancestor_or_self(job.root_id, step.entry_id):
         changes.move(job, step.entry_id, changes.MoveTarget(*step.place), limits, extra_updates=version_updates)
     else:
-        # The planner has already left out what mustn't be revealed.
-        target = trash.RestoreTarget(*step.place, stays_in_albums=True, reveals=True)
-        trash.restore(job, step.entry_id, target, limits, extra_updates=version_updates)
+        names = {each.entry_id: each.place[1] for each in steps if each.place}
+        trash.restore_for_rewind(job, step.place[0], names, limits, extra_updates=version_updates)
     for update in version_updates:
         versions.record_rewind(update)
 
@@ -454,11 +492,6 @@ def _has_changed_contents(entry_id: str, moment: int) -> ModelSelect[Entry]:
     contents = tree.subtree_cte(Entry.parent == entry_id)
     is_changed = undo_log.is_changed_since(moment, counts_rewinds=False)
     return tree.select_entries(contents, Entry.entry_id).where(is_changed).limit(1)
-
-
-@prepared.row(tuple[str | None, str, str | None])
-def _get_current_state(entry_id: str) -> ModelSelect[Entry]:
-    return Entry.select(Entry.parent, Entry.name, Entry.version_id).where(Entry.entry_id == entry_id)
 
 
 @prepared.rows(str)

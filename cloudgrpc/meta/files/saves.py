@@ -237,7 +237,7 @@ def delete(
     entry = changes.lock_entry(principal, entry_id, conditions.kind_label)
     is_leftover = not entry.is_folder and principal.key and scratch_files.is_leftover(principal, entry, documents)
     if is_leftover:
-        changes.check_removal(principal, Entry.get_by_id(entry.check_movable("file_id").entry_id), conditions)
+        changes.check_removal(principal, entry.check_movable("file_id"), conditions)
         changes.drop_entries(entry.owner_id, [entry_id])
         purged = kinds.TemporaryFilePurged(path=entry.owner_path, entry_id=entry_id)
         changes.record(purged, principal, entry.owner_id, entry.seen_path)

@@ -53,10 +53,10 @@ from cloudgrpc.meta.prepared import fetch_records
 from cloudgrpc.meta.sharing import editor_restores, shared_trash
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from cloudgrpc.meta.files.entry_updates import Update
-    from cloudgrpc.meta.files.tree import AccessibleEntry, DriveLimits, Principal
+    from cloudgrpc.meta.files.tree import AccessibleEntry, DriveLimits, Principal, StoredEntry
     from cloudgrpc.meta.sharing.shared_trash import TrashOrigin
 
 
@@ -122,9 +122,6 @@ class RestoreTarget:
     name: str = ""
     # Whether to fall back to the root folder if the folder is gone, and to add a number if the name is taken.
     resolves_conflicts: bool = False
-    # Whether the entry stays in albums that were given a link after it was deleted. A rewind checks those albums
-    # itself.
-    stays_in_albums: bool = False
     # Whether the user has confirmed that people who have never seen the entry may get access to it.
     reveals: bool = False
 
@@ -243,20 +240,13 @@ def purge(principal: Principal, entry_id: str) -> None:
     changes.purge(principal, entry_id)
 
 
-def restore(
-    principal: Principal,
-    entry_id: str,
-    target: RestoreTarget,
-    limits: DriveLimits,
-    *,
-    extra_updates: Sequence[Update] = (),
-) -> str:
+def restore(principal: Principal, entry_id: str, target: RestoreTarget, limits: DriveLimits) -> str:
     """Restore an entry from the trash and return its new path. The entry may be inside a deleted folder.
 
     The entry's unexpired shares start working again. Share members can restore what they deleted themselves. If the
     original folder has been given a link or share since the deletion, the owner must specify it. Any restore to people
     who have never seen the entry needs `target.reveals`, and a member's notifies the owner. The entry is also removed
-    from albums that have been given a link since then. For `extra_updates`, see `changes.move`.
+    from albums that have been given a link since then.
 
     Raises: NotInTrash, PlaceGone, PlacePublished, Missing (the target folder), OtherDrive, ReadOnlyShare, NameTaken,
     TooDeep, PathTooLong, WouldReveal.
@@ -268,29 +258,16 @@ def restore(
     origin = shared_origin and _find_origin(principal, entry_id)
     if not origin and tree.find_trashed_root(principal, entry_id) is None:
         raise NotInTrash(name=entry_id)
-    entry = Entry.get_by_id(entry_id)
+    (entry,) = tree.list_stored([entry_id])
     trashed_at = _get_trashed_at(entry)
     folder = _choose_folder(principal, entry, trashed_at, target, fallback_id=origin.nearest.entry_id if origin else "")
-    folder.check_not_transferring()
-    name = _choose_name(entry, folder, target)
-    height, longest = tree.measure_subtree(entry_id) if entry.kind == "folder" else (0, 0)
-    tree.check_path_limits(folder, name, limits, height, longest)
+    name = _check_destination(entry, folder, target, limits)
     original_folder_id = entry.trashed_from_id or entry.parent_id or ""
     has_new_readers = _has_new_readers(folder, original_folder_id, trashed_at)
     if has_new_readers and not target.reveals:
         raise WouldReveal(name=entry.name)
     is_displaced = target.folder_id is None and folder.entry_id != original_folder_id
-    update = RestoreEntry(principal, entry, folder, name, trashed_at, is_displaced, target.stays_in_albums)
-    entry_updates.apply([update, *extra_updates])
-    path = changes.join_path(folder.seen_path, name)
-    restored = kinds.EntryRestored(path=changes.join_path(folder.owner_path, name), entry_id=entry_id)
-    changes.record(
-        restored,
-        principal,
-        folder.owner_id,
-        path,
-        change=FolderHistoryChange("restored", folder.path_entries_to(entry_id, name)),
-    )
+    _apply_restores([RestoreEntry(principal, entry, folder, name, trashed_at, is_displaced)])
     if not folder.is_own:
         editor_restores.notify_if_published(principal, entry_id, has_new_readers=has_new_readers)
 
@@ -300,7 +277,34 @@ def restore(
         displaced_entries.remember(principal, entry_id, original_folder_id, target.name or entry.name, trashed_at)
     if target.folder_id is None and entry.kind == "folder":
         _move_followers(principal, entry_id, limits)
-    return path
+    return changes.join_path(folder.seen_path, name)
+
+
+def restore_for_rewind(
+    owner: Principal,
+    folder_id: str,
+    names: Mapping[str, str],
+    limits: DriveLimits,
+    *,
+    extra_updates: Sequence[Update] = (),
+) -> None:
+    """Restore the owner's entries into one folder of their locked drive, with `names` keyed by entry ID.
+
+    Audiences aren't checked, because the planner has already left out what mustn't be revealed. If any entry is
+    rejected, nothing changes. For `extra_updates`, see `changes.move`.
+
+    Raises: NotInTrash, Missing (the folder), NameTaken, TooDeep, PathTooLong.
+    """
+    folder = tree.resolve_folder(owner, folder_id).check_own()
+    entries = {entry.entry_id: entry for entry in tree.list_stored(list(names)) if entry.account_id == owner.account_id}
+    updates = []
+    for entry_id, name in names.items():
+        entry = entries.get(entry_id)
+        if entry is None or (entry.trashed_at is None and tree.find_trashed_root(owner, entry_id) is None):
+            raise NotInTrash(name=entry_id)
+        _check_destination(entry, folder, RestoreTarget(folder_id, name), limits)
+        updates.append(RestoreEntry(owner, entry, folder, name, _get_trashed_at(entry), stays_in_albums=True))
+    _apply_restores(updates, extra_updates)
 
 
 def continue_moving_followers(limits: DriveLimits, actor_id: str, folder_id: str) -> None:
@@ -338,15 +342,16 @@ def restore_since(
     recent = [trashed for trashed in listed if trashed.trashed_at >= since]
     result = TrashRestoreResult()
     for trashed in recent:
-        original = Entry.get_by_id(trashed.entry_id).trashed_from_id, trashed.name
+        (before,) = tree.list_stored([trashed.entry_id])
         # These errors are raised before any change, so the transaction can continue.
         try:
             restore(principal, trashed.entry_id, RestoreTarget(None, resolves_conflicts=True, reveals=reveals), limits)
         except (TooDeep, PathTooLong, WouldReveal) as error:
             result += TrashRestoreResult(failed=1, withheld=int(isinstance(error, WouldReveal)))
         else:
-            entry = Entry.get_by_id(trashed.entry_id)
-            result += TrashRestoreResult(entries=1, displaced=int((entry.parent_id, entry.name) != original))
+            (entry,) = tree.list_stored([trashed.entry_id])
+            is_displaced = (entry.parent_id, entry.name) != (before.trashed_from_id, before.name)
+            result += TrashRestoreResult(entries=1, displaced=int(is_displaced))
     next_after = last if last and last[0] >= since else None
     # The device's deletions have now been undone, which may clear its mass change warning.
     if key_id and next_after is None:
@@ -464,8 +469,8 @@ def _to_list_item(
 
 def _find_origin(principal: Principal, entry_id: str) -> TrashOrigin | None:
     """Return where the user deleted someone else's entry from, if they can still restore it."""
-    entry = Entry.get_or_none(Entry.entry_id == tree.replace_nul(entry_id), shared_trash.deleted_by(principal))
-    return shared_trash.find_origin(principal, entry.trashed_from_id or "") if entry else None
+    folder_id = shared_trash.find_former_folder_id(principal, tree.replace_nul(entry_id))
+    return None if folder_id is None else shared_trash.find_origin(principal, folder_id)
 
 
 def check_unconfined(principal: Principal) -> None:
@@ -473,16 +478,17 @@ def check_unconfined(principal: Principal) -> None:
         raise AccessKeyConfined
 
 
-def _get_trashed_at(entry: Entry) -> int:
+def _get_trashed_at(entry: StoredEntry) -> int:
     """Return when an entry was moved to the trash, either directly or along with an ancestor folder."""
     if entry.trashed_at is not None:
-        return int(entry.trashed_at)
+        return entry.trashed_at
     top_id, _ = tree.get_path_entries(entry.entry_id)[0]
-    return int(Entry.get_by_id(top_id).trashed_at or 0)
+    (top,) = tree.list_stored([top_id])
+    return top.trashed_at or 0
 
 
 def _choose_folder(
-    principal: Principal, entry: Entry, trashed_at: int, target: RestoreTarget, fallback_id: str
+    principal: Principal, entry: StoredEntry, trashed_at: int, target: RestoreTarget, fallback_id: str
 ) -> AccessibleEntry:
     """Return the folder to restore an entry into.
 
@@ -551,7 +557,28 @@ def _move_back(principal: Principal, displaced: DisplacedEntry, limits: DriveLim
             changes.move(principal, displaced.entry_id, changes.MoveTarget(folder.entry_id, displaced.name), limits)
 
 
-def _choose_name(entry: Entry, folder: AccessibleEntry, target: RestoreTarget) -> str:
+def _check_destination(entry: StoredEntry, folder: AccessibleEntry, target: RestoreTarget, limits: DriveLimits) -> str:
+    """Check that an entry fits in a folder, and return its name there. Raises: NameTaken, TooDeep, PathTooLong."""
+    folder.check_not_transferring()
+    name = _choose_name(entry, folder, target)
+    height, longest = tree.measure_subtree(entry.entry_id) if entry.kind == "folder" else (0, 0)
+    tree.check_path_limits(folder, name, limits, height, longest)
+    return name
+
+
+def _apply_restores(updates: Sequence[RestoreEntry], extra_updates: Sequence[Update] = ()) -> None:
+    """Restore entries that have passed their checks, and record an event for each."""
+    entry_updates.apply([*updates, *extra_updates])
+    with prepared.batch_inserts(events.insert):
+        for update in updates:
+            folder, name, entry_id = update.folder, update.name, update.entry.entry_id
+            event = kinds.EntryRestored(path=changes.join_path(folder.owner_path, name), entry_id=entry_id)
+            change = FolderHistoryChange("restored", folder.path_entries_to(entry_id, name))
+            seen_path = changes.join_path(folder.seen_path, name)
+            changes.record(event, update.principal, folder.owner_id, seen_path, change=change)
+
+
+def _choose_name(entry: StoredEntry, folder: AccessibleEntry, target: RestoreTarget) -> str:
     """Return the name under which to restore the entry. Raises: NameTaken."""
     name = target.name or entry.name
     if tree.find_live_child(folder.entry_id, name) is None:

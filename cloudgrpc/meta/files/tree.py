@@ -239,6 +239,20 @@ class ChildEntry:
 CHILD_COLUMNS = Entry.entry_id, Entry.kind, Entry.name, Entry.version_id, Entry.created_at, Entry.modified_at
 
 
+@dataclass(frozen=True)
+class StoredEntry:
+    """An entry's row, whether it's live or deleted. It says nothing about who may access it."""
+
+    entry_id: str
+    account_id: str
+    kind: str
+    name: str
+    parent_id: str | None
+    version_id: str | None
+    trashed_at: int | None
+    trashed_from_id: str | None
+
+
 @dataclass(slots=True)
 class _AncestorRow:
     """One entry in the chain up to the root folder, with its owner and any share that gives the user access."""
@@ -355,6 +369,12 @@ def _find_child(parent_id: str, name_key: str) -> ModelSelect[Entry]:
     # nothing hides the name from the planner.
     is_match &= Entry.name_key == Expression(name_key, "||", "")
     return Entry.select(*CHILD_COLUMNS).where(is_match)
+
+
+@prepared.rows(StoredEntry)
+def list_stored(ids: Sequence[str]) -> ModelSelect[Entry]:
+    query = Entry.select(Entry.entry_id, Entry.account, Entry.kind, Entry.name, Entry.parent, Entry.version_id)
+    return query.select_extend(Entry.trashed_at, Entry.trashed_from_id).where(Entry.entry_id.in_(ids))
 
 
 def resolve_entry(principal: Principal, entry_id: str, what: str = "File") -> AccessibleEntry:
@@ -584,16 +604,41 @@ def sum_subtree_bytes(roots: ColumnBase) -> dict[str, int]:
     The result is keyed by entry ID. Entries that contain no files may be omitted. Data replicated on several nodes is
     counted once. Extra versions, which are kept beyond the version limit, don't use quota.
     """
-    size = fn.SUM(Version.size_bytes)
-    own_bytes = Version.select(Version.entry, size).join(Entry).where(roots & ~Version.is_extra).group_by(Version.entry)
+    return _key_by_top_id([*rows(_select_own_bytes(roots)), *rows(_select_descendant_bytes(roots))])
+
+
+def sum_subtree_bytes_by_id(entry_ids: Sequence[str]) -> dict[str, int]:
+    """Like `sum_subtree_bytes`, but with prepared queries."""
+    return _key_by_top_id([*_list_own_bytes(entry_ids), *_list_descendant_bytes(entry_ids)])
+
+
+def _key_by_top_id(totals: Iterable[tuple[str, prepared.Sum]]) -> dict[str, int]:
+    return {top_id: int(total or 0) for top_id, total in totals}
+
+
+def _select_own_bytes(roots: ColumnBase) -> ModelSelect[Version]:
+    query = Version.select(Version.entry, fn.SUM(Version.size_bytes)).join(Entry)
+    return query.where(roots & ~Version.is_extra).group_by(Version.entry)
+
+
+def _select_descendant_bytes(roots: ColumnBase) -> ModelSelect[Entry]:
     folders = subfolders_cte(roots)
-    descendant_bytes = (
-        select_entries(folders, folders.c.top_id, size, by=Entry.parent)
+    return (
+        select_entries(folders, folders.c.top_id, fn.SUM(Version.size_bytes), by=Entry.parent)
         .join(Version, on=(Version.entry == Entry.entry_id))
         .where((Entry.kind == "file") & ~Version.is_extra)
         .group_by(folders.c.top_id)
     )
-    return {top_id: int(total) for top_id, total in [*rows(own_bytes), *rows(descendant_bytes)]}
+
+
+@prepared.rows(tuple[str, prepared.Sum])
+def _list_own_bytes(ids: Sequence[str]) -> ModelSelect[Version]:
+    return _select_own_bytes(Entry.entry_id.in_(ids))
+
+
+@prepared.rows(tuple[str, prepared.Sum])
+def _list_descendant_bytes(ids: Sequence[str]) -> ModelSelect[Entry]:
+    return _select_descendant_bytes(Entry.entry_id.in_(ids))
 
 
 def subfolders_cte(roots: ColumnBase) -> CTE:

@@ -26,14 +26,14 @@ if TYPE_CHECKING:
 RETENTION_US = (REWIND_DAYS + 1) * DAY_US
 
 
-def record_state(principal: Principal, entry_id: str, moment: int, *, is_loss: bool) -> None:
-    """Record the state that an entry had until the given time, before `entry_updates` changes it.
+def record_states(principal: Principal, entry_ids: Sequence[str], moment: int, *, is_loss: bool) -> None:
+    """Record the states that entries had until the given time, before `entry_updates` changes them.
 
-    `is_loss` is True if the entry is about to be moved to the trash or overwritten.
+    `is_loss` is True if they're about to be moved to the trash or overwritten.
     """
     backup_folder_id = tree.get_backup_folder_id(principal, principal.account_id)
     device_id = tree.get_device_id(principal)
-    _insert_state(entry_id, device_id, moment, principal.account_id, backup_folder_id, is_loss=is_loss)
+    _insert_states(entry_ids, device_id, moment, principal.account_id, backup_folder_id, is_loss=is_loss)
 
 
 def mark_as_rewind(account_id: str, since_at: int) -> None:
@@ -101,10 +101,10 @@ def sweep(limit: int) -> int:
 
 
 @prepared.deferred
-def _insert_state(
-    entry_id: str, key_id: str, moment: int, actor_id: str, backup_folder_id: str, *, is_loss: bool
+def _insert_states(
+    ids: Sequence[str], key_id: str, moment: int, actor_id: str, backup_folder_id: str, *, is_loss: bool
 ) -> ModelInsert:
-    """Copy an entry's current parent, name and version to the undo log, as its state until the given time.
+    """Copy each entry's current parent, name and version to the undo log, as its state until the given time.
 
     `key_id` identifies the device making the change. `is_loss` is True if the change deletes or replaces content, which
     counts towards mass change detection. `backup_folder_id` only applies in the drive of `actor_id`.
@@ -128,7 +128,7 @@ def _insert_state(
     query = (
         Entry.select(*values.values())
         .join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
-        .where(Entry.entry_id == entry_id)
+        .where(Entry.entry_id.in_(ids))
     )
     # If two changes happen in the same microsecond, keep the state from before the first one.
     return FormerState.insert_from(query, list(values)).on_conflict_ignore()

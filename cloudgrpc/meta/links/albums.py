@@ -238,7 +238,7 @@ def transfer_memberships(file: AccessibleEntry, kept: AccessibleEntry) -> bool:
     return has_skipped
 
 
-def remove_subtree(album_id: str, entry: Entry) -> None:
+def remove_subtree(album_id: str, entry: tree.StoredEntry) -> None:
     """Remove an entry and everything under it from an album. The drive must be locked.
 
     Restoring from the trash calls this for albums that were given a link after the deletion, so that their visitors

@@ -35,18 +35,21 @@ if TYPE_CHECKING:
 ANY_ENTRY = ""
 
 
-def record_deletion(entry: AccessibleEntry) -> None:
-    """Record that a live entry is about to be deleted from all its links and shares. The drive must be locked."""
-    if _has_links(entry.owner_id):
-        link_ids = _find_links_showing(entry.entry_id)
-        if entry.is_folder:
-            link_ids |= set(_list_links_inside(entry.entry_id))
-        _record_revocations(RevocationKind.LINKED_FILE, link_ids, entry)
-    if _has_shares(entry.owner_id):
-        shared_ids = set(_filter_shared(entry.path_ids))
-        if entry.is_folder:
-            shared_ids |= set(_list_shared_inside(entry.entry_id))
-        _record_revocations(RevocationKind.SHARED_FILE, shared_ids, entry)
+def record_deletions(entries: Sequence[AccessibleEntry]) -> None:
+    """Record that live entries are about to be deleted from all their links and shares. Their drive must be locked."""
+    owner_id = entries[0].owner_id
+    has_links, has_shares = _has_links(owner_id), _has_shares(owner_id)
+    for entry in entries:
+        if has_links:
+            link_ids = _find_links_showing(entry.entry_id)
+            if entry.is_folder:
+                link_ids |= set(_list_links_inside(entry.entry_id))
+            _record_revocations(RevocationKind.LINKED_FILE, link_ids, entry)
+        if has_shares:
+            shared_ids = set(_filter_shared(entry.path_ids))
+            if entry.is_folder:
+                shared_ids |= set(_list_shared_inside(entry.entry_id))
+            _record_revocations(RevocationKind.SHARED_FILE, shared_ids, entry)
 
 
 def record_move(entry: AccessibleEntry, target: AccessibleEntry) -> None:

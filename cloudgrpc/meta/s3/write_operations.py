@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from itertools import groupby
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
@@ -97,7 +98,13 @@ def delete_objects(requests: Sequence[ObjectRequest]) -> list[CloudError | None]
     caller = requests[0].caller
     tree.lock([caller.account_id])
     bucket = lookup.find_bucket(caller, requests[0].bucket)
-    return [_delete_object(request, bucket) for request in requests]
+    errors: list[CloudError | None] = []
+    for (_, is_file), group in groupby(requests, key=lambda one: (_get_folder_key(one), _is_file_key(one))):
+        if is_file:
+            errors += _delete_files(list(group), bucket)
+        else:
+            errors += [_delete_marker(request, bucket) for request in group]
+    return errors
 
 
 def copy(request: ObjectCopy, checksum: VersionChecksum | None, limits: DriveLimits) -> StoredObject:
@@ -145,20 +152,53 @@ def check_source(source: ObjectRequest, current: Validators) -> None:
         raise ConditionFailed(path=source.path)
 
 
-def _delete_object(request: ObjectRequest, bucket: AccessibleEntry) -> CloudError | None:
-    entry = lookup.find_below(bucket, request.key) if request.key else None
-    if entry is None:
+def _get_folder_key(request: ObjectRequest) -> str:
+    """Return a key up to its last slash."""
+    return request.key[: request.key.rfind("/") + 1]
+
+
+def _is_file_key(request: ObjectRequest) -> bool:
+    return request.key != _get_folder_key(request)
+
+
+def _delete_files(requests: Sequence[ObjectRequest], bucket: AccessibleEntry) -> list[CloudError | None]:
+    """Delete files that have the same folder."""
+    folder_key = _get_folder_key(requests[0])
+    folder = lookup.find_below(bucket, folder_key)
+    removed: dict[str, AccessibleEntry] = {}
+    errors = []
+    for request in requests:
+        is_repeated = request.key in removed
+        file = lookup.find_below(folder, request.key.removeprefix(folder_key)) if folder and not is_repeated else None
+        error = _find_obstacle(request, file, removes=True) if file else None
+        if file and not error:
+            removed[request.key] = file
+        errors.append(error)
+    changes.trash_all(requests[0].caller, list(removed.values()))
+    return errors
+
+
+def _delete_marker(request: ObjectRequest, bucket: AccessibleEntry) -> CloudError | None:
+    folder = lookup.find_below(bucket, request.key) if request.key else None
+    if folder is None:
         return None
-    removes_entry = not entry.is_folder or folders.is_removable(entry.entry_id)
+    is_removable = folders.is_removable(folder.entry_id)
+    if error := _find_obstacle(request, folder, removes=is_removable):
+        return error
+    if is_removable:
+        changes.trash_all(request.caller, [folder])
+    elif folders.has_marker(folder.entry_id):
+        folders.remove_marker(folder.entry_id)
+    return None
+
+
+def _find_obstacle(request: ObjectRequest, entry: AccessibleEntry, *, removes: bool) -> CloudError | None:
+    """Return the error that prevents a deletion, if any."""
     try:
         _check_deletion(request, entry)
-        targets.check_unlocked(request, entry, removes=removes_entry)
+        targets.check_unlocked(request, entry, removes=removes)
     except CloudError as error:
         return error
-    if removes_entry:
-        changes.trash(request.caller, entry.entry_id)
-    elif folders.has_marker(entry.entry_id):
-        folders.remove_marker(entry.entry_id)
     return None
 
 

@@ -41,7 +41,7 @@ from cloudgrpc.meta.files import (
     tree,
     undo_log,
 )
-from cloudgrpc.meta.files.entry_updates import TrashEntry
+from cloudgrpc.meta.files.entry_updates import TrashEntries
 from cloudgrpc.meta.files.folder_copies import FolderCopy
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.links.models import Link
@@ -147,7 +147,7 @@ def finish(run: FolderTransferRun, limits: DriveLimits, options: HandoverOptions
 
     transferred_access.retire_shares(plan, folder)
     # The actor has no device, so this never counts towards a mass change.
-    entry_updates.apply([TrashEntry(actors.from_account(proposal.owner), original)])
+    entry_updates.apply([TrashEntries(actors.from_account(proposal.owner), [original])])
     transferred_access.hand_over(plan, options, folder, {original.entry_id: folder.entry_id, **draft.folder_ids})
     undo_log.mark_as_transfer(original.entry_id)
     undo_log.mark_as_transfer(folder.entry_id)

@@ -5,9 +5,10 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from peewee import SQL, Expression
+from peewee import SQL, Expression, ModelSelect
 
 from cloudgrpc.errors import Missing
+from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.models import Entry
@@ -30,8 +31,13 @@ class TrashOrigin:
 
 def deleted_by(principal: Principal) -> Expression:
     """Return the SQL condition for entries that the person moved to other people's trash."""
-    # The last two conditions must be written exactly as in the partial index.
-    return (Entry.deleted_by == principal.account_id) & SQL("deleted_by <> ''") & Entry.trashed_at.is_null(False)
+    return _is_deleted_by(principal.account_id)
+
+
+def find_former_folder_id(principal: Principal, entry_id: str) -> str | None:
+    """Return the folder that an entry was in, or None unless the person moved it to someone else's trash."""
+    row = _find_deleted(entry_id, principal.account_id)
+    return None if row is None else row[0] or ""
 
 
 def list_owner_ids(principal: Principal) -> list[str]:
@@ -50,11 +56,21 @@ def find_origin(principal: Principal, folder_id: str) -> TrashOrigin | None:
             folder = tree.resolve_folder(principal, folder_id)
         except Missing:
             path = tree.get_path_entries(folder_id)
-            top = Entry.get_or_none(Entry.entry_id == path[0][0], deleted_by(principal)) if path else None
-            if top is None:
+            former_id = find_former_folder_id(principal, path[0][0]) if path else None
+            if former_id is None:
                 break
-            folder_id = top.trashed_from_id or ""
+            folder_id = former_id
             names = (*(name for _, name in path), *names)
         else:
             return TrashOrigin(folder, names) if folder.permission == "write" else None
     return None
+
+
+def _is_deleted_by(account_id: str) -> Expression:
+    # The last two conditions must be written exactly as in the partial index.
+    return (Entry.deleted_by == account_id) & SQL("deleted_by <> ''") & Entry.trashed_at.is_null(False)
+
+
+@prepared.row(tuple[str | None])
+def _find_deleted(entry_id: str, account_id: str) -> ModelSelect[Entry]:
+    return Entry.select(Entry.trashed_from_id).where(Entry.entry_id == entry_id, _is_deleted_by(account_id))
