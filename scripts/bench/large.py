@@ -16,7 +16,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, suppress
 from dataclasses import dataclass
 from functools import partial
-from itertools import product
+from itertools import batched, product
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -28,10 +28,13 @@ from environment import ROOT, say
 
 sys.path.insert(0, str(ROOT / "tests"))
 
+from cloudgrpc.core.sharing.email_lists import MAX_ADDRESSES
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.system import clock
 from support.clients.admin_cli import admin_key
 from support.clients.dav_client import DavClient
+from support.clients.s3_client import S3Client
 from support.clusters.cluster import LocalCluster
 from support.files import media_files
 from support.metadata import large_folder
@@ -41,17 +44,22 @@ from support.servers.postgres import Postgres
 
 if TYPE_CHECKING:
     import argparse
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Iterator, Sequence
 
     from support.clients.grpc_user import GrpcUser
 
     _Operation = tuple[str, Callable[[], object]]
+    _OperationGroup = Callable[[LocalCluster, argparse.Namespace], Iterator[_Operation]]
 
 LAUNCHER = Path(__file__).with_name("write_timer.py")
 TIMEOUT_S = 1800
 BYSTANDER_PAUSE_S = 0.05
 POLL_S = 0.5
 FILES_PER_FOLDER = 1000
+SAVED_BYTES = 4000
+ROWS_PER_REWOUND_FILE = 10
+# The most that S3 allows in one request.
+KEYS_PER_DELETION = 1000
 
 # Google truncates sidecar file names after 46 characters, so this one matches every photo whose name starts with it.
 TRUNCATED_NAME = "Holiday at the seaside with the whole family n"
@@ -100,12 +108,7 @@ def measure(disk: Path, options: argparse.Namespace) -> list[Figures]:
             cluster.settings = releases.filter_known_settings(checkout, cluster.settings)
             cleanup.enter_context(closing(cluster)).start()
             bystander = cluster.enroll("bystander@example.org")
-            groups = (
-                [_folder_operations]
-                if options.moves_only or options.copy_only
-                else [_photo_operations, _folder_operations]
-            )
-            for operations in groups:
+            for operations in _choose_groups(options):
                 for name, operation in operations(cluster, options):
                     figures.append(measure_one(cluster, bystander, f"{name} ({label})" if label else name, operation))
                     say(_row(figures[-1]))
@@ -122,6 +125,57 @@ def _row(one: Figures) -> str:
     times = f"{one.reply_s:.1f} | {one.longest_wait_s:.2f} | {one.longest_write_cpu_s:.2f}"
     costs = f"{one.extra_memory_mb:.0f} | {one.cpu_s:.1f} | {one.written_mb:.0f}"
     return f"| {one.operation} | {one.database} | {times} | {costs} |"
+
+
+def _choose_groups(options: argparse.Namespace) -> list[_OperationGroup]:
+    if options.lists_only:
+        return [_list_operations]
+    if options.moves_only or options.copy_only:
+        return [_folder_operations]
+    return [_photo_operations, _folder_operations, _list_operations]
+
+
+def _list_operations(cluster: LocalCluster, options: argparse.Namespace) -> Iterator[_Operation]:
+    """Yield the operations that handle files or people one by one. Run each one before requesting the next."""
+    owner = cluster.enroll("teacher@example.org")
+    folder_id = owner.mkdir("bucket")
+    say(f"generating {options.rows:,} files in one folder …")
+    _clone_photo(owner, [folder_id], options.rows)
+    yield "list a folder over WebDAV", partial(_request, DavClient(owner), "PROPFIND", "/bucket", {"Depth": "1"})
+
+    count = options.rows // ROWS_PER_REWOUND_FILE
+    moment = clock.utc_now().isoformat()
+    keys = [f"photo-{number}.jpg" for number in range(count)]
+    yield f"delete {count:,} files over S3", partial(delete_objects, S3Client(owner, "bucket"), keys)
+    yield "rewind those deletions", partial(_rewind, owner, moment)
+    undo = cluster.history.PreviewRewind(pb.PreviewRewindRequest(session_token=owner.token), timeout=TIMEOUT_S)
+    yield "undo that rewind", partial(_rewind, owner, undo.moment)
+
+    *members, pasted = batched((f"pupil{number}@example.org" for number in range(options.members)), MAX_ADDRESSES)
+    for emails in members:
+        _share(owner, folder_id, emails, notify=False)
+    name = f"add {len(pasted)} people to a share, making {options.members:,}"
+    yield name, partial(_share, owner, folder_id, pasted, notify=True)
+
+
+def delete_objects(client: S3Client, keys: Sequence[str]) -> None:
+    for batch in batched(keys, KEYS_PER_DELETION):
+        if errors := client.delete_objects(Delete={"Objects": [{"Key": key} for key in batch]}).get("Errors"):
+            raise RuntimeError(f"couldn't delete {errors[0]}")
+
+
+def _rewind(user: GrpcUser, moment: str) -> None:
+    request = pb.RewindRequest(session_token=user.token, moment=moment)
+    while not (response := user.cluster.history.Rewind(request, timeout=TIMEOUT_S)).is_finished:
+        request.rewind_id = response.rewind_id
+    if response.left:
+        raise RuntimeError(f"the rewind left {response.left} changes")
+
+
+def _share(user: GrpcUser, folder_id: str, emails: Sequence[str], *, notify: bool) -> None:
+    addresses = ", ".join(emails)
+    request = pb.ShareWithListRequest(session_token=user.token, file_id=folder_id, addresses=addresses, notify=notify)
+    user.cluster.sharing.ShareWithList(request, timeout=TIMEOUT_S)
 
 
 def _folder_operations(cluster: LocalCluster, options: argparse.Namespace) -> Iterator[_Operation]:
@@ -217,20 +271,23 @@ def _trash_each_file(user: GrpcUser, path: str) -> None:
 
 
 def _move(dav: DavClient, path: str) -> None:
+    _request(dav, "MOVE", path, {"Destination": f"{dav.address}/moved"})
+
+
+def _request(dav: DavClient, verb: str, path: str, headers: dict[str, str]) -> None:
     with requests.Session() as session:
         session.trust_env = False
-        headers = {"Destination": f"{dav.address}/moved"}
         credentials = dav.user.email, dav.key
         session.request(
-            "MOVE", dav.address + path, headers=headers, auth=credentials, timeout=TIMEOUT_S
+            verb, dav.address + path, headers=headers, auth=credentials, timeout=TIMEOUT_S
         ).raise_for_status()
 
 
 def measure_one(cluster: LocalCluster, bystander: GrpcUser, name: str, operation: Callable[[], object]) -> Figures:
     write_times = cluster.logs / "write-times"
     _restart_gateway(cluster, write_times)
-    bystander.mkdir(new_id())
-    write_times.write_text("0\n")
+    _save(bystander)
+    write_times.write_text("")
     # Writing 5 resets the process's peak memory.
     Path(f"/proc/{cluster.gateway.pid}/clear_refs").write_text("5")
     memory_before_mb = _peak_memory_mb(cluster)
@@ -252,7 +309,7 @@ def measure_one(cluster: LocalCluster, bystander: GrpcUser, name: str, operation
         operation=name,
         reply_s=reply_s,
         longest_wait_s=longest_wait.result(),
-        longest_write_cpu_s=max(map(float, write_times.read_text().split())),
+        longest_write_cpu_s=max(map(float, write_times.read_text().split()), default=0),
         extra_memory_mb=_peak_memory_mb(cluster) - memory_before_mb,
         cpu_s=cpu_s - cpu_before_s,
         written_mb=(written_bytes - written_before) / 1_000_000,
@@ -297,12 +354,16 @@ def _wait_until_empty(cluster: LocalCluster, query: str) -> None:
         time.sleep(POLL_S)
 
 
+def _save(user: GrpcUser) -> None:
+    user.upload(f"{new_id()}.bin", os.urandom(SAVED_BYTES))
+
+
 def _measure_longest_wait_s(bystander: GrpcUser, is_finished: threading.Event) -> float:
-    """Create folders until the operation finishes, and return how long the slowest one took."""
+    """Save small files until the operation finishes, and return how long the slowest one took."""
     longest_s = 0.0
     while True:
         began_s = time.monotonic()
-        bystander.mkdir(new_id())
+        _save(bystander)
         longest_s = max(longest_s, time.monotonic() - began_s)
         if is_finished.wait(BYSTANDER_PAUSE_S):
             return longest_s

@@ -101,6 +101,11 @@ def build_parser() -> argparse.ArgumentParser:
         "--copy-only", action="store_true", help="for --only large: measure only the copy, and emptying its trash"
     )
     parser.add_argument(
+        "--lists-only",
+        action="store_true",
+        help="for --only large: measure only the WebDAV listing, S3 deletions, rewinds and sharing with a list",
+    )
+    parser.add_argument(
         "--baseline",
         metavar="COMMIT",
         help="commit to compare against (default: 0.5.0 for crowd and dav, 0.6.0 for restore, otherwise none)",
@@ -148,8 +153,9 @@ def parse_options(words: list[str]) -> argparse.Namespace:
         )
     if options.with_scans and options.only != "crowd":
         parser.error("--with-scans needs --only crowd")
-    if (options.moves_only or options.copy_only) and options.only != "large":
-        parser.error(f"--{'moves' if options.moves_only else 'copy'}-only needs --only large")
+    large_groups = [group for group in ("moves", "copy", "lists") if getattr(options, f"{group}_only")]
+    if large_groups and options.only != "large":
+        parser.error(f"--{large_groups[0]}-only needs --only large")
     if options.baseline is None:
         options.baseline = DEFAULT_BASELINES.get(options.only, "")
     parts_by_benchmark = {

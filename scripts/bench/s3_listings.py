@@ -88,13 +88,10 @@ def _measure_listing(
 
 def _measure_deletion(engine: str, client: S3Client, count: int) -> Iterator[WebBenchResult]:
     cluster = client.user.cluster
-    objects = [{"Key": listed["Key"]} for listed in client.list_objects_v2(MaxKeys=count)["Contents"]]
-
-    def delete() -> None:
-        if errors := client.delete_objects(Delete={"Objects": objects}).get("Errors"):
-            raise RuntimeError(f"couldn't delete {errors[0]}")
-
+    keys = [listed["Key"] for listed in client.list_objects_v2(MaxKeys=count)["Contents"]]
+    delete = partial(large.delete_objects, client, keys)
     figures = large.measure_one(cluster, cluster.enroll("bystander@example.org"), "delete", delete)
     yield WebBenchResult(f"{engine}, deleting {count:,} keys: response, s", figures.reply_s)
+    yield WebBenchResult("  CPU ms per key", figures.cpu_s * 1000 / len(keys))
     yield WebBenchResult("  another user's longest wait, s", figures.longest_wait_s)
     yield WebBenchResult("  longest write, CPU s", figures.longest_write_cpu_s)

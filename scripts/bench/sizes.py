@@ -83,6 +83,7 @@ SIZES: dict[str, dict[str, WorkloadSize]] = {
         "marked_photos": WorkloadSize(full=80, tiny=2),
         "copies_of_each": WorkloadSize(full=256, tiny=3),
         "similar_names": WorkloadSize(full=1000, tiny=3),
+        "members": WorkloadSize(full=2000, tiny=3),
     },
     "calls": {"rows": ROWS, "repeats": WorkloadSize(full=21, tiny=1)},
     "latency": {
