@@ -46,6 +46,7 @@ from cloudgrpc.decoder.messages import (
     ScanRequest,
     TextRequest,
 )
+from cloudgrpc.system import memory_files
 from cloudgrpc.text import text_files
 
 if TYPE_CHECKING:
@@ -131,8 +132,8 @@ def _list_code_folders(paths: list[str]) -> list[str]:
 
 def _create_temp_file(scratch: str) -> BinaryIO:
     # Use an in-memory file so that the plaintext of encrypted content never reaches a disk.
-    if hasattr(os, "memfd_create"):
-        return os.fdopen(os.memfd_create("content"), "w+b")
+    if memory_files.IS_SUPPORTED:
+        return os.fdopen(memory_files.create("content"), "w+b")
     return tempfile.TemporaryFile(dir=scratch)
 
 

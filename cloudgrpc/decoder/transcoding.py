@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import io
 import math
-import os
 import secrets
 import subprocess
 from pathlib import Path
@@ -19,6 +18,7 @@ from PIL import ExifTags, Image
 
 from cloudgrpc.core.photos import video_copies as bounds
 from cloudgrpc.decoder import rendering, sources
+from cloudgrpc.system import memory_files
 
 if TYPE_CHECKING:
     from cloudgrpc.decoder.messages import Conversion
@@ -68,8 +68,8 @@ def transcode_video(stream: BinaryIO, file: BinaryIO, request: Conversion, ffpro
     descriptors = [file.fileno()]
     target = "copy.mp4"
     # On Linux, write the output to an in-memory file, because a container's scratch folder is small.
-    if hasattr(os, "memfd_create"):
-        memory_file = os.memfd_create("copy")
+    if memory_files.IS_SUPPORTED:
+        memory_file = memory_files.create("copy")
         descriptors.append(memory_file)
         target = f"/dev/fd/{memory_file}"
 
