@@ -98,7 +98,9 @@ def make_framed_request(form, content_frames):
 def decode(request, body, cuts=()):
     payload = Payload(request.headers, verify(request))
     bounds = itertools.pairwise([0, *sorted(cuts), len(body)])
-    content = b"".join(piece for start, stop in bounds for piece in payload.feed(memoryview(body)[start:stop]))
+    pieces = [piece for start, stop in bounds for piece in payload.decode(memoryview(body)[start:stop])]
+    payload.digest(pieces)
+    content = b"".join(pieces)
     payload.finish()
     return content
 

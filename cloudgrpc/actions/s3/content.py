@@ -7,6 +7,7 @@ from collections import deque
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.actions.s3.background_hashing import BackgroundHasher
 from cloudgrpc.actions.transfers.upload_receiver import EMPTY
 from cloudgrpc.chunks.sealed_store import INLINE_BYTES
 from cloudgrpc.core.s3.payload import ContentHashes
@@ -45,16 +46,20 @@ class IncomingContent:
 def from_body(read_body: Read, payload: Payload) -> IncomingContent:
     """Return the content of a request's body. Raises: see `Payload.get_size`."""
     pieces = deque[memoryview]()
+    hasher = BackgroundHasher(payload.digest)
 
     async def read() -> memoryview:
         while not pieces:
             data = await read_body()
             if not data:
+                await hasher.finish()
                 payload.finish()
                 return EMPTY
-            pieces.extend(
-                payload.feed(data) if len(data) < INLINE_BYTES else await asyncio.to_thread(payload.feed, data)
-            )
+            # Verifying a frame's signature means computing its SHA-256.
+            is_slow = payload.has_signed_frames and len(data) >= INLINE_BYTES
+            decoded = await asyncio.to_thread(payload.decode, data) if is_slow else payload.decode(data)
+            await hasher.add(decoded)
+            pieces.extend(decoded)
         return pieces.popleft()
 
     return IncomingContent(payload.get_size(), read, payload.hashes)

@@ -35,7 +35,8 @@ async def read(request: S3Request, *, has_own_checksum: bool = True) -> bytes:
     }
     payload = Payload(headers, request.chain)
     body = await read_body(request.http, MAX_BYTES, TIMEOUT_S)
-    pieces = await asyncio.to_thread(payload.feed, memoryview(body)) if body else []
+    pieces = await asyncio.to_thread(payload.decode, memoryview(body)) if body else []
+    await asyncio.to_thread(payload.digest, pieces)
     payload.finish()
     return b"".join(pieces)
 

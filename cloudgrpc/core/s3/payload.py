@@ -69,7 +69,8 @@ class Payload:
         if not is_framed and (has_other_length or "x-amz-trailer" in headers):
             reason = f"The {PAYLOAD_HEADER} header of an aws-chunked body must start with STREAMING."
             raise S3RequestInvalid(s3_code="InvalidRequest", reason=reason)
-        self._frames = FrameDecoder(chain if form in SIGNED_FRAMES else None) if is_framed else None
+        self.has_signed_frames = form in SIGNED_FRAMES
+        self._frames = FrameDecoder(chain if self.has_signed_frames else None) if is_framed else None
         self._size_bytes = _parse_size(headers, is_framed=is_framed)
         self._received_bytes = 0
 
@@ -90,13 +91,15 @@ class Payload:
             )
         return self._size_bytes
 
-    def feed(self, data: memoryview) -> list[memoryview]:
+    def decode(self, data: memoryview) -> list[memoryview]:
         """Return the content in the next piece of the body. Raises: S3RequestInvalid, S3SignatureInvalid."""
-        pieces = self._frames.feed(data) if self._frames else [data]
+        return self._frames.feed(data) if self._frames else [data]
+
+    def digest(self, pieces: list[memoryview]) -> None:
+        """Hash decoded content. `finish` rejects the body unless all of it has been hashed, in order."""
         for piece in pieces:
-            self._received_bytes += len(piece)
             self.hashes.add(piece)
-        return pieces
+            self._received_bytes += len(piece)
 
     def finish(self) -> None:
         """Verify the content once the body has ended. Raises: S3RequestInvalid, S3SignatureInvalid."""
