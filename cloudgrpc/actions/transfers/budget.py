@@ -112,6 +112,11 @@ class MemoryBudget:
         leaves_space_for_another = pool.taken + 2 * length <= pool.capacity
         return pool.try_take(length) if leaves_space_for_another else None
 
+    def try_reserve_spare(self, length: int) -> Share | None:
+        """Reserve memory for bytes that are only kept to save work, or return None if incoming chunks may need it."""
+        leaves_half_free = 2 * (self.arriving.taken + length) <= self.arriving.capacity
+        return self.arriving.try_take(length, account="") if leaves_half_free else None
+
     @contextmanager
     def demote_if_slow(self, share: Share) -> Iterator[None]:
         """Move a reservation to the pool for slow nodes if the `with` block waits too long for a node.

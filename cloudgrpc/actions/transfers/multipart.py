@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.actions.files.files import limits_from_settings
 from cloudgrpc.actions.transfers.access_recheck import with_access_checks
 from cloudgrpc.actions.transfers.downloads import FileChunks
+from cloudgrpc.actions.transfers.part_digests import PartDigests
 from cloudgrpc.actions.transfers.upload_digests import UploadDigests
 from cloudgrpc.actions.transfers.upload_receiver import EMPTY, ChunkRange, UploadReceiver
 from cloudgrpc.core.photos.media import detect_kind
@@ -32,7 +33,7 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Iterable, Sequence
 
     from cloudgrpc.actions.transfers.downloads import Downloads
-    from cloudgrpc.actions.transfers.upload_receiver import Read, TransferContext
+    from cloudgrpc.actions.transfers.upload_receiver import OnChunk, Read, TransferContext
     from cloudgrpc.actions.transfers.upload_sessions import UploadSessions
     from cloudgrpc.config import Drive
     from cloudgrpc.core.transfers.checksums import Checksums
@@ -57,6 +58,7 @@ class MultipartUploads:
         self._limits = limits_from_settings(settings)
         # The running digests of uploads, kept in memory so that finishing doesn't have to read all the chunks back.
         self._digests = UploadDigests()
+        self._part_digests = PartDigests(self._digests, context.budget)
 
     async def begin(self, name: str, request: UploadRequest) -> None:
         """Open an upload, unless it's already open.
@@ -107,8 +109,8 @@ class MultipartUploads:
                     read = _chain_reads(
                         self._make_reader(upload, [(leading_chunk, ChunkSlice(0, 0, leading_chunk.length))]), read
                     )
-                content = self._get_digest_before(upload, part, checksums)
-                await self._store(principal, upload, part, part.positions, read, content=content)
+                on_chunk = self._make_digest_callback(upload, part, checksums)
+                await self._store(principal, upload, part, part.positions, read, on_chunk=on_chunk)
         except BaseException:
             with contextlib.suppress(CloudError):
                 await run(multipart.finish_part, principal, upload.upload_id, part, is_whole=False, keep=keep)
@@ -190,16 +192,15 @@ class MultipartUploads:
         await self._db.run(uploads.abort, upload.upload_id)
         self._digests.discard(upload.upload_id)
 
-    def _get_digest_before(
+    def _make_digest_callback(
         self, upload: MultipartUpload, part: PartAttempt, checksums: Checksums | None
-    ) -> ContentDigest | None:
-        """Return the running digest up to the part's first chunk, if it's known."""
-        if not part.size_bytes:
-            return None
-        content = self._digests.resume_at(upload.upload_id, part.positions.start)
+    ) -> OnChunk | None:
+        """Return a function that adds the part's chunks to the running digest, unless they'll be assembled again."""
         if (part.start_bytes - part.lead_bytes) % CHUNK_BYTES:
             return None
-        return content if part.positions.start else ContentDigest(checksums)
+        # If parts end inside a chunk, that chunk only exists once the upload finishes, so later ones needn't wait.
+        may_wait = not part.size_bytes % CHUNK_BYTES
+        return functools.partial(self._part_digests.add, upload.upload_id, checksums=checksums, may_wait=may_wait)
 
     async def _store(
         self,
@@ -209,12 +210,13 @@ class MultipartUploads:
         positions: range,
         read: Read,
         *,
-        content: ContentDigest | None,
+        content: ContentDigest | None = None,
+        on_chunk: OnChunk | None = None,
     ) -> None:
         """Store a part's chunks at these positions in the file, using the bytes from `read`.
 
-        The database records the chunks under the part's own slots; `shift` maps positions to slots. `content` is the
-        running digest to continue, or None if it isn't known.
+        The database records the chunks under the part's own slots; `shift` maps positions to slots. For `content`
+        and `on_chunk`, see `UploadReceiver`.
         """
         shift = part.first_slot - part.positions.start
         chunk_range = ChunkRange(
@@ -236,7 +238,7 @@ class MultipartUploads:
         planned = chunk_range.plan()
         note = functools.partial(self._digests.save, upload.upload_id)
         await UploadReceiver(
-            self._context, chunk_range, planned, read, cipher=upload.seal, content=content, note=note
+            self._context, chunk_range, planned, read, cipher=upload.seal, content=content, note=note, on_chunk=on_chunk
         ).run_and_record()
 
     def _with_drop_check(self, upload: MultipartUpload, part: PartAttempt, read: Read) -> Read:

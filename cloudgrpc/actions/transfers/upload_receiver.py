@@ -47,6 +47,7 @@ if TYPE_CHECKING:
 
     # Returns the next bytes, or an empty view at the end of the stream.
     Read = Callable[[], Awaitable[memoryview]]
+    OnChunk = Callable[[int, str, list[memoryview]], Awaitable[None]]
 
 # The number of chunk IDs that an upload records in advance. It's more than the memory budget allows in flight, and more
 # than normally arrive between two writes of acknowledgements.
@@ -201,7 +202,8 @@ class UploadReceiver:
 
     `planned` contains the IDs already recorded for the first chunks. `cipher` encrypts the chunks, or is None to store
     them unencrypted. `content` is the running digest of all chunks before the range, which is continued here, or None
-    if no digest is needed. `note` is called with the digest after each chunk.
+    if no digest is needed. `note` is called with the digest after each chunk. `on_chunk` is awaited with each chunk's
+    position in the file, its ID and its content.
     """
 
     def __init__(
@@ -214,6 +216,7 @@ class UploadReceiver:
         cipher: ContentCipher | None,
         content: ContentDigest | None,
         note: Callable[[ContentDigest], None] = lambda _: None,
+        on_chunk: OnChunk | None = None,
     ) -> None:
         self._context = context
         self._db = context.db
@@ -231,6 +234,7 @@ class UploadReceiver:
         self._should_compress = chunk_range.is_compressible and context.compresses
         self._content = content
         self._on_digest = note
+        self._on_chunk = on_chunk
         self._initial_plan = planned
         self._unplanned_positions = chunk_range.positions[len(planned) :]
         self._planned: asyncio.Queue[PlannedChunk] = asyncio.Queue()
@@ -366,7 +370,10 @@ class UploadReceiver:
         if self._content is not None:
             self._on_digest(self._content)
         # Subtracting `shift` turns the position recorded in the database back into the position in the file.
-        if self._cipher and self._range.is_needed_for_preview(planned.position - self._range.shift):
+        position = planned.position - self._range.shift
+        if self._on_chunk:
+            await self._on_chunk(position, planned.chunk_id, parts)
+        if self._cipher and self._range.is_needed_for_preview(position):
             self._cache.put(chunk, CachePriority.CONTENT)
         return chunk
 
