@@ -59,7 +59,7 @@ from cloudgrpc.meta.replication.models import Copy
 from cloudgrpc.meta.replication.spread import SurplusCopy
 from cloudgrpc.meta.sharing import access_reports, sharing
 from cloudgrpc.meta.sharing.sharing import Terms
-from cloudgrpc.meta.transfers import small_downloads, upload_commit, upload_start, uploads
+from cloudgrpc.meta.transfers import upload_commit, upload_start, uploads
 from cloudgrpc.meta.transfers.uploads import PlannedChunk, StoredChunk, StoredUpload
 from cloudgrpc.meta.webdav import read_operations
 from cloudgrpc.meta.webdav.path_lookup import DavRequest
@@ -220,7 +220,6 @@ def test_file_chunk_and_maintenance_queries_avoid_full_scans(database: Meta, sta
         ),
         partial(folder_lists.list_page, alice, "", with_trash=True, after=None, limit=10),
         partial(brief_lists.list_page, alice, "", ("file", "a", file_id), 10),
-        partial(small_downloads.find_first_chunks_from, database.read(files.find_file, alice, file_id), 10),
         partial(copies.get_holders, [chunk_id]),
         partial(upload_start.begin, upload_id, request, [planned], HOUR, LIMITS),
         partial(uploads.record_progress, upload_id, [stored], [], HOUR),

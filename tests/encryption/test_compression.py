@@ -82,7 +82,7 @@ def test_compressed_file_downloads_by_every_method_and_in_ranges(anna: GrpcUser)
     notes = [file.file_id for file in anna.upload_small(*(small_file(f"n{n}", NOTE, folder=folder) for n in range(8)))]
     request = pb.DownloadFilesRequest(session_token=anna.token, file_ids=notes)
     assert [file.content for file in anna.cluster.files.DownloadFiles(request, timeout=CALL_S).files] == [NOTE] * 8
-    assert [dav.read(f"/f/n{number}") for number in range(8)] == [NOTE] * 8  # enough files to trigger read-ahead
+    assert [dav.read(f"/f/n{number}") for number in range(8)] == [NOTE] * 8
     for start, stop in ((0, 1), (MIB - 1, MIB + 1), (CHUNK - 3, CHUNK + 3), (len(BOOK) - 9, len(BOOK))):
         assert dav("GET", "/f/book", 206, Range=f"bytes={start}-{stop - 1}").content == BOOK[start:stop]
     assert CookieClient(anna).get(f"/files/{book}/book").content == BOOK

@@ -30,7 +30,7 @@ from cloudgrpc.meta.replication import consistency
 from cloudgrpc.meta.replication.models import Chunk
 from cloudgrpc.meta.sharing import sharing
 from cloudgrpc.meta.sharing.sharing import Terms
-from cloudgrpc.meta.transfers import small_downloads, upload_commit, upload_sessions, upload_start, uploads
+from cloudgrpc.meta.transfers import upload_commit, upload_sessions, upload_start, uploads
 from cloudgrpc.meta.transfers.upload_start import StartedUpload
 from cloudgrpc.meta.transfers.uploads import PlannedChunk, UploadResult
 from support.metadata.backups import another_database, back_up, restore
@@ -408,14 +408,6 @@ def test_data_key_from_another_account_cannot_be_decrypted(database: Meta, alice
     database.sql(f"UPDATE version SET wrapped_key = '{row.wrapped_key}' WHERE entry_id = '{file_id}'")
     with pytest.raises(KeyDamaged):
         find_file(database, alice, file_id)
-
-
-def test_damaged_key_does_not_break_read_ahead_for_another_file(database: Meta, alice: Caller) -> None:
-    intact = database.put(alice, "a", 10)
-    damaged = database.put(alice, "b", 10)
-    database.sql(f"UPDATE version SET wrapped_key = 'AAAA' WHERE entry_id = '{damaged}'")
-    pieces = database.read(small_downloads.find_first_chunks_from, find_file(database, alice, intact), 10)
-    assert {piece.chunk_id for piece in pieces} == {*database.chunks_of(intact), *database.chunks_of(damaged)}
 
 
 def test_file_with_damaged_key_is_listed_without_checksum_alongside_others(database: Meta, alice: Caller) -> None:

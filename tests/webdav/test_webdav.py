@@ -265,7 +265,7 @@ def test_concurrent_uploads_each_get_their_own_status(dav: DavClient) -> None:
     assert all(dav.read(f"/{number}") == content(size) for number, size in enumerate(sizes) if size < 1000)
 
 
-def test_read_ahead_never_serves_replaced_deleted_or_unshared_files(any_db_cluster: LocalCluster) -> None:
+def test_small_downloads_never_serve_replaced_deleted_or_unshared_files(any_db_cluster: LocalCluster) -> None:
     owner, reader = new_user(any_db_cluster), DavClient(new_user(any_db_cluster))
     folder, path = owner.mkdir("f"), f"/shared/{owner.email}/f"
     files = owner.upload_small(*(small_file(f"{n}", content(n + 1), folder=folder) for n in range(9)))

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.transfers.access_recheck import AccessRecheck
 from cloudgrpc.actions.transfers.download_buffer import MAX_IN_MEMORY_S, SMALL_BYTES
+from cloudgrpc.actions.transfers.download_groups import DownloadGroups
 from cloudgrpc.actions.transfers.fetches import ChunkFetches
-from cloudgrpc.actions.transfers.read_ahead import ReadAhead
 from cloudgrpc.actions.transfers.readability import check_readable
 from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
 from cloudgrpc.chunks.cache import CachePriority
@@ -185,7 +185,7 @@ class Downloads:
         self._db = context.db
         self._silence_s = context.silence_s
         self._small_downloads = SmallDownloads(context)
-        self._read_ahead = ReadAhead(context.db, self._small_downloads)
+        self._groups = DownloadGroups(self._small_downloads)
         self._count_sent_bytes: Callable[[int], object] = context.metrics.transferred_bytes.labels("out").inc
 
     async def open(
@@ -266,9 +266,12 @@ class Downloads:
         record = opened.first
         if record is None or file.size_bytes > SLOW_PIECE_BYTES:
             return None
-        content = await self._read_ahead.content(file, record)
+        priority = opened.choose_cache_priority(record)
+        # Only an ordinary download reads and fills the cache.
+        uses_cache = priority is not None or self._context.cache.get_priority(record.chunk_id) is not None
+        content = None if uses_cache else await self._groups.read(opened.reader.account_id, record)
         if content is None:
-            content = await self.read_chunk(file.name, record, opened.choose_cache_priority(record))
+            content = await self.read_chunk(file.name, record, priority)
         # Leave the server's own file test out of the traffic metrics.
         if not is_smoke_test_address(opened.reader.email):
             self._count_sent_bytes(opened.length)
