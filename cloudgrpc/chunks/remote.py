@@ -1,9 +1,10 @@
-"""The chunk store of a node on another machine, accessed through NodeService."""
+"""A node's chunk store, accessed from another process through NodeService."""
 
 from __future__ import annotations
 
 import asyncio
 import math
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import grpc
@@ -15,12 +16,12 @@ from cloudgrpc.core.nodes.maintenance_limits import MaintenanceLimits
 from cloudgrpc.core.replication.scrub import VerificationResult
 from cloudgrpc.core.transfers.tickets import DirectAccess
 from cloudgrpc.errors import CATALOGUE, ChunkCorrupt, CloudError, Internal, NodeUnavailable
-from cloudgrpc.network import rpc
+from cloudgrpc.network import rpc, shared_memory
 from cloudgrpc.network.cluster_channel import ClusterChannel
 from cloudgrpc.network.wire import pack_store_request, pack_store_requests, split_data
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceStub
-from cloudgrpc.system import clock
+from cloudgrpc.system import clock, memory_files
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -31,6 +32,7 @@ if TYPE_CHECKING:
     from cloudgrpc.system.tcp_counters import Peers
 
     Answer = TypeVar("Answer")
+    Metadata = tuple[tuple[str, str], ...]
     HealthCallback = Callable[[CloudError | None], object]
 
 IDS_PER_DELETE = 10_000
@@ -52,21 +54,25 @@ PING_TIMEOUT_ERROR = "ping timeout"
 MAX_ATTEMPTS = 5
 
 
+# The methods that transfer chunks, and their responses' parsers. Requests are already serialised, so the same message
+# can be sent for every replica of a chunk.
+TRANSFER_METHODS: dict[str, Callable[[bytes], Any]] = {
+    "StoreChunk": pb.StoreChunkResponse.FromString,
+    "StoreChunks": pb.StoreChunksResponse.FromString,
+    "RetrieveChunk": bytes,
+    "RetrieveChunks": pb.RetrieveChunksResponse.FromString,
+}
+
+
 class _NodeRpcs:
     """A node's RPC methods, bound to one connection."""
 
     def __init__(self, channel: grpc.aio.Channel) -> None:
         self.stub = NodeServiceStub(channel)
-        # Takes a serialised message, so the same message can be sent for every replica of a chunk.
-        self.store: grpc.aio.UnaryUnaryMultiCallable[bytes, pb.StoreChunkResponse] = channel.unary_unary(
-            "/cloudstorage.NodeService/StoreChunk", response_deserializer=pb.StoreChunkResponse.FromString
-        )
-        self.store_many: grpc.aio.UnaryUnaryMultiCallable[bytes, pb.StoreChunksResponse] = channel.unary_unary(
-            "/cloudstorage.NodeService/StoreChunks", response_deserializer=pb.StoreChunksResponse.FromString
-        )
-        self.retrieve: grpc.aio.UnaryUnaryMultiCallable[pb.RetrieveChunkRequest, bytes] = channel.unary_unary(
-            "/cloudstorage.NodeService/RetrieveChunk", request_serializer=pb.RetrieveChunkRequest.SerializeToString
-        )
+        self.transfers: dict[str, grpc.aio.UnaryUnaryMultiCallable[bytes, Any]] = {
+            method: channel.unary_unary(f"/cloudstorage.NodeService/{method}", response_deserializer=parse)
+            for method, parse in TRANSFER_METHODS.items()
+        }
 
 
 class RemoteStore:
@@ -84,6 +90,8 @@ class RemoteStore:
 
     `carriers`: if the address is reached through tunnels, returns the tunnels' peers. Progress is then measured on
     those connections.
+
+    `may_be_local`: whether the node may be on this machine, where chunks are sent through shared memory.
     """
 
     def __init__(
@@ -98,6 +106,7 @@ class RemoteStore:
         expected: str = "",
         watch: HealthCallback = lambda _: None,
         carriers: Peers = tuple,
+        may_be_local: bool = False,
     ) -> None:
         self.name = node_id or rpc.address(host, port)
         self._timeout_s = timeout_s
@@ -111,6 +120,12 @@ class RemoteStore:
         )
         # Monitors traffic to and from the node, to tell a slow request from a stalled one.
         self.line = ConnectionMonitor(host, port, self._ping, carriers)
+        self._carriers = carriers
+        self._shared_memory = (
+            shared_memory.SharedMemoryClient(port, self._invite_to_share_memory)
+            if may_be_local and memory_files.IS_SUPPORTED
+            else None
+        )
         self._closed = False
         self._batcher = PutBatcher(self._put_batch)
 
@@ -122,7 +137,7 @@ class RemoteStore:
             # by 215 MiB instead of 175 MiB.
             chunk.wire, chunk.data = pack_store_request(chunk.chunk_id, [chunk.data], chunk.checksum)
         if len(chunk.wire) > MAX_BATCHED_BYTES:
-            await self._send_chunks(lambda rpcs: rpcs.store, chunk.wire)
+            await self._send_chunks("StoreChunk", chunk.wire)
         else:
             await self._batcher.put(chunk.wire)
         return (self.name,)
@@ -135,7 +150,8 @@ class RemoteStore:
 
     async def fetch(self, chunk_id: str) -> ChunkData:
         """Return a chunk like `get`, but unverified. The caller must check the data against the checksum."""
-        packed = await self._call(lambda rpcs: rpcs.retrieve, pb.RetrieveChunkRequest(chunk_id=check_id(chunk_id)))
+        request = pb.RetrieveChunkRequest(chunk_id=check_id(chunk_id)).SerializeToString()
+        packed = await self._call(lambda _: partial(self._transfer, "RetrieveChunk"), request)
         data, rest = split_data(packed)
         return ChunkData(chunk_id, data, pb.RetrieveChunkResponse.FromString(rest).checksum)
 
@@ -144,15 +160,11 @@ class RemoteStore:
 
         Raises: NodeUnavailable.
         """
-        request = pb.RetrieveChunksRequest(chunk_ids=map(check_id, chunk_ids))
-
-        def select_rpc(rpcs: _NodeRpcs) -> Any:
-            # On a slow connection, use a separate channel so that small chunks don't wait behind large ones.
-            return (self._small_chunk_channel.calls if self.line.inward.is_slow else rpcs).stub.RetrieveChunks
-
+        request = pb.RetrieveChunksRequest(chunk_ids=map(check_id, chunk_ids)).SerializeToString()
+        retrieve = partial(self._transfer, "RetrieveChunks")
         try:
             # The node's health is reported below instead, once it's known what failed.
-            response = await self._call(select_rpc, request, report_health=lambda _: None)
+            response = await self._call(lambda _: retrieve, request, report_health=lambda _: None)
         except CloudError as error:
             cause = error.__cause__
             if isinstance(cause, grpc.aio.AioRpcError) and cause.code() is grpc.StatusCode.UNIMPLEMENTED:
@@ -271,7 +283,7 @@ class RemoteStore:
         """
         # A successful request isn't reported as a whole, because each chunk's result is reported below.
         response = await self._send_chunks(
-            lambda rpcs: rpcs.store_many,
+            "StoreChunks",
             pack_store_requests(packed),
             report_health=lambda failure: failure and self._report_health(failure),
         )
@@ -283,6 +295,8 @@ class RemoteStore:
     async def close(self) -> None:
         """Close the connection. Requests in progress fail as if the node were unavailable."""
         self._closed = True
+        if self._shared_memory:
+            self._shared_memory.close()
         await asyncio.gather(self._channel.close(), self._small_chunk_channel.close())
         await self.line.close()
 
@@ -294,14 +308,39 @@ class RemoteStore:
             return False
         return True
 
-    async def _send_chunks(
-        self, select_rpc: Callable[[_NodeRpcs], Any], message: bytes, report_health: HealthCallback | None = None
-    ) -> Any:
+    async def _send_chunks(self, method: str, message: bytes, report_health: HealthCallback | None = None) -> Any:
         """Send a message containing chunks when its turn comes in the node's upload queue."""
+        store = partial(self._transfer, method)
         return await self.line.outbound.run(
             len(message),
-            lambda: self._call(select_rpc, message, report_health=report_health, route=PayloadRoute.OUTWARD),
+            lambda: self._call(lambda _: store, message, report_health=report_health, route=PayloadRoute.OUTWARD),
         )
+
+    async def _transfer(self, method: str, request: bytes, metadata: Metadata) -> Any:
+        """Call one of `TRANSFER_METHODS`, through shared memory if possible."""
+        if self._shared_memory and (response := await self._shared_memory.call(method, request)) is not None:
+            return TRANSFER_METHODS[method](response)
+        if self._closed:
+            raise self._build_unavailable_error("the connection was closed")
+        # On a slow connection, use a separate channel so that small chunks don't wait behind large ones.
+        must_overtake = method == "RetrieveChunks" and self.line.inward.is_slow
+        channel = self._small_chunk_channel if must_overtake else self._channel
+        return await channel.calls.transfers[method](request, metadata=metadata)
+
+    async def _invite_to_share_memory(self, invitation: pb.ShareMemoryRequest) -> bool | None:
+        """Return whether the node has connected, or None if it's unavailable."""
+        # A tunnel's address is on this machine, but its node isn't.
+        if self._carriers():
+            return False
+        try:
+            response = await self._channel.calls.stub.ShareMemory(invitation, metadata=self._get_metadata())
+        except grpc.aio.AioRpcError as failure:
+            # An outdated node doesn't have this method.
+            return False if failure.code() is grpc.StatusCode.UNIMPLEMENTED else None
+        return bool(response.connected)
+
+    def _get_metadata(self) -> Metadata:
+        return (rpc.SECRET_KEY, self._secret.current), (rpc.NODE_KEY, self._node_id)
 
     async def _call(
         self,
@@ -332,6 +371,10 @@ class RemoteStore:
             if not self._closed:
                 report_health(error)
             raise error from failure
+        except CloudError as error:
+            if not self._closed:
+                report_health(error)
+            raise
         except asyncio.CancelledError as error:
             # Closing a channel cancels its requests. The caller mustn't mistake that for being cancelled itself.
             task = asyncio.current_task()
@@ -346,7 +389,7 @@ class RemoteStore:
 
         All node requests are safe to retry. After `MAX_ATTEMPTS` attempts, the last error is raised.
         """
-        metadata = ((rpc.SECRET_KEY, self._secret.current), (rpc.NODE_KEY, self._node_id))
+        metadata = self._get_metadata()
         for attempts_left in reversed(range(MAX_ATTEMPTS)):
             started_at = clock.monotonic()
             try:

@@ -47,7 +47,7 @@ def pack_data(data: Buffer) -> bytes:
     return b"".join(_encode_field(2, data))
 
 
-def split_data(message: bytes) -> tuple[memoryview, bytes]:
+def split_data(message: bytes | memoryview) -> tuple[memoryview, bytes]:
     """Split an encoded message into a view of its file data (field 2) and the remaining encoded fields.
 
     The remaining fields are left for protobuf to decode. If the message isn't encoded the way this module does it,
@@ -65,9 +65,9 @@ def split_data(message: bytes) -> tuple[memoryview, bytes]:
         if end > len(message):
             break
         if tag == _DATA_TAG:
-            return memoryview(message)[start:end], message[:offset] + message[end:]
+            return memoryview(message)[start:end], b"".join((message[:offset], message[end:]))
         offset = end
-    return memoryview(b""), message
+    return memoryview(b""), bytes(message)
 
 
 def _encode_field(number: int, data: Buffer) -> Iterable[Buffer]:
@@ -88,7 +88,7 @@ def _encode_varint(number: int) -> bytes:
     return bytes(packed)
 
 
-def read_varint(message: bytes, offset: int) -> tuple[int, int]:
+def read_varint(message: bytes | memoryview, offset: int) -> tuple[int, int]:
     """Decode a varint, and return its value and the offset just after it.
 
     If the varint is truncated, the returned offset is past the end of the message.

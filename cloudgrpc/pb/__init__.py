@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: f7f5fbbb26a4b376ea4e3496dd1e65e59963cc0a30d364ca186d8228fc2a3152
+# sha256 of the proto: a49a9f2ed71234e33d3b823c4d12ba437877296f6b3726b121c4955ee43dc452

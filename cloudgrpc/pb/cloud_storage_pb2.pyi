@@ -12958,6 +12958,57 @@ class GetUpkeepLimitsResponse(_message.Message):
 Global___GetUpkeepLimitsResponse: _TypeAlias = GetUpkeepLimitsResponse  # noqa: Y015
 
 @_typing.final
+class ShareMemoryRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SOCKET_ID_FIELD_NUMBER: _builtins.int
+    NODE_TOKEN_FIELD_NUMBER: _builtins.int
+    GATEWAY_TOKEN_FIELD_NUMBER: _builtins.int
+    socket_id: _builtins.bytes
+    """identifies the Unix socket that the gateway is listening on"""
+    node_token: _builtins.bytes
+    """sent by the node when it connects"""
+    gateway_token: _builtins.bytes
+    """sent by the gateway with each request"""
+    def __init__(
+        self,
+        *,
+        socket_id: _builtins.bytes = ...,
+        node_token: _builtins.bytes = ...,
+        gateway_token: _builtins.bytes = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["gateway_token", b"gateway_token", "node_token", b"node_token", "socket_id", b"socket_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ShareMemoryRequest: _TypeAlias = ShareMemoryRequest  # noqa: Y015
+
+@_typing.final
+class ShareMemoryResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    CONNECTED_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    connected: _builtins.bool
+    """false if the socket is out of the node's reach"""
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        connected: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["connected", b"connected", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ShareMemoryResponse: _TypeAlias = ShareMemoryResponse  # noqa: Y015
+
+@_typing.final
 class VerifyChunksRequest(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 

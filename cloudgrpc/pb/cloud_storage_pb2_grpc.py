@@ -6274,6 +6274,11 @@ class NodeServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetUpkeepLimitsRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetUpkeepLimitsResponse.FromString,
                 _registered_method=True)
+        self.ShareMemory = channel.unary_unary(
+                '/cloudstorage.NodeService/ShareMemory',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShareMemoryRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShareMemoryResponse.FromString,
+                _registered_method=True)
 
 
 class NodeServiceServicer:
@@ -6390,6 +6395,13 @@ class NodeServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def ShareMemory(self, request, context):
+        """Added, served by a node: connect to a gateway on the same machine, to exchange chunks through shared memory.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
 
 def add_NodeServiceServicer_to_server(servicer, server):
     rpc_method_handlers = {
@@ -6467,6 +6479,11 @@ def add_NodeServiceServicer_to_server(servicer, server):
                     servicer.GetUpkeepLimits,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetUpkeepLimitsRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetUpkeepLimitsResponse.SerializeToString,
+            ),
+            'ShareMemory': grpc.unary_unary_rpc_method_handler(
+                    servicer.ShareMemory,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShareMemoryRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShareMemoryResponse.SerializeToString,
             ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
@@ -6876,6 +6893,33 @@ class NodeService:
             '/cloudstorage.NodeService/GetUpkeepLimits',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetUpkeepLimitsRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetUpkeepLimitsResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ShareMemory(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.NodeService/ShareMemory',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShareMemoryRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShareMemoryResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -2187,6 +2187,8 @@ class NodeServiceStub:
     """Added, served by a node: return the address where it serves clients, and its ticket keys."""
     GetUpkeepLimits: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetUpkeepLimitsRequest, _cloud_storage_pb2.GetUpkeepLimitsResponse]
     """Added, served by a node: return its current limits for repair and scrubbing."""
+    ShareMemory: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ShareMemoryRequest, _cloud_storage_pb2.ShareMemoryResponse]
+    """Added, served by a node: connect to a gateway on the same machine, to exchange chunks through shared memory."""
 
 @_typing.type_check_only
 class NodeServiceAsyncStub(NodeServiceStub):
@@ -2231,6 +2233,8 @@ class NodeServiceAsyncStub(NodeServiceStub):
     """Added, served by a node: return the address where it serves clients, and its ticket keys."""
     GetUpkeepLimits: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetUpkeepLimitsRequest, _cloud_storage_pb2.GetUpkeepLimitsResponse]  # type: ignore[assignment]
     """Added, served by a node: return its current limits for repair and scrubbing."""
+    ShareMemory: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ShareMemoryRequest, _cloud_storage_pb2.ShareMemoryResponse]  # type: ignore[assignment]
+    """Added, served by a node: connect to a gateway on the same machine, to exchange chunks through shared memory."""
 
 class NodeServiceServicer(metaclass=_abc_1.ABCMeta):
     """RPCs between gateways and nodes. Some are served by the gateway, and others by the node.
@@ -2362,6 +2366,14 @@ class NodeServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.GetUpkeepLimitsResponse, _abc.Awaitable[_cloud_storage_pb2.GetUpkeepLimitsResponse]]:
         """Added, served by a node: return its current limits for repair and scrubbing."""
+
+    @_abc_1.abstractmethod
+    def ShareMemory(
+        self,
+        request: _cloud_storage_pb2.ShareMemoryRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.ShareMemoryResponse, _abc.Awaitable[_cloud_storage_pb2.ShareMemoryResponse]]:
+        """Added, served by a node: connect to a gateway on the same machine, to exchange chunks through shared memory."""
 
 def add_NodeServiceServicer_to_server(servicer: NodeServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 

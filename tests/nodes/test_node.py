@@ -71,6 +71,7 @@ REQUESTS = {
     "ListChunks": pb.ListChunksRequest(),
     "DeleteChunks": pb.DeleteChunksRequest(chunk_ids=["a" * 32]),
     "RetrieveChunks": pb.RetrieveChunksRequest(chunk_ids=["a" * 32]),
+    "ShareMemory": pb.ShareMemoryRequest(),
     "GetUpkeepLimits": pb.GetUpkeepLimitsRequest(),
     "GetDirectAccess": pb.GetDirectAccessRequest(),
     "VerifyChunks": pb.VerifyChunksRequest(chunks=[pb.ChunkClaim(chunk_id="a" * 32)]),

@@ -20,6 +20,7 @@ from cloudgrpc.core.nodes.node_registration import MAX_BYTES, NODE_ID, ZONE, ZON
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import CertificateRevoked, NodeRemoved, PapersExpired, UsageWrong
 from cloudgrpc.network import rpc
+from cloudgrpc.network.shared_memory import SharedMemoryServer
 from cloudgrpc.servers.grpc_connections import GrpcConnections
 from cloudgrpc.servers.node import joining, rejoining, storage
 from cloudgrpc.servers.node.direct_server import DirectServer
@@ -122,11 +123,21 @@ async def serve(
         health = HealthReporter(readiness.check_readiness, full_service_names("NodeService"))
         direct = DirectServer(store, config.node, metrics, trust.tls if trust else None)
         connections = GrpcConnections()
+        shared_memory = SharedMemoryServer()
         server = _build_server(
-            store, readiness, secret, config, metrics, trust=trust, direct=direct, connections=connections
+            store,
+            readiness,
+            secret,
+            config,
+            metrics,
+            trust=trust,
+            direct=direct,
+            connections=connections,
+            shared_memory=shared_memory,
         )
         health.add_to(server)
         port = _listen(server, direct, host, port, trust)
+        shared_memory.port = port
         http = _build_http_listener(metrics, store, readiness, host, http_port) if http_port else None
         if http is not None:
             await http.start()
@@ -189,6 +200,7 @@ async def serve(
             if http is not None:
                 await http.stop()
             await server.stop(SHUTDOWN_GRACE_S)
+            await shared_memory.stop()
     finally:
         store.close()
 
@@ -254,6 +266,7 @@ def _build_server(
     trust: NodeTrustState | None,
     direct: DirectServer,
     connections: GrpcConnections,
+    shared_memory: SharedMemoryServer,
 ) -> grpc.aio.Server:
     """Build the gRPC server that serves chunks to gateways and other nodes. `trust` is None for plaintext."""
     interceptors = [
@@ -272,7 +285,7 @@ def _build_server(
             node_id, host, port, secret, config.cluster.node_timeout_s, current_tls=tls, expected=expected
         )
 
-    add_node_disk(NodeDisk(store, connect_to_node, config.node), server, metrics, direct.access)
+    add_node_disk(NodeDisk(store, connect_to_node, config.node), server, metrics, direct.access, shared_memory)
     return server
 
 

@@ -91,7 +91,7 @@ _RULES = {
         SetForwarder CreateRecoveryCode ConfirmRecoveryCode OfferUserFolder""",
     ("NODE", "MANAGES"): "RegisterNode Heartbeat RenewCertificate Tunnel",
     ("MACHINE", "READS"): "RetrieveChunk",
-    ("GATEWAY", "READS"): "RetrieveChunks ListChunks GetDirectAccess GetUpkeepLimits",
+    ("GATEWAY", "READS"): "RetrieveChunks ListChunks GetDirectAccess GetUpkeepLimits ShareMemory",
     ("GATEWAY", "MANAGES"): "StoreChunk StoreChunks DeleteChunk DeleteChunks CopyChunk VerifyChunks",
 }
 _FULL_NAMES = {method.name: name for name, method in METHODS.items()}
@@ -743,6 +743,7 @@ RPCS: dict[str, RpcCase] = {
     "NodeService/VerifyChunks": _node_rpc(
         lambda p: pb.VerifyChunksRequest(chunks=[pb.ChunkClaim(chunk_id=p.chunk_id, checksum=p.chunk_checksum)])
     ),
+    "NodeService/ShareMemory": _node_rpc(lambda p: pb.ShareMemoryRequest()),
     "NodeService/GetUpkeepLimits": _node_rpc(lambda p: pb.GetUpkeepLimitsRequest()),
     "NodeService/GetDirectAccess": _node_rpc(lambda p: pb.GetDirectAccessRequest()),
     "NodeService/CopyChunk": _node_rpc(

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+from functools import partial
 from typing import TYPE_CHECKING, Any, NoReturn
 
 import grpc
 
 from cloudgrpc.actions.nodes.node_disk import MAX_PUT, MAX_VERIFY
+from cloudgrpc.api import calls
 from cloudgrpc.chunks.base import ChunkData
 from cloudgrpc.core.monitoring.readiness import ReadinessResult
 from cloudgrpc.errors import NodeUnavailable
@@ -16,6 +18,7 @@ from cloudgrpc.network.rpc import NODE_KEY
 from cloudgrpc.network.wire import pack_retrieve_response, split_data
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceServicer, add_NodeServiceServicer_to_server
+from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -23,6 +26,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.nodes.node_disk import NodeDisk
     from cloudgrpc.core.transfers.tickets import DirectAccess
     from cloudgrpc.errors import CloudError
+    from cloudgrpc.network.shared_memory import SharedMemoryServer
     from cloudgrpc.system.meters import ProcessMetrics
 
     Direct = Callable[[], DirectAccess]
@@ -41,8 +45,12 @@ class NodeDiskService(NodeServiceServicer):
     `metrics` counts the bytes they write to and read from this disk.
     """
 
-    def __init__(self, disk: NodeDisk, metrics: ProcessMetrics, direct: Direct | None) -> None:
+    def __init__(
+        self, disk: NodeDisk, metrics: ProcessMetrics, direct: Direct | None, shared_memory: SharedMemoryServer | None
+    ) -> None:
         self._disk = disk
+        self._metrics = metrics
+        self._shared_memory = shared_memory
         self._direct = direct
         self._count_in = metrics.transferred_bytes.labels("in").inc
         self._count_out = metrics.transferred_bytes.labels("out").inc
@@ -117,6 +125,11 @@ class NodeDiskService(NodeServiceServicer):
             success=True, paused=limits.is_paused, repair_mib_s=limits.repair_mib_s, scrub_mib_s=limits.scrub_mib_s
         )
 
+    async def ShareMemory(self, request: pb.ShareMemoryRequest, context: Context) -> pb.ShareMemoryResponse:
+        handle = partial(self._handle_shared_memory_request, context)
+        is_connected = self._shared_memory is not None and await self._shared_memory.connect(request, handle)
+        return pb.ShareMemoryResponse(success=True, connected=is_connected)
+
     async def DeleteChunk(self, request: pb.DeleteChunkRequest, context: Context) -> pb.DeleteChunkResponse:
         await self._disk.delete_one(request.chunk_id)
         return pb.DeleteChunkResponse(success=True)
@@ -134,6 +147,20 @@ class NodeDiskService(NodeServiceServicer):
         source = request.source_node_id, request.source_host, request.source_port
         self._count_in(await self._disk.copy_from_node(chunk, *source))
         return pb.CopyChunkResponse(success=True)
+
+    async def _handle_shared_memory_request(self, context: Context, method: str, message: memoryview) -> bytes:
+        """Handle a request as the gRPC server would, with the context of the call that opened its connection."""
+        full_name = f"/{SERVICE}/{method}"
+        started_at = clock.monotonic()
+        try:
+            response = await getattr(self, method)(_TRANSFER_PARSERS[method](message), context)
+        except Exception as error:
+            failure = calls.report_error(full_name, error, lambda *_: None)
+            calls.count(self._metrics, full_name, started_at, failure.status)
+            raise failure from error
+        calls.count(self._metrics, full_name, started_at, "OK")
+        packed: bytes = response if isinstance(response, bytes) else response.SerializeToString()
+        return packed
 
 
 class NodeReadyInterceptor(grpc.aio.ServerInterceptor):
@@ -180,13 +207,17 @@ class NodeReadyInterceptor(grpc.aio.ServerInterceptor):
 
 
 def add_node_disk(
-    disk: NodeDisk, server: grpc.aio.Server, metrics: ProcessMetrics, direct: Direct | None = None
+    disk: NodeDisk,
+    server: grpc.aio.Server,
+    metrics: ProcessMetrics,
+    direct: Direct | None = None,
+    shared_memory: SharedMemoryServer | None = None,
 ) -> None:
     """Serve a node's chunks on this server. `direct` returns what gateways need to issue tickets to clients.
 
     StoreChunk and RetrieveChunk get custom handlers so that protobuf doesn't copy the chunk data.
     """
-    service = NodeDiskService(disk, metrics, direct)
+    service = NodeDiskService(disk, metrics, direct, shared_memory)
     handlers: dict[str, Any] = {
         "RetrieveChunk": grpc.unary_unary_rpc_method_handler(service.RetrieveChunk, pb.RetrieveChunkRequest.FromString),
         "StoreChunk": grpc.unary_unary_rpc_method_handler(
@@ -213,10 +244,18 @@ def _pack_chunk(chunk: ChunkData) -> tuple[bytes, int]:
     return pack_retrieve_response(chunk.data, chunk.checksum), len(chunk.data)
 
 
-def _unpack_chunk(message: bytes) -> ChunkData:
+def _unpack_chunk(message: bytes | memoryview) -> ChunkData:
     data, rest = split_data(message)
     request = pb.StoreChunkRequest.FromString(rest)
     return ChunkData(request.chunk_id, request.chunk_data or data, request.checksum)
+
+
+_TRANSFER_PARSERS: dict[str, Callable[[Any], object]] = {
+    "StoreChunk": _unpack_chunk,
+    "StoreChunks": pb.StoreChunksRequest.FromString,
+    "RetrieveChunk": pb.RetrieveChunkRequest.FromString,
+    "RetrieveChunks": pb.RetrieveChunksRequest.FromString,
+}
 
 
 def _make_rejecting_handler(error: NodeUnavailable) -> Handler:

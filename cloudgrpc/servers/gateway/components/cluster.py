@@ -61,6 +61,7 @@ class ClusterComponents:
                 watch=partial(stats.record_request, node.node_id),
                 # For a tunnelled node, only the tunnels' own connections show whether a call is making progress.
                 carriers=partial(self.tunnels.list_peers, (node.host, node.port)),
+                may_be_local=is_own_address(node.host),
             ),
             # Decides whether the gateway reaches a node directly at its address or through the node's tunnels.
             router=NodeRouter(self.tunnels, partial(node_probe.is_reachable, current_tls=tls)),
