@@ -72,7 +72,7 @@ async def open_store(request: pytest.FixtureRequest, folder: Path, stack: contex
     port = await stack.enter_async_context(serving(disks[0]))
     if kind == "tunnel":
         port = await stack.enter_async_context(tunnel_to(port))
-    remote = RemoteStore("node1", "127.0.0.1", port, CLUSTER_SECRET, 10)
+    remote = RemoteStore("node1", "127.0.0.1", port, CLUSTER_SECRET, 10, may_be_local=kind != "remote")
     stack.push_async_callback(remote.close)
     return remote
 
@@ -81,7 +81,7 @@ async def open_store(request: pytest.FixtureRequest, folder: Path, stack: contex
 BUCKET = pytest.param("bucket", marks=pytest.mark.lengthy)
 
 
-@pytest.fixture(params=["memory", "disk", BUCKET, "remote", "tunnel", "replicated"])
+@pytest.fixture(params=["memory", "disk", BUCKET, "remote", "shared memory", "tunnel", "replicated"])
 def store(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Any]:
     with driving() as (runner, stack):
         yield BlockingWrapper(runner, runner.run(open_store(request, tmp_path, stack)))

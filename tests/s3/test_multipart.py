@@ -5,6 +5,7 @@ import hashlib
 import zlib
 
 import pytest
+from blake3 import blake3
 
 from support.clients.dav_client import DavClient
 from support.clients.s3_client import PART, S3Client, connect, rejected
@@ -28,6 +29,17 @@ def test_parts_in_any_order_become_one_object_with_its_metadata(s3):
     assert s3.read("x/film") == FIRST + SECOND + LAST
     assert (s3.read("x/film", PartNumber=3), s3.head_object(Key="x/film")["Metadata"]) == (LAST, {"a": "b"})
     assert s3.user.storage().used_bytes == 2 * PART + 1000
+
+
+def test_digest_of_parts_that_overtake_and_replace_each_other_matches_the_content(s3):
+    first, stale, second = (hashlib.shake_128(bytes([n])).digest(8 << 20) for n in range(3))
+    completion = s3.send_parts("a", {2: stale, 3: LAST, 1: first})
+    replaced = s3.upload_part(Key="a", UploadId=completion["UploadId"], PartNumber=2, Body=second)
+    completion["MultipartUpload"]["Parts"][1]["ETag"] = replaced["ETag"]
+    s3.complete_multipart_upload(**completion)
+    (bucket,) = s3.user.ls().folders
+    (file,) = s3.user.ls(bucket.folder_id).files
+    assert file.checksum == f"blake3:{blake3(first + second + LAST).hexdigest()}"
 
 
 def test_object_sent_in_parts_gets_its_webdav_checksums_on_request(s3):

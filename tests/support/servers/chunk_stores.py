@@ -19,6 +19,7 @@ from cloudgrpc.chunks.base import ChunkData, compute_checksum
 from cloudgrpc.chunks.disk import DiskStore
 from cloudgrpc.chunks.remote import RemoteStore
 from cloudgrpc.network import rpc
+from cloudgrpc.network.shared_memory import SharedMemoryServer
 from cloudgrpc.network.tunnels import Tunnels
 from cloudgrpc.pb.cloud_storage_pb2_grpc import add_NodeServiceServicer_to_server
 from cloudgrpc.servers.node.tunnel_dialer import TunnelDialer
@@ -67,17 +68,20 @@ async def serving(
         interceptors=[ErrorInterceptor(), ClusterSecretInterceptor(CLUSTER_SECRET), readiness],
         options=rpc.cluster_options(connection_s),
     )
+    shared_memory = SharedMemoryServer()
     add_node_disk(
         NodeDisk(store, lambda node_id, host, port: RemoteStore(node_id, host, port, CLUSTER_SECRET, PATIENCE_S)),
         server,
         ProcessMetrics(),
+        shared_memory=shared_memory,
     )
-    port = server.add_insecure_port("127.0.0.1:0")
+    port = shared_memory.port = server.add_insecure_port("127.0.0.1:0")
     await server.start()
     try:
         yield port
     finally:
         await server.stop(None)
+        await shared_memory.stop()
 
 
 @contextlib.asynccontextmanager
