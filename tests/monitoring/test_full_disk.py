@@ -193,8 +193,9 @@ def test_second_disk_that_other_files_fill_stops_uploads_and_lack_of_inodes_is_n
             return False
 
         fill(disk / "filler")
+        assert uploads_stop()
         cluster.wait(lambda: cluster.rows("SELECT 1 FROM node WHERE capacity_bytes < 1000000"), what="a heartbeat")
-        cluster.wait(uploads_stop, what="a rejected upload")
+        assert uploads_stop()
         assert cluster.used_bytes(anna.email)[0] < 10 << 20
         assert "too_small" not in warning_codes(cluster)
         (tmp_path / "Old").mkdir()

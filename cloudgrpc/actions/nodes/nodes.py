@@ -42,7 +42,7 @@ from cloudgrpc.system import clock
 from cloudgrpc.system.fair_semaphore import ACCOUNT
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
+    from collections.abc import Callable, Collection, Iterable, Sequence
 
     from cloudgrpc.actions.nodes.node_routing import NodeRouter
     from cloudgrpc.actions.nodes.node_stats import NodeStats
@@ -379,7 +379,10 @@ class NodeRegistry:
     async def place_many(self, lengths: Iterable[int]) -> list[ChunkPlacement]:
         """Choose nodes for several chunks, like `place`, but check the nodes only once."""
         view = await self.view()
-        wanted, quorum = self._copy_counts(view)
+        lengths = list(lengths)
+        largest = max(lengths, default=0)
+        full_ids = [node_id for node_id, node in view.items() if node.is_online and self._free_bytes(node) < largest]
+        wanted, quorum = self._copy_counts(view, full_ids)
         online = sum(node.is_online for node in view.values())
         if online < quorum:
             self.invalidate_view()
@@ -427,9 +430,9 @@ class NodeRegistry:
 
         return PoolFull(candidates=usable, quorum=quorum)
 
-    async def copy_counts(self) -> tuple[int, int]:
-        """Return the target and minimum number of copies for a new chunk."""
-        return self._copy_counts(await self.view())
+    async def copy_counts(self, full_ids: Collection[str] = ()) -> tuple[int, int]:
+        """Return the target and minimum number of copies for a new chunk that doesn't fit on the nodes `full_ids`."""
+        return self._copy_counts(await self.view(), full_ids)
 
     def last_heartbeat_at(self, node_id: str) -> int:
         """Return the time of the node's last heartbeat as this gateway last read it from the database, or 0."""
@@ -485,7 +488,7 @@ class NodeRegistry:
         )
         return [node for node in staying if node.node_id not in outgrown_ids]
 
-    def _copy_counts(self, view: dict[str, NodeState]) -> tuple[int, int]:
+    def _copy_counts(self, view: dict[str, NodeState], full_ids: Collection[str] = ()) -> tuple[int, int]:
         """Return the target and minimum number of copies."""
         factor = self.settings.replication_factor
         staying_count = sum(node.draining_at is None for node in view.values())
@@ -496,7 +499,9 @@ class NodeRegistry:
         )
         if self.settings.accepted_copies:
             full_problems = (*problems.OUT_OF_SPACE, problems.NoInodes)
-            full_count = sum(isinstance(self.health(node).problem, full_problems) for node in required)
+            full_count = sum(
+                node.node_id in full_ids or isinstance(self.health(node).problem, full_problems) for node in required
+            )
             quorum = placement.lower_quorum(quorum, required_count, full_count)
         return placement.count_target_copies(factor, staying_count), quorum
 

@@ -149,22 +149,27 @@ class ChunkWriter:
         nodes = self._nodes
         # Read these before sending: a later heartbeat may already count the chunk, which mustn't be subtracted twice.
         heartbeat_times = {store.name: nodes.last_heartbeat_at(store.name) for store in placement.stores}
-        failures: list[CloudError] = []
+        failures: dict[str, CloudError] = {}
 
         def report(name: str, chunk_id: str, error: CloudError) -> None:
-            failures.append(error)
+            failures[name] = error
             nodes.report(name, chunk_id, error)
 
         try:
             node_ids = await ReplicatedStore(placement.stores, placement.wanted, placement.quorum, report).put(chunk)
         except QuorumMissed as error:
-            if not all(isinstance(failure, DiskFull) for failure in failures):
+            if not all(isinstance(failure, DiskFull) for failure in failures.values()):
                 raise
             # The nodes had less free space than they last reported.
             usable_count = len(placement.stores) - len(failures)
             raise nodes.build_placement_error(
                 len(chunk.data), usable_count, placement.quorum, set(heartbeat_times)
             ) from error
+        if full_ids := [name for name, failure in failures.items() if isinstance(failure, DiskFull)]:
+            # A lowered quorum only allows for offline nodes, and these haven't reported that they're full yet.
+            _, quorum = await nodes.copy_counts(full_ids)
+            if len(node_ids) < quorum:
+                raise nodes.build_placement_error(len(chunk.data), len(node_ids), quorum, set(heartbeat_times))
         for name in node_ids:
             nodes.record_placement(name, len(chunk.data), heartbeat_times[name])
         return StoredCopies(node_ids, placement.quorum)
