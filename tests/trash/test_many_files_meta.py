@@ -22,6 +22,7 @@ from cloudgrpc.meta.s3.lookup import ObjectRequest
 from cloudgrpc.meta.sharing import sharing
 from support.metadata.large_folder import clone_statements
 from support.metadata.meta_database import LIMITS
+from trash.test_rewind_meta import rewind
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.accounts import Caller
@@ -77,6 +78,17 @@ def test_s3_batch_deletion_holds_the_drive_and_withdraws_each_file_once(database
     assert database.rows("SELECT entry_id FROM revocation ORDER BY 1") == [(entry_id,) for entry_id, _ in trashed]
 
 
+def test_s3_batch_deletion_with_backup_key_keeps_each_file_once(database, alice):
+    bucket_id = database.mkdir(alice, "data")
+    file_ids = [database.put(alice, name, 1, parent_id=bucket_id) for name in "abc"]
+    app = replace(alice, key=KeyScope("key", "restic", is_confined=False, is_read_only=False, is_for_backups=True))
+    requests = [ObjectRequest(app, "data", key) for key in "aab"]
+    assert database.run(write_operations.delete_objects, requests) == [None] * len(requests)
+    assert database.rows(LIVE_FILES) == [(file_ids[2], bucket_id, "c")]
+    assert database.rows("SELECT name FROM entry WHERE kept_at IS NOT NULL ORDER BY 1") == [("a",), ("b",)]
+    database.check_totals()
+
+
 @pytest.mark.usefixtures("bucket_id")
 def test_rewind_of_deletions_and_its_undo_need_few_queries_per_file(database, alice, caplog):
     rewinds = Rewinds(database.database, config.Drive(), Jobs(database.database))
@@ -95,6 +107,15 @@ def test_rewind_of_deletions_and_its_undo_need_few_queries_per_file(database, al
     assert 0 < len(caplog.records) < 3 * len(KEYS)
     assert list_trash(database, alice) == sorted(f"/data/{key}" for key in KEYS)
     database.check_consistency(alice)
+
+
+def test_rewind_trashes_files_of_neighbouring_folders_with_their_own_paths(database, alice):
+    folder_ids = [database.mkdir(alice, name) for name in "ab"]
+    restore_point = database.run(now)
+    for folder_id, name in product(folder_ids, "xy"):
+        database.put(alice, name, 1, parent_id=folder_id)
+    rewind(database, alice, "", restore_point)
+    assert list_trash(database, alice) == ["/a/x", "/a/y", "/b/x", "/b/y"]
 
 
 @pytest.mark.parametrize("change", ["name taken", "purged"])
