@@ -10,7 +10,7 @@ import asyncio
 import itertools
 from typing import TYPE_CHECKING
 
-from cloudgrpc.errors import CloudError
+from cloudgrpc.errors import CloudError, NodeUnavailable
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Sequence
@@ -51,7 +51,13 @@ class PutBatcher:
             count = _count_fitting(message for message, _ in self._waiting)
             batch = self._waiting[:count]
             self._waiting = self._waiting[count:]
-            for (_, done), outcome in zip(batch, await self._send_batch(batch), strict=True):
+            outcomes = await self._send_batch(batch)
+            if all(isinstance(outcome, NodeUnavailable) for outcome in outcomes):
+                # Fail the waiting messages too, so that each batch doesn't have to time out in turn.
+                outcomes = [*outcomes, *[outcomes[0]] * len(self._waiting)]
+                batch += self._waiting
+                self._waiting = []
+            for (_, done), outcome in zip(batch, outcomes, strict=True):
                 if done.cancelled():
                     continue
                 if outcome is None:

@@ -73,6 +73,25 @@ def test_unreachable_node_fails_all_queued_puts() -> None:
     assert {type(outcome) for outcome in asyncio.run(put_concurrently())} == {NodeUnavailable}
 
 
+def test_puts_queued_behind_a_timeout_do_not_wait_for_another() -> None:
+    batches = []
+
+    async def time_out_once(messages: Sequence[bytes]) -> list[CloudError | None]:
+        batches.append(messages)
+        if len(batches) == 1:
+            raise NodeUnavailable(node_id="node1", reason="no response within 10 s")
+        return [None] * len(messages)
+
+    async def put_concurrently() -> list[BaseException | None]:
+        batcher = PutBatcher(time_out_once)
+        outcomes = await asyncio.gather(*(batcher.put(b"x") for _ in range(3 * MAX_CHUNKS)), return_exceptions=True)
+        await batcher.put(b"later")
+        return outcomes
+
+    assert {type(outcome) for outcome in asyncio.run(put_concurrently())} == {NodeUnavailable}
+    assert batches[1:] == [[b"later"]]
+
+
 def test_put_fails_instead_of_hanging_if_node_returns_too_few_results() -> None:
     async def send_without_results(_messages: Sequence[bytes]) -> list[CloudError | None]:
         return []
