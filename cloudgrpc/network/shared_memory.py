@@ -191,24 +191,28 @@ class SharedMemoryServer:
 
 async def _serve(connection: _Connection, handle: RequestHandler) -> None:
     try:
-        while True:
-            token, method, length = REQUEST_HEADER.unpack(await connection.reader.readexactly(REQUEST_HEADER.size))
-            if not hmac.compare_digest(token, connection.token):
-                return
-            try:
-                is_success, response = True, await handle(method.decode(), connection.buffer[:length])
-            except CloudError as error:
-                outcome = pb.StoreOutcome(error_code=error.code, message=str(error))
-                is_success, response = False, outcome.SerializeToString()
-            if connection.writer.is_closing():
-                return
-            connection.send(RESPONSE_HEADER.pack(is_success, len(response)), response)
-            del response
-    except EOFError, OSError:
+        # Keep reading during a request, to cancel it if the gateway gives up. Otherwise, abandoned requests and their
+        # sockets would pile up for as long as a disk hangs.
+        async with asyncio.TaskGroup() as requests:
+            while True:
+                token, method, length = REQUEST_HEADER.unpack(await connection.reader.readexactly(REQUEST_HEADER.size))
+                if not hmac.compare_digest(token, connection.token):
+                    return
+                requests.create_task(_respond(connection, handle, method.decode(), length))
+    except* EOFError, OSError:
         # The gateway no longer needs this connection.
-        return
+        pass
     finally:
         connection.writer.close()
+
+
+async def _respond(connection: _Connection, handle: RequestHandler, method: str, length: int) -> None:
+    try:
+        is_success, response = True, await handle(method, connection.buffer[:length])
+    except CloudError as error:
+        is_success, response = False, pb.StoreOutcome(error_code=error.code, message=str(error)).SerializeToString()
+    if not connection.writer.is_closing():
+        connection.send(RESPONSE_HEADER.pack(is_success, len(response)), response)
 
 
 async def _accept(listener: socket.socket, invitation: pb.ShareMemoryRequest) -> _Connection:

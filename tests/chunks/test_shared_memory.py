@@ -12,7 +12,7 @@ import pytest
 from cloudgrpc.chunks.durable_io import DiskOperations
 from cloudgrpc.chunks.remote import RemoteStore
 from cloudgrpc.errors import ChunkCorrupt, ClusterSecretWrong, DiskFull, NodeUnavailable
-from cloudgrpc.network.shared_memory import MAX_CONNECTIONS
+from cloudgrpc.network.shared_memory import MAX_CONNECTIONS, SharedMemoryClient, SharedMemoryServer
 from cloudgrpc.trust.secrets import SharedSecret
 from support.processes.program import HOST, PATIENCE_S
 from support.runs.waiting import async_wait_until
@@ -82,6 +82,29 @@ def test_abandoned_write_to_hanging_disk_neither_blocks_nor_damages_other_chunks
 
     with contextlib.closing(open_disk(tmp_path, disk=operations)) as disk:
         asyncio.run(work(disk))
+
+
+@pytest.mark.quick
+def test_node_cancels_a_request_that_the_gateway_has_given_up_on():
+    events = []
+
+    async def hang(_method, _message):
+        events.append("started")
+        try:
+            await asyncio.Event().wait()
+        finally:
+            events.append("cancelled")
+
+    async def work():
+        server = SharedMemoryServer()
+        client = SharedMemoryClient(server.port, lambda invitation: server.connect(invitation, hang))
+        call = asyncio.create_task(client.call("StoreChunk", b"chunk"))
+        await async_wait_until(lambda: events, "the request")
+        call.cancel()
+        await async_wait_until(lambda: "cancelled" in events, "the cancellation")
+        await server.stop()
+
+    asyncio.run(work())
 
 
 @pytest.mark.quick
