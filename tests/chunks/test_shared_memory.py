@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import copy
 import os
 import sys
 import threading
@@ -12,7 +13,8 @@ import pytest
 from cloudgrpc.chunks.durable_io import DiskOperations
 from cloudgrpc.chunks.remote import RemoteStore
 from cloudgrpc.errors import ChunkCorrupt, ClusterSecretWrong, DiskFull, NodeUnavailable
-from cloudgrpc.network.shared_memory import MAX_CONNECTIONS, SharedMemoryClient, SharedMemoryServer
+from cloudgrpc.network import shared_memory
+from cloudgrpc.network.shared_memory import MAX_CONNECTIONS, TOKEN_BYTES, SharedMemoryClient, SharedMemoryServer
 from cloudgrpc.trust.secrets import SharedSecret
 from support.processes.program import HOST, PATIENCE_S
 from support.runs.waiting import async_wait_until
@@ -62,6 +64,45 @@ def test_concurrent_transfers_reuse_a_limited_number_of_buffers(tmp_path):
 
     with contextlib.closing(open_disk(tmp_path)) as disk:
         asyncio.run(work(disk))
+
+
+@pytest.mark.quick
+def test_idle_buffers_are_freed_and_later_transfers_still_work(tmp_path, monkeypatch):
+    monkeypatch.setattr(shared_memory, "IDLE_S", 0)
+
+    async def work(disk):
+        before = list_buffers()
+        async with serving(disk) as port, connect(port) as store:
+            await store.put(chunk := random_chunk(LARGE_BYTES))
+            await async_wait_until(lambda: list_buffers() <= before, "the buffers to be freed")
+            assert await store.get(chunk.chunk_id) == chunk
+
+    with contextlib.closing(open_disk(tmp_path)) as disk:
+        asyncio.run(work(disk))
+
+
+@pytest.mark.quick
+@pytest.mark.parametrize(("wrong_token", "expected"), [(None, b"chunk"), ("node_token", None), ("gateway_token", None)])
+def test_connection_is_only_used_if_both_tokens_match(wrong_token, expected):
+    async def echo(_method, message):
+        return bytes(message)
+
+    async def work():
+        server = SharedMemoryServer()
+
+        async def invite(invitation):
+            received = copy.deepcopy(invitation)
+            if wrong_token:
+                setattr(received, wrong_token, bytes(TOKEN_BYTES))
+            return await server.connect(received, echo)
+
+        with contextlib.closing(SharedMemoryClient(server.port, invite)) as client:
+            assert await client.call("StoreChunk", b"chunk") == expected
+        # Let the node start its task, which closes the socket when it ends.
+        await asyncio.sleep(0)
+        await server.stop()
+
+    asyncio.run(work())
 
 
 @pytest.mark.quick

@@ -6,6 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from cloudgrpc.actions.transfers.download_groups import DownloadGroups
+from support.runs.waiting import async_wait_until
 
 pytestmark = pytest.mark.quick
 
@@ -46,5 +47,18 @@ def test_hung_node_affects_no_other_account_and_leaves_the_file_to_an_ordinary_d
     async def work():
         groups = DownloadGroups(SlowNodes())
         assert await asyncio.gather(read(groups, "alice", "hung"), read(groups, "bob", "b")) == [None, b"b"]
+
+    asyncio.run(work())
+
+
+def test_read_that_arrives_during_a_request_starts_the_next_group():
+    nodes = SlowNodes()
+
+    async def work():
+        groups = DownloadGroups(nodes)
+        first = read(groups, "alice", "hung")
+        await async_wait_until(lambda: nodes.requests, "the first request")
+        assert await read(groups, "alice", "b") == b"b"
+        await first
 
     asyncio.run(work())

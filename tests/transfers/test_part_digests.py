@@ -5,9 +5,11 @@ import asyncio
 import pytest
 from blake3 import blake3
 
+from cloudgrpc.actions.transfers import part_digests
 from cloudgrpc.actions.transfers.budget import MemoryBudget
 from cloudgrpc.actions.transfers.part_digests import MAX_EARLY_CHUNKS, PartDigests
 from cloudgrpc.actions.transfers.upload_digests import UploadDigests
+from support.runs.waiting import async_wait_until
 
 pytestmark = pytest.mark.quick
 
@@ -49,3 +51,17 @@ def test_early_chunk_leaves_half_the_pool_to_incoming_chunks():
     budget = MemoryBudget(0)
     budget.arriving.try_take(budget.arriving.capacity // 2, "another account")
     assert digest_in_turn([(1, "b"), (0, "a")], budget).position == 1
+
+
+def test_early_chunk_frees_its_memory_if_its_turn_never_comes(monkeypatch):
+    monkeypatch.setattr(part_digests, "MAX_WAIT_S", 0)
+    budget = MemoryBudget(0)
+
+    async def work():
+        await PartDigests(UploadDigests(), budget).add(
+            "upload", 1, "b", [memoryview(b"b")], checksums=None, may_wait=True
+        )
+        assert budget.arriving.taken == 1
+        await async_wait_until(lambda: not budget.arriving.taken, "the chunk to expire")
+
+    asyncio.run(work())
