@@ -70,6 +70,11 @@ class _Connection:
         self.buffer[: len(message)] = message
         self.writer.write(header)
 
+    def close(self) -> None:
+        self.writer.close()
+        # An exception's traceback may keep this object alive until the next garbage collection.
+        self.buffer.release()
+
 
 class SharedMemoryClient:
     """The gateway's connections to the node that listens on `port`."""
@@ -113,6 +118,9 @@ class SharedMemoryClient:
         except BaseException:
             self._discard(connection)
             raise
+        if connection not in self._connections:
+            # `close` was called just after the response arrived.
+            return None
         response = bytes(connection.buffer[:length])
         self._idle[connection] = asyncio.get_running_loop().call_later(IDLE_S, self._discard, connection)
         if is_success:
@@ -133,7 +141,7 @@ class SharedMemoryClient:
         if timer := self._idle.pop(connection, None):
             timer.cancel()
         self._connections.discard(connection)
-        connection.writer.close()
+        connection.close()
 
     async def _connect(self) -> _Connection | None:
         invitation = pb.ShareMemoryRequest(
@@ -203,12 +211,13 @@ async def _serve(connection: _Connection, handle: RequestHandler) -> None:
         # The gateway no longer needs this connection.
         pass
     finally:
-        connection.writer.close()
+        connection.close()
 
 
 async def _respond(connection: _Connection, handle: RequestHandler, method: str, length: int) -> None:
     try:
-        is_success, response = True, await handle(method, connection.buffer[:length])
+        with connection.buffer[:length] as message:
+            is_success, response = True, await handle(method, message)
     except CloudError as error:
         is_success, response = False, pb.StoreOutcome(error_code=error.code, message=str(error)).SerializeToString()
     if not connection.writer.is_closing():

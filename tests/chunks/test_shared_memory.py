@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import copy
+import gc
 import os
 import sys
 import threading
@@ -12,7 +13,7 @@ import pytest
 
 from cloudgrpc.chunks.durable_io import DiskOperations
 from cloudgrpc.chunks.remote import RemoteStore
-from cloudgrpc.errors import ChunkCorrupt, ClusterSecretWrong, DiskFull, NodeUnavailable
+from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, ClusterSecretWrong, DiskFull, NodeUnavailable
 from cloudgrpc.network import shared_memory
 from cloudgrpc.network.shared_memory import MAX_CONNECTIONS, TOKEN_BYTES, SharedMemoryClient, SharedMemoryServer
 from cloudgrpc.trust.secrets import SharedSecret
@@ -67,13 +68,18 @@ def test_concurrent_transfers_reuse_a_limited_number_of_buffers(tmp_path):
 
 
 @pytest.mark.quick
-def test_idle_buffers_are_freed_and_later_transfers_still_work(tmp_path, monkeypatch):
+def test_idle_buffers_are_freed_and_later_transfers_still_work(tmp_path, monkeypatch, request):
     monkeypatch.setattr(shared_memory, "IDLE_S", 0)
+    # An idle process may not collect garbage for a long time.
+    gc.disable()
+    request.addfinalizer(gc.enable)
 
     async def work(disk):
         before = list_buffers()
         async with serving(disk) as port, connect(port) as store:
             await store.put(chunk := random_chunk(LARGE_BYTES))
+            with pytest.raises(ChunkMissing):
+                await store.fetch("0" * 32)
             await async_wait_until(lambda: list_buffers() <= before, "the buffers to be freed")
             assert await store.get(chunk.chunk_id) == chunk
 
