@@ -54,6 +54,7 @@ from cloudgrpc.text.reasons import describe_os_error
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
+    from concurrent.futures import Future
     from pathlib import Path
     from typing import TypeVar
 
@@ -72,11 +73,15 @@ THREADS = 8
 # The number of concurrent flushes for a batch of chunks.
 FLUSH_THREADS = 8
 
+# A write that takes longer than this counts as failed. It's twice as long as a sleeping disk needs to spin up.
+MAX_WRITE_S = 20.0
+
 
 class DiskStore:
     """A node's chunk store on disk. Create it with `open`, which locks and scans the folder."""
 
     reads_at_once = 1
+    max_write_s = MAX_WRITE_S
 
     def __init__(
         self,
@@ -161,7 +166,12 @@ class DiskStore:
         """
         for chunk in chunks:
             check_chunk(chunk)
-        return await self._run_in_thread(lambda: self._put_each(chunks))
+        write = self._threads.submit(self._put_each, chunks)
+        # If the gateway gives up on this request, the timer keeps running.
+        timer = asyncio.get_running_loop().call_later(self.max_write_s, self._report_if_hanging, write)
+        errors = await asyncio.wrap_future(write)
+        timer.cancel()
+        return errors
 
     def put_new(self, chunk: ChunkData) -> None:
         """Store a chunk uploaded by a client, and block until it's on disk.
@@ -247,6 +257,11 @@ class DiskStore:
 
     async def _run_in_thread(self, work: Callable[[], T]) -> T:
         return await asyncio.get_running_loop().run_in_executor(self._threads, work)
+
+    def _report_if_hanging(self, write: Future[list[CloudError | None]]) -> None:
+        """Make the node read-only, or it would keep sending healthy heartbeats while every upload waits for it."""
+        if write.running():
+            self._handle_os_error(OSError(errno.ETIMEDOUT, "the disk isn't responding"), writing=True)
 
     def _put_each(self, chunks: Sequence[ChunkData], *, may_replace: bool = True) -> list[CloudError | None]:
         """Write chunks durably, sharing flushes between them, and return None or an error for each.

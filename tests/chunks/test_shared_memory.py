@@ -155,6 +155,26 @@ def test_node_cancels_a_request_that_the_gateway_has_given_up_on():
 
 
 @pytest.mark.quick
+def test_hanging_disk_stops_accepting_chunks_after_the_gateway_has_given_up(tmp_path):
+    operations = HangingDisk()
+
+    async def work(disk):
+        disk.max_write_s = 2
+        async with serving(disk) as port, connect(port) as store:
+            put = asyncio.create_task(store.put(random_chunk(LARGE_BYTES)))
+            await async_wait_until(lambda: operations.is_hanging, "the write")
+            put.cancel()
+            try:
+                await asyncio.sleep(disk.max_write_s)
+                assert "isn't responding" in (await disk.usage()).read_only_reason
+            finally:
+                operations.resume.set()
+
+    with contextlib.closing(open_disk(tmp_path, disk=operations)) as disk:
+        asyncio.run(work(disk))
+
+
+@pytest.mark.quick
 def test_disk_errors_reach_the_gateway_and_count_against_the_node(tmp_path):
     chunk, reports = random_chunk(LARGE_BYTES, "0" * 32), []
 
