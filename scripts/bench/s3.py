@@ -10,6 +10,7 @@ import filecmp
 import os
 import random
 import shutil
+import time
 from collections import defaultdict
 from contextlib import ExitStack
 from dataclasses import dataclass
@@ -36,6 +37,11 @@ MAX_CPU_RATIO = 1.5
 # Memory use is compared with that for a file this many times smaller.
 SMALLER_BY = 4
 
+# After a transfer, a server has settled once it uses less than `IDLE_CORES` for one step.
+SETTLING_STEP_S = 0.3
+MAX_SETTLING_STEPS = 30
+IDLE_CORES = 0.1
+
 # The measurements of each round, keyed by method and then by server.
 Watches = defaultdict[str, defaultdict[str, list[Stopwatch]]]
 
@@ -47,10 +53,18 @@ class S3BenchServer:
     pids: list[int]
 
     def measure(self, transfer: Callable[[], None]) -> Stopwatch:
+        """Time a transfer. Its CPU time includes the background work that follows, so the next transfer's doesn't."""
         os.sync()
         watch = Stopwatch(self.pids)
         with watch:
             transfer()
+        for _ in range(MAX_SETTLING_STEPS):
+            step = Stopwatch(self.pids)
+            with step:
+                time.sleep(SETTLING_STEP_S)
+            if step.servers_cpu_s < IDLE_CORES * SETTLING_STEP_S:
+                break
+            watch.servers_cpu_s += step.servers_cpu_s
         return watch
 
 
