@@ -72,8 +72,8 @@ class PartDigests:
     def _keep_early(self, upload_id: str, position: int, chunk_id: str, pieces: list[memoryview]) -> None:
         # A chunk that's further ahead would expire before its turn.
         is_near = 0 < position - self._digests.get_latest(upload_id).position <= 2 * MAX_EARLY_CHUNKS
-        has_room = is_near and len(self._early) < MAX_EARLY_CHUNKS
-        if has_room and (memory := self._budget.try_reserve_spare(sum(map(len, pieces)))):
+        may_keep = is_near and len(self._early) < MAX_EARLY_CHUNKS
+        if may_keep and (memory := self._budget.try_reserve_spare(sum(map(len, pieces)))):
             expiry = asyncio.get_running_loop().call_later(MAX_WAIT_S, self._take_early, upload_id, position)
             self._early[upload_id, position] = _EarlyChunk(chunk_id, pieces, memory, expiry)
 
