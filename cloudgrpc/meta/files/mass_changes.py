@@ -27,6 +27,7 @@ from cloudgrpc.meta.files import moved_originals, tree
 from cloudgrpc.meta.files.models import Entry, FormerState, Version
 from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.sharing import member_deletions
+from cloudgrpc.meta.sharing.member_deletions import FolderCount
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -81,16 +82,6 @@ class MassChangeReport(MassChange):
     # The names of the shares that any of the trashed entries were moved to, and whether that accounts for all of them.
     moved_to: list[str]
     is_all_moved: bool
-
-
-@dataclass(frozen=True, slots=True)
-class FolderCount:
-    """The number and total size of a trashed folder's entries, including the folder itself."""
-
-    # The folder's `Entry.stamp`. The count is valid until that changes.
-    stamp: int
-    entry_count: int
-    size_bytes: int
 
 
 @dataclass(frozen=True)

@@ -20,7 +20,15 @@ from cloudgrpc.meta.sharing.models import Share
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-    from cloudgrpc.meta.files.mass_changes import FolderCount
+
+@dataclass(frozen=True, slots=True)
+class FolderCount:
+    """The number and total size of a trashed folder's entries, including the folder itself."""
+
+    # The folder's `Entry.stamp`. The count is valid until that changes.
+    stamp: int
+    entry_count: int
+    size_bytes: int
 
 
 @dataclass(frozen=True)
