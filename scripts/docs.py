@@ -2,7 +2,7 @@
 
     table       page in docs/              source
     settings    running/configuration.md   cloudgrpc/config/settings.py, and the comment above each key in config.toml
-    metrics     running/monitoring.md      cloudgrpc/api/http/metrics.py, cloudgrpc/system/meters.py
+    metrics     running/monitoring.md      the metrics.py modules, cloudgrpc/system/meters.py
     mail ranks  running/mail.md            cloudgrpc/core/accounts/email_priority.py
     limits      limits.md                  cloudgrpc/core/accounts/item_limits.py
     exit codes  programming/reference.md   cloudgrpc/arguments.py
@@ -151,7 +151,7 @@ def _describe_range(meta: object) -> str:
 def render_metrics() -> str:
     """Return the metrics table, built from source code calls that start with a metric name and help text."""
     rows = set()
-    for path in ("api/http/metrics.py", "system/meters.py"):
+    for path in ("api/http/metrics.py", "servers/node/metrics.py", "servers/metrics.py", "system/meters.py"):
         for call in ast.walk(ast.parse((ROOT / "cloudgrpc" / path).read_text(encoding="utf-8"))):
             if not isinstance(call, ast.Call):
                 continue

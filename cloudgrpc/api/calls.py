@@ -7,8 +7,6 @@ module.
 from __future__ import annotations
 
 import inspect
-import logging
-import secrets
 from contextlib import aclosing
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
@@ -16,9 +14,11 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.core.accounts.access_keys import is_access_key
 from cloudgrpc.core.accounts.admin_roles import AdminIdentity, AdminRole
 from cloudgrpc.core.nodes.peers import CURRENT_PEER, PeerInfo
-from cloudgrpc.errors import CloudError, DatabaseUnavailable, ImportSessionLimited, Internal, NotOffered, Overloaded
+from cloudgrpc.errors import ImportSessionLimited, NotOffered, Overloaded
+from cloudgrpc.meta.db_errors import hide_connection_details
 from cloudgrpc.network.rpc_rules import load_rules, method_name, needs_next_role
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.servers.rpc_outcomes import NODE_SERVICE, PREFIX, count, report_error
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
@@ -32,17 +32,10 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.backups.restore_mode import RestoreMode
     from cloudgrpc.actions.monitoring.overload import AdmissionControl
     from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.servers.rpc_outcomes import AdaptAdvice, OnError
     from cloudgrpc.system.meters import ProcessMetrics
 
-    OnError = Callable[[str, CloudError], None]
-    AdaptAdvice = Callable[[CloudError], Awaitable[None]]
 
-log = logging.getLogger(__name__)
-
-# The prefix of every full method name, as in /cloudstorage.FileService/ListFiles.
-PREFIX = "/cloudstorage."
-
-NODE_SERVICE = f"{PREFIX}NodeService/"
 ADMIN_SERVICE = f"{PREFIX}AdminService/"
 # Services whose requests can be queued, so that sign-in, payments, admins and nodes are served first.
 DEFERRABLE_SERVICES = tuple(f"{PREFIX}{topic}Service/" for topic in ("File", "History", "Sharing", "Upload", "Direct"))
@@ -176,37 +169,6 @@ def _get_session_token(request: Any) -> str:
     return str((request if hasattr(request, "session_token") else request.metadata).session_token)
 
 
-def count(metrics: ProcessMetrics, method: str, started: float, status: str) -> None:
-    """Record metrics for a finished request.
-
-    `started` comes from `clock.monotonic`, and `status` is the name of a gRPC status code.
-    """
-    metrics.count_request(method.removeprefix("/"), status, clock.monotonic() - started)
-
-
-def report_error(method: str, error: Exception, on_error: OnError) -> CloudError:
-    """Log an exception and return the error to send to the client.
-
-    `on_error(method, error)` is called for every CloudError. Other exceptions could reveal internal details, so they're
-    replaced by Internal, with a reference to the log entry.
-    """
-    # The generated servicers raise this for unimplemented methods.
-    if isinstance(error, NotImplementedError):
-        return NotOffered(method=method.rpartition("/")[2])
-    if isinstance(error, CloudError):
-        log.debug("%s: %s: %s", method, error.code, error)
-        on_error(method, error)
-        if not isinstance(error, DatabaseUnavailable):
-            return error
-        # Imported lazily, because nodes also use this module and don't need the database drivers.
-        from cloudgrpc.meta.db_errors import hide_connection_details
-
-        return hide_connection_details(error)
-    reference = secrets.token_hex(4)
-    log.error("%s failed, reference %s", method, reference, exc_info=error)
-    return Internal(reference=reference)
-
-
 class RequestRunner:
     """Admission control for requests in all protocols. Also runs requests for protocols that have no interceptors."""
 
@@ -267,7 +229,7 @@ class RequestRunner:
             await work()
             status = "OK"
         except Exception as error:
-            failure = report_error(method, error, self._on_error)
+            failure = hide_connection_details(report_error(method, error, self._on_error))
             status = failure.status
             await self._adapt_advice(failure)
             if failure is error:

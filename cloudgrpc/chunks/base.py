@@ -15,15 +15,8 @@ from cloudgrpc.errors import ChunkCorrupt, InvalidField
 from cloudgrpc.network import wire
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
-    from pathlib import Path
-    from typing import TypeVar
+    from collections.abc import Sequence
 
-    from cloudgrpc.chunks.folder import StoreIdentity
-    from cloudgrpc.core.nodes.problems import NodeProblem
-    from cloudgrpc.errors import CloudError
-
-    Answer = TypeVar("Answer")
 
 # The highest possible chunk ID. Listing the chunks after it needs almost no disk access, so it's a cheap way to check
 # that a node's disk is readable.
@@ -49,34 +42,6 @@ class ChunkData:
         checksum = compute_checksum(*parts)
         packed, data = wire.pack_store_request(chunk_id, parts, checksum)
         return cls(chunk_id, data, checksum, packed)
-
-
-@dataclass(frozen=True)
-class DiskUsage:
-    """The disk usage that a node reports in a heartbeat.
-
-    `used_bytes` excludes chunk headers. `problem` is None as long as the disk accepts new chunks.
-    """
-
-    used_bytes: int
-    chunk_count: int
-    problem: NodeProblem | None
-
-    @property
-    def read_only(self) -> bool:
-        return self.problem is not None
-
-    @property
-    def read_only_reason(self) -> str:
-        return str(self.problem or "")
-
-
-@dataclass(frozen=True)
-class FreeSpace:
-    """The free space on the underlying disk, and the number of damaged chunks in quarantine."""
-
-    free_bytes: int
-    quarantined: int
 
 
 class ChunkStore(Protocol):
@@ -115,54 +80,6 @@ class FetchingStore(ChunkStore, Protocol):
 
     async def fetch(self, chunk_id: str) -> ChunkData:
         """Return the chunk like `get`, but unverified. The caller must check the data against the checksum."""
-
-
-class NodeStore(ChunkStore, Protocol):
-    """The store that contains a node's chunks."""
-
-    capacity_bytes: int
-    used_bytes: int
-    chunk_count: int
-    # The number of chunks that a scrub reads concurrently.
-    reads_at_once: int
-
-    @property
-    def identity(self) -> StoreIdentity:
-        """The node and cluster that the chunks belong to."""
-
-    @property
-    def path(self) -> Path | str:
-        """The folder or URL where the chunks are stored."""
-
-    async def put_each(self, chunks: Sequence[ChunkData]) -> list[CloudError | None]:
-        """Store chunks with distinct IDs, and return None or an error for each. Raises: InvalidField."""
-
-    async def get_as(self, chunk_id: str, make: Callable[[ChunkData], Answer]) -> Answer:
-        """Call `make` with the chunk and return the result.
-
-        The chunk's data is only valid until `make` returns. Raises: the same errors as `get`.
-        """
-
-    async def get_each(self, chunk_ids: Sequence[str], max_bytes: int) -> list[ChunkData | CloudError]:
-        """For each ID, return the chunk, or the error that `get` would raise.
-
-        Raises: InvalidField if an ID is invalid or the chunks total more than `max_bytes`.
-        """
-
-    async def adopt(self, cluster_id: str) -> None:
-        """Assign this store to a cluster. Raises: NodeForeign, DiskFailed, NodeUnavailable."""
-
-    async def usage(self) -> DiskUsage:
-        """Return the usage to report in a heartbeat.
-
-        Raises: NodeUnavailable if the node must not send a heartbeat.
-        """
-
-    async def free_space(self) -> FreeSpace:
-        """Return the free space and the number of chunks in quarantine. Raises: DiskFailed."""
-
-    def close(self) -> None:
-        """Release the store so that other processes can use it."""
 
 
 def check_id(chunk_id: str, field: str = "chunk_id") -> str:

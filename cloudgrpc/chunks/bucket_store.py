@@ -21,8 +21,6 @@ from cloudgrpc.chunks.base import (
     CHUNK_ID,
     LAST_ID,
     ChunkData,
-    DiskUsage,
-    FreeSpace,
     check_chunk,
     check_id,
     check_page_token,
@@ -31,6 +29,7 @@ from cloudgrpc.chunks.base import (
 from cloudgrpc.chunks.bucket import Bucket, BucketError
 from cloudgrpc.chunks.bucket_owner import BucketOwner
 from cloudgrpc.chunks.disk import FLAGS, HEADER, MAGIC, VERSION
+from cloudgrpc.chunks.node_store import DiskUsage, FreeSpace
 from cloudgrpc.core.nodes import problems
 from cloudgrpc.errors import (
     ChunkCorrupt,

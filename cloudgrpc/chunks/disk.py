@@ -26,8 +26,6 @@ from cloudgrpc.chunks.base import (
     CHUNK_ID,
     LAST_ID,
     ChunkData,
-    DiskUsage,
-    FreeSpace,
     check_chunk,
     check_id,
     check_page_token,
@@ -36,6 +34,7 @@ from cloudgrpc.chunks.base import (
 from cloudgrpc.chunks.durable_io import FULL_ERRNOS, DiskOperations, NewFile, run_sequentially, write_together
 from cloudgrpc.chunks.folder import PREFIXES, NodeFolder, StoreIdentity
 from cloudgrpc.chunks.listings import ChunkListingCache
+from cloudgrpc.chunks.node_store import DiskUsage, FreeSpace
 from cloudgrpc.chunks.read_only import ReadOnlyTracker
 from cloudgrpc.chunks.tombstones import Tombstones
 from cloudgrpc.errors import (

@@ -9,6 +9,7 @@ import time
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.transfers.direct.connections import SKIP_S
 from cloudgrpc.errors import CloudError
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -26,9 +27,6 @@ CONNECT_S = 2.0
 PROBE_WAIT_S = 0.25
 
 PROBE_TTL_S = 600.0
-
-# How long a node is skipped after a failure.
-SKIP_S = 60.0
 
 
 class NodeConnectivity:

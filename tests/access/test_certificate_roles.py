@@ -16,11 +16,11 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.serialization import Encoding
 
-from cloudgrpc.api.calls import NODE_SERVICE
 from cloudgrpc.api.grpc.identities import ALLOWED_ON_GATEWAYS, ALLOWED_ON_NODES, CERTIFICATE_KEY, CertificateInterceptor
 from cloudgrpc.errors import CertificateOver, CertificateRevoked, IdentityWrong
 from cloudgrpc.network.rpc import NODE_KEY
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.servers.rpc_outcomes import NODE_SERVICE
 from cloudgrpc.trust.identity import GATEWAY_IDENTITY, node_identity
 
 pytestmark = pytest.mark.quick

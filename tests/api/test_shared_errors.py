@@ -11,7 +11,7 @@ import weakref
 
 import pytest
 
-from cloudgrpc.api.grpc.interceptors import release_frames
+from cloudgrpc.servers.interceptors import release_frames
 
 pytestmark = pytest.mark.quick
 

@@ -17,11 +17,11 @@ from cloudgrpc.actions.transfers.budget import MAX_CHUNKS_PER_ACCOUNT
 from cloudgrpc.client.progress import Unwatched
 from cloudgrpc.client.transfers import file_source as source_module
 from cloudgrpc.client.transfers import retries
+from cloudgrpc.client.transfers.direct.connections import Stopped
 from cloudgrpc.client.transfers.file_source import SLOW_S, Pieces, source_of
 from cloudgrpc.client.transfers.folder_upload import TreeUpload
 from cloudgrpc.client.transfers.local_tree import LocalTree, plan
 from cloudgrpc.client.transfers.parallel import BATCHES
-from cloudgrpc.client.transfers.retries import Stopped
 from cloudgrpc.client.transfers.transfer import Transfers
 from cloudgrpc.errors import (
     CloudError,

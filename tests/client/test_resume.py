@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.client.transfers import retries
+from cloudgrpc.client.transfers.direct.connections import Stopped
 from cloudgrpc.client.transfers.file_download import Extent
 from cloudgrpc.client.transfers.partial_file import is_part
 from cloudgrpc.client.transfers.transfer import Transfers
@@ -403,5 +404,5 @@ def test_cancel_stops_transfers_in_all_threads(
         transfers.cancel()
         assert upload.exception(10) is not None
         proceed.set()
-    with pytest.raises(retries.Stopped):
+    with pytest.raises(Stopped):
         transfers.download_file(FILE_ID, output)

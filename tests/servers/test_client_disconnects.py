@@ -7,7 +7,7 @@ import logging
 import grpc
 import pytest
 
-from cloudgrpc.api.grpc.interceptors import ErrorInterceptor
+from cloudgrpc.servers.interceptors import ErrorInterceptor
 from cloudgrpc.servers.process import run_async
 from support.processes.program import HOST, PATIENCE_S
 

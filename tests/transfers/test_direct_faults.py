@@ -18,8 +18,8 @@ from typing import TYPE_CHECKING
 import pytest
 import requests
 
-from cloudgrpc.client.node_reach import SKIP_S
 from cloudgrpc.client.session import Gateway, Session
+from cloudgrpc.client.transfers.direct.connections import SKIP_S
 from cloudgrpc.client.transfers.transfer import Transfers
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.core.transfers.tickets import order_nodes_for_read

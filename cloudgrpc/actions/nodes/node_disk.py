@@ -18,7 +18,8 @@ from cloudgrpc.system import clock
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from cloudgrpc.chunks.base import ChunkData, NodeStore
+    from cloudgrpc.chunks.base import ChunkData
+    from cloudgrpc.chunks.node_store import NodeStore
 
 MAX_PAGE = 50_000
 MAX_DELETE = 10_000

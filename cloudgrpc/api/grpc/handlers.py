@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterable
 
     from cloudgrpc.api.calls import GuardedRpc
-    from cloudgrpc.api.grpc.interceptors import Context, Handler
+    from cloudgrpc.servers.interceptors import Context, Handler
 
 # These RPCs send or receive messages as raw bytes, to avoid copying file content: see network/wire.py. Each upload RPC
 # maps to the field that its first message must contain.

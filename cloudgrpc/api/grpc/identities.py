@@ -10,13 +10,13 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 
-from cloudgrpc.api.calls import NODE_SERVICE, PREFIX
-from cloudgrpc.api.grpc.interceptors import wrap_with_check
 from cloudgrpc.core.nodes.peers import CURRENT_PEER, identify_visitor
 from cloudgrpc.errors import CertificateOver, IdentityWrong
 from cloudgrpc.network.rpc import NODE_KEY
 from cloudgrpc.network.rpc_rules import load_rules
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.servers.interceptors import wrap_with_check
+from cloudgrpc.servers.rpc_outcomes import NODE_SERVICE, PREFIX
 from cloudgrpc.trust.identity import GATEWAY, NODE, PresentedCertificate, describe
 
 if TYPE_CHECKING:

@@ -14,7 +14,6 @@ from starlette.requests import ClientDisconnect, Request
 from starlette.responses import JSONResponse, Response
 from starlette.routing import Route
 
-from cloudgrpc.api.calls import PREFIX
 from cloudgrpc.core.nodes.peers import PeerInfo, TrustedProxies, identify_visitor
 from cloudgrpc.errors import (
     BodyTooLarge,
@@ -29,6 +28,7 @@ from cloudgrpc.errors import (
     Status,
     TooMany,
 )
+from cloudgrpc.servers.rpc_outcomes import PREFIX
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Sequence

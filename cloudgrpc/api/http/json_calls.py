@@ -16,7 +16,6 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import Route
 
-from cloudgrpc.api import message_limits
 from cloudgrpc.api.http.compression import CompressedResponse
 from cloudgrpc.api.http.http_calls import build_error_response, read_body
 from cloudgrpc.api.http.request_body import get_content_length
@@ -24,6 +23,7 @@ from cloudgrpc.core.accounts.access_keys import is_access_key
 from cloudgrpc.errors import InvalidField, NotOffered, SessionEnded
 from cloudgrpc.network.rpc_rules import method_name
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.servers import message_limits
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable

@@ -7,6 +7,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
+from cloudgrpc.client.transfers.direct.connections import Stopped
 from cloudgrpc.client.transfers.rate_limit import BandwidthLimiter
 from cloudgrpc.errors import (
     AccessKeyFolderGone,
@@ -51,10 +52,6 @@ class Live(Protocol):
     """A running request that can be cancelled."""
 
     def cancel(self) -> object: ...
-
-
-class Stopped(Exception):
-    """Raised in every thread that is running a transfer when `Calls.stop` cancels all transfers."""
 
 
 class Calls:

@@ -12,14 +12,9 @@ from typing import TYPE_CHECKING
 from cloudgrpc.actions.encryption.first_recovery_code import FirstRecoveryCode, find_step
 from cloudgrpc.api.calls import CredentialGuard, GuardedRpc, RequestRunner
 from cloudgrpc.api.grpc.admin.service import AdminService
+from cloudgrpc.api.grpc.admission import AdmissionInterceptor
 from cloudgrpc.api.grpc.handlers import add_rpcs
 from cloudgrpc.api.grpc.identities import ALLOWED_ON_GATEWAYS, CertificateInterceptor
-from cloudgrpc.api.grpc.interceptors import (
-    AdmissionInterceptor,
-    ClusterSecretInterceptor,
-    ErrorInterceptor,
-    RequestMeter,
-)
 from cloudgrpc.api.grpc.services.auth import AuthService
 from cloudgrpc.api.grpc.services.direct import DirectService
 from cloudgrpc.api.grpc.services.file import FileService
@@ -31,8 +26,10 @@ from cloudgrpc.api.grpc.services.sharing import SharingService
 from cloudgrpc.api.grpc.services.storage import StorageService
 from cloudgrpc.api.grpc.services.upload import UploadService
 from cloudgrpc.core.nodes.peers import TrustedProxies
+from cloudgrpc.meta.db_errors import hide_connection_details
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2_grpc as services
+from cloudgrpc.servers.interceptors import ClusterSecretInterceptor, ErrorInterceptor, RequestMeter
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -142,7 +139,9 @@ def build_client_server(
         # The first interceptor is the outermost. They all run in the call's task, so `ErrorInterceptor` can still see
         # the caller that `AdmissionInterceptor` recorded.
         RequestMeter(components.metrics),
-        ErrorInterceptor(components.audit.record_rejection, components.users.site.adapt_advice),
+        ErrorInterceptor(
+            components.audit.record_rejection, components.users.site.adapt_advice, hide_connection_details
+        ),
         AdmissionInterceptor(build_request_runner(components), proxies),
         ClusterSecretInterceptor(secret),
         components.monitoring.grpc_transfers,
@@ -209,7 +208,7 @@ def build_cluster_server(components: GatewayComponents, secret: AnySecret) -> gr
     """Build the gRPC server for nodes. Its port requires a certificate from every caller."""
     interceptors = [
         RequestMeter(components.metrics),
-        ErrorInterceptor(components.audit.record_rejection),
+        ErrorInterceptor(components.audit.record_rejection, hide_details=hide_connection_details),
         # `ClusterSecretInterceptor` comes first because it can reject a call without reading the request, whereas
         # `CertificateInterceptor` has to read the node ID from the request.
         ClusterSecretInterceptor(secret),

@@ -10,9 +10,7 @@ import math
 from functools import lru_cache
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.node_reach import SKIP_S
-from cloudgrpc.client.transfers.direct.connections import NodeConnections
-from cloudgrpc.client.transfers.retries import Stopped
+from cloudgrpc.client.transfers.direct.connections import SKIP_S, NodeConnections, Stopped
 from cloudgrpc.network import chunk_http
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.system import clock

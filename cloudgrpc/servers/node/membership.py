@@ -43,7 +43,7 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Iterable
 
     from cloudgrpc.actions.nodes.rejected_requests import RejectedRequestLog
-    from cloudgrpc.chunks.base import NodeStore
+    from cloudgrpc.chunks.node_store import NodeStore
     from cloudgrpc.core.encryption.rotation import AnySecret
     from cloudgrpc.network.gateway_channels import NodeRpc, Request, Response
     from cloudgrpc.servers.node.tunnel_dialer import TunnelDialer

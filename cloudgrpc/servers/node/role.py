@@ -12,7 +12,6 @@ from cloudgrpc.actions.nodes.node_disk import NodeDisk
 from cloudgrpc.actions.nodes.rejected_requests import RejectedRequestLog
 from cloudgrpc.api.grpc.health import HealthReporter, full_service_names
 from cloudgrpc.api.grpc.identities import ALLOWED_ON_NODES, CertificateInterceptor
-from cloudgrpc.api.grpc.interceptors import ClusterSecretInterceptor, ErrorInterceptor, RequestMeter
 from cloudgrpc.api.grpc.services.node_disk import NodeReadyInterceptor, add_node_disk
 from cloudgrpc.chunks.remote import RemoteStore
 from cloudgrpc.config import GIB
@@ -22,6 +21,7 @@ from cloudgrpc.errors import CertificateRevoked, NodeRemoved, PapersExpired, Usa
 from cloudgrpc.network import rpc
 from cloudgrpc.network.shared_memory import SharedMemoryServer
 from cloudgrpc.servers.grpc_connections import GrpcConnections
+from cloudgrpc.servers.interceptors import ClusterSecretInterceptor, ErrorInterceptor, RequestMeter
 from cloudgrpc.servers.node import joining, rejoining, storage
 from cloudgrpc.servers.node.direct_server import DirectServer
 from cloudgrpc.servers.node.membership import ClusterMembership, NodeProfile, NodeTrustState
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 
     import grpc
 
-    from cloudgrpc.chunks.base import NodeStore
+    from cloudgrpc.chunks.node_store import NodeStore
     from cloudgrpc.config import Config
     from cloudgrpc.core.encryption.rotation import AnySecret
     from cloudgrpc.core.nodes.upgrades import Upgrader
@@ -301,9 +301,9 @@ def _build_http_listener(
     metrics: ProcessMetrics, store: NodeStore, readiness: NodeReadyInterceptor, host: str, port: int
 ) -> HttpListener:
     # Imported here, so that nodes without an HTTP port start faster.
-    from cloudgrpc.api.http.metrics import NodeMetrics
     from cloudgrpc.api.http.monitoring import build_app
     from cloudgrpc.servers.http_listener import HttpListener
+    from cloudgrpc.servers.node.metrics import NodeMetrics
 
     return HttpListener(build_app(NodeMetrics(metrics, store, readiness.check_readiness)), host, port, "--http-port")
 

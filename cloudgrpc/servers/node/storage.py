@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from collections.abc import Coroutine
     from pathlib import Path
 
-    from cloudgrpc.chunks.base import NodeStore
+    from cloudgrpc.chunks.node_store import NodeStore
     from cloudgrpc.config import Config
 
 log = logging.getLogger(__name__)

@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Any, cast
 import grpc
 
 from cloudgrpc.actions.nodes.node_disk import NodeDisk
-from cloudgrpc.api.grpc.interceptors import ClusterSecretInterceptor, ErrorInterceptor
 from cloudgrpc.api.grpc.services.node import NodeService
 from cloudgrpc.api.grpc.services.node_disk import NodeReadyInterceptor, add_node_disk
 from cloudgrpc.chunks.base import ChunkData, compute_checksum
@@ -22,6 +21,7 @@ from cloudgrpc.network import rpc
 from cloudgrpc.network.shared_memory import SharedMemoryServer
 from cloudgrpc.network.tunnels import Tunnels
 from cloudgrpc.pb.cloud_storage_pb2_grpc import add_NodeServiceServicer_to_server
+from cloudgrpc.servers.interceptors import ClusterSecretInterceptor, ErrorInterceptor
 from cloudgrpc.servers.node.tunnel_dialer import TunnelDialer
 from cloudgrpc.system.meters import ProcessMetrics
 from cloudgrpc.trust.secrets import SharedSecret

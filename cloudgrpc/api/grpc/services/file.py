@@ -32,10 +32,10 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
     from cloudgrpc.actions.transfers.small_uploads import SmallUploads
     from cloudgrpc.actions.transfers.uploads import Uploads
-    from cloudgrpc.api.calls import AdaptAdvice
     from cloudgrpc.api.grpc.services.upload_stream import MessageStream
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.files.file_search import SearchHit
+    from cloudgrpc.servers.rpc_outcomes import AdaptAdvice
 
 Context = grpc.aio.ServicerContext[Any, Any]
 MAX_NEWEST_SHARES = 12

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any, NoReturn
 import grpc
 
 from cloudgrpc.actions.nodes.node_disk import MAX_PUT, MAX_VERIFY
-from cloudgrpc.api import calls
 from cloudgrpc.chunks.base import ChunkData
 from cloudgrpc.core.monitoring.readiness import ReadinessResult
 from cloudgrpc.errors import NodeUnavailable
@@ -18,6 +17,7 @@ from cloudgrpc.network.rpc import NODE_KEY
 from cloudgrpc.network.wire import pack_retrieve_response, split_data
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceServicer, add_NodeServiceServicer_to_server
+from cloudgrpc.servers import rpc_outcomes
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
@@ -155,10 +155,10 @@ class NodeDiskService(NodeServiceServicer):
         try:
             response = await getattr(self, method)(_TRANSFER_PARSERS[method](message), context)
         except Exception as error:
-            failure = calls.report_error(full_name, error, lambda *_: None)
-            calls.count(self._metrics, full_name, started_at, failure.status)
+            failure = rpc_outcomes.report_error(full_name, error, lambda *_: None)
+            rpc_outcomes.count(self._metrics, full_name, started_at, failure.status)
             raise failure from error
-        calls.count(self._metrics, full_name, started_at, "OK")
+        rpc_outcomes.count(self._metrics, full_name, started_at, "OK")
         packed: bytes = response if isinstance(response, bytes) else response.SerializeToString()
         return packed
 

@@ -6,7 +6,6 @@ import threading
 import time
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
-from cloudgrpc.client.transfers.retries import Stopped
 from cloudgrpc.core.transfers.tickets import ONWARD_S, READ, REQUEST_TIMEOUT_MS, TICKET_LIFETIME_MS, WRITE
 from cloudgrpc.network.chunk_http import PATH, ChunkConnection
 
@@ -29,6 +28,13 @@ SEND_SILENCE_S = 5.0
 
 # How long an idle connection can be reused. The node closes it one second later.
 MAX_IDLE_S = 4.0
+
+# How long a node is skipped after a failure.
+SKIP_S = 60.0
+
+
+class Stopped(Exception):
+    """Raised in every thread that is running a transfer when the transfers are cancelled."""
 
 
 class NodeConnector(Protocol):

@@ -17,8 +17,8 @@ from cloudgrpc.actions.monitoring.speeds import SpeedMonitor
 from cloudgrpc.actions.monitoring.traffic import TrafficLog
 from cloudgrpc.actions.nodes.local_disks import LocalDisks
 from cloudgrpc.api.grpc import health
+from cloudgrpc.api.grpc.admission import TransferTracker
 from cloudgrpc.api.grpc.health import HealthReporter, full_service_names
-from cloudgrpc.api.grpc.interceptors import TransferTracker
 from cloudgrpc.core.accounts.site import from_config
 from cloudgrpc.servers.gateway.alerting import AlertProbes, build_alerts
 from cloudgrpc.servers.gateway.placeholder_secrets import PlaceholderSecretMonitor

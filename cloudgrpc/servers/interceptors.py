@@ -1,8 +1,7 @@
-"""Intercept RPCs to record metrics, convert errors to statuses, limit callers and authenticate machines."""
+"""Intercept RPCs to record metrics, convert errors to statuses and authenticate machines."""
 
 from __future__ import annotations
 
-import asyncio
 import contextlib
 import functools
 import hmac
@@ -14,14 +13,11 @@ import grpc
 from google.protobuf import descriptor_pool
 from google.protobuf.message import DecodeError
 
-from cloudgrpc import __version__
-from cloudgrpc.api import calls, message_limits
-from cloudgrpc.api.calls import NODE_SERVICE
-from cloudgrpc.core import version_check
-from cloudgrpc.core.accounts.clients import parse_shell_version
-from cloudgrpc.core.nodes.peers import CURRENT_PEER, TrustedProxies, identify_visitor
+from cloudgrpc.core.nodes.peers import CURRENT_PEER, identify_visitor
 from cloudgrpc.errors import CloudError, ClusterSecretWrong, InvalidField
 from cloudgrpc.network import rpc
+from cloudgrpc.servers import message_limits, rpc_outcomes
+from cloudgrpc.servers.rpc_outcomes import NODE_SERVICE
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
@@ -37,10 +33,6 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-VISITOR_METADATA_KEYS = frozenset({rpc.CLIENT_KEY, "user-agent"})
-
-# The streams that a stopping gateway waits for. Event streams and tunnels never finish, and unary calls are brief.
-TRANSFER_METHODS = ("/UploadFile", "/PutChunks", "/DownloadFile", "/ExportAccount")
 
 Context = grpc.aio.ServicerContext[Any, Any]
 
@@ -71,7 +63,7 @@ class RequestMeter(grpc.aio.ServerInterceptor):
         started_at = clock.monotonic()
 
         def record(context: Context, failure: BaseException | None) -> None:
-            calls.count(self._metrics, method, started_at, _get_status_name(context, failure))
+            rpc_outcomes.count(self._metrics, method, started_at, _get_status_name(context, failure))
 
         if inspect.isasyncgenfunction(behaviour):
 
@@ -104,37 +96,20 @@ class RequestMeter(grpc.aio.ServerInterceptor):
         return handle_unary
 
 
-class TransferTracker(grpc.aio.ServerInterceptor):
-    """Tracks the uploads and downloads in progress, so that a stopping gateway can let them finish."""
-
-    def __init__(self) -> None:
-        self._calls: set[asyncio.Task[Any]] = set()
-
-    async def drain(self) -> None:
-        """Wait for the transfers that are running now."""
-        if self._calls:
-            await asyncio.wait(self._calls.copy())
-
-    async def intercept_service(
-        self, continuation: Callable[[grpc.HandlerCallDetails], Awaitable[Handler]], details: grpc.HandlerCallDetails
-    ) -> Handler:
-        if str(details.method).endswith(TRANSFER_METHODS) and (call := asyncio.current_task()):
-            self._calls.add(call)
-            call.add_done_callback(self._calls.discard)
-        return await continuation(details)
-
-
 class ErrorInterceptor(grpc.aio.ServerInterceptor):
     """Converts a CloudError to its gRPC status, and any other exception to INTERNAL with a log reference.
 
-    `on_error(method, error)` is called for every CloudError. `adapt_advice(error)` is called before the error is sent.
+    `on_error(method, error)` is called for every CloudError. Before the error is sent, `hide_details(error)`
+    replaces it and `adapt_advice(error)` is called.
     """
 
     def __init__(
         self,
         on_error: Callable[[str, CloudError], None] = lambda *_: None,
-        adapt_advice: calls.AdaptAdvice | None = None,
+        adapt_advice: rpc_outcomes.AdaptAdvice | None = None,
+        hide_details: Callable[[CloudError], CloudError] = lambda error: error,
     ) -> None:
+        self._hide_details = hide_details
         self._adapt_advice = adapt_advice
         self._on_error = on_error
 
@@ -185,43 +160,11 @@ class ErrorInterceptor(grpc.aio.ServerInterceptor):
         # gRPC raises InternalError if writing a response fails on a lost connection before gRPC has cancelled the call.
         if isinstance(error, grpc.aio.InternalError):
             await context.abort(grpc.StatusCode.CANCELLED, "The connection was lost.")
-        failure = calls.report_error(method, error, self._on_error)
+        failure = self._hide_details(rpc_outcomes.report_error(method, error, self._on_error))
         release_frames(error)
         if self._adapt_advice:
             await self._adapt_advice(failure)
         await _abort(context, failure)
-
-
-class AdmissionInterceptor(grpc.aio.ServerInterceptor):
-    """Identifies the caller, runs the admission checks in `calls.RequestRunner`, and checks a shell's version.
-
-    Must come after `ErrorInterceptor`, which converts this interceptor's errors to gRPC statuses.
-    """
-
-    def __init__(self, runner: calls.RequestRunner, proxies: TrustedProxies) -> None:
-        self._runner = runner
-        self._proxies = proxies
-
-    async def intercept_service(
-        self, continuation: Callable[[grpc.HandlerCallDetails], Awaitable[Handler]], details: grpc.HandlerCallDetails
-    ) -> Handler:
-        handler = await continuation(details)
-        if handler is None:
-            return None
-        metadata = {key: str(value) for key, value in details.invocation_metadata or () if key in VISITOR_METADATA_KEYS}
-        # A proxy may add its own header line instead of extending the existing one.
-        forwarded = ",".join(str(value) for key, value in details.invocation_metadata or () if key == "x-forwarded-for")
-        method = str(details.method)
-
-        async def admit(_request: object, context: Context) -> None:
-            client = metadata.get(rpc.CLIENT_KEY) or metadata.get("user-agent") or ""
-            peer = identify_visitor(context.peer(), forwarded, client, self._proxies)
-            await self._runner.admit(method, peer)
-            if version := parse_shell_version(client):
-                version_check.check_client(version, method.rpartition("/")[2])
-                context.set_trailing_metadata(((rpc.VERSION_KEY, __version__),))
-
-        return wrap_with_check(admit, handler)
 
 
 def wrap_with_check(check: Callable[[object, Context], Awaitable[None]], handler: Handler) -> Handler:
