@@ -18,12 +18,12 @@ import system_libraries
 import x265
 
 BUILD_KINDS = set(sys.argv[1:]) & {"file", "folder"}
-TRANSLATIONS = sorted(Path("cloudgrpc/languages").glob("*/*.po"))
+TRANSLATIONS = sorted(Path("cloudgrpc/base/languages").glob("*/*.po"))
 # On macOS, stripping would break the signatures of libraries.
 STRIP = sys.platform == "linux"
 IS_PYTHON_STATIC = static_python.is_needed()
 INTERPRETER = os.path.realpath(sys.executable)
-# A marker file that identifies an unpacked folder as ours. See cloudgrpc/system/executable.py.
+# A marker file that identifies an unpacked folder as ours. See cloudgrpc/common/system/executable.py.
 MARKER = Path(workpath) / "cloudgrpc-unpacked"
 MARKER.write_text("A running cloudgrpc unpacked this folder and removes it when it ends.\nAfter a kill, the next start does.\n")
 
@@ -68,14 +68,14 @@ analysis = Analysis(
     hiddenimports=[*collect_submodules("cloudgrpc"), *collect_submodules("phonenumbers.data")],
     datas=[
         # Database migrations are loaded from files, in numerical order.
-        ("cloudgrpc/meta/migrations/*.py", "cloudgrpc/meta/migrations"),
+        ("cloudgrpc/gateway/meta/migrations/*.py", "cloudgrpc/gateway/meta/migrations"),
         *((str(path), str(path.parent)) for path in TRANSLATIONS),
-        ("cloudgrpc/decoder/towns.bin", "cloudgrpc/decoder"),
-        ("cloudgrpc/setup/files/*", "cloudgrpc/setup/files"),
+        ("cloudgrpc/gateway/decoder/towns.bin", "cloudgrpc/gateway/decoder"),
+        ("cloudgrpc/host/setup/files/*", "cloudgrpc/host/setup/files"),
         ("cloudgrpc/web/static/*", "cloudgrpc/web/static"),
         ("cloudgrpc/web/templates/*", "cloudgrpc/web/templates"),
         ("config.toml", "cloudgrpc/config"),  # printed by `cloudgrpc config`
-        ("build/bundle.json", "cloudgrpc/about"),  # written by scripts/build.py
+        ("build/bundle.json", "cloudgrpc/cli/about"),  # written by scripts/build.py
         *collect_data_files("fido2", includes=["*.dat"]),  # read on import
         *copy_metadata("cmd2"),  # cmd2 reads its own version from its metadata
     ],
@@ -94,7 +94,7 @@ if IS_PYTHON_STATIC:
     binaries = [(static_python.INTERPRETER if source == INTERPRETER else name, source, kind) for name, source, kind in binaries]
     datas += static_python.make_data_files(Path(workpath))
 system_libraries.write(source for _, source, kind in binaries if kind != "SYMLINK")
-datas.append((f"cloudgrpc/doctor/{system_libraries.RECORD.name}", str(system_libraries.RECORD), "DATA"))
+datas.append((f"cloudgrpc/host/doctor/{system_libraries.RECORD.name}", str(system_libraries.RECORD), "DATA"))
 # Babel ships 30 MB of data for a thousand languages. Keep only our languages and "root", which they inherit from. For a
 # code such as pt_BR, keep every region of the language, because one region may inherit from another.
 kept = "|".join(["en", "root", *(re.sub(r"_.*", "(_.*)?", path.parent.name) for path in TRANSLATIONS)])

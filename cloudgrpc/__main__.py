@@ -5,7 +5,7 @@ The program also starts its own child processes this way.
 
 import signal
 
-# Ctrl-C during the imports below must exit without a traceback. system/executable.py restores Python's handler.
+# Ctrl-C during the imports below must exit without a traceback. common/system/executable.py restores Python's handler.
 if signal.getsignal(signal.SIGINT) is signal.default_int_handler:
     signal.signal(signal.SIGINT, signal.SIG_DFL)
 

@@ -151,7 +151,7 @@ def _freeze(kinds: list[str], target: Path) -> None:
     shutil.rmtree(BUILD / "work", ignore_errors=True)
     BUILD.mkdir(exist_ok=True)
     # Record the commit and the licences now, because the executable can't look them up at run time.
-    describe = [str(environment.PYTHON), "-m", "cloudgrpc.about.bundle"]
+    describe = [str(environment.PYTHON), "-m", "cloudgrpc.cli.about.bundle"]
     if x265.is_replaceable():
         describe.append("--without-x265")
     bundle = _run(describe, "couldn't collect the licences")

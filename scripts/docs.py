@@ -2,10 +2,10 @@
 
     table       page in docs/              source
     settings    running/configuration.md   cloudgrpc/config/settings.py, and the comment above each key in config.toml
-    metrics     running/monitoring.md      the metrics.py modules, cloudgrpc/system/meters.py
+    metrics     running/monitoring.md      the metrics.py modules, cloudgrpc/common/system/meters.py
     mail ranks  running/mail.md            cloudgrpc/core/accounts/email_priority.py
     limits      limits.md                  cloudgrpc/core/accounts/item_limits.py
-    exit codes  programming/reference.md   cloudgrpc/arguments.py
+    exit codes  programming/reference.md   cloudgrpc/cli/arguments.py
     commands    programming/commands.md    the parsers of the command line
     library     programming/python.md      cloudgrpc/library/
     rpcs        programming/api.md         proto/
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
     from pathlib import Path
 
-    from cloudgrpc.about.command_tree import CommandNode, CommandOption
+    from cloudgrpc.cli.about.command_tree import CommandNode, CommandOption
 
 DOCS = ROOT / "docs"
 CONFIG_TOML = ROOT / "config.toml"
@@ -151,7 +151,12 @@ def _describe_range(meta: object) -> str:
 def render_metrics() -> str:
     """Return the metrics table, built from source code calls that start with a metric name and help text."""
     rows = set()
-    for path in ("api/http/metrics.py", "servers/node/metrics.py", "servers/metrics.py", "system/meters.py"):
+    for path in (
+        "gateway/api/http/metrics.py",
+        "node/metrics.py",
+        "common/servers/metrics.py",
+        "common/system/meters.py",
+    ):
         for call in ast.walk(ast.parse((ROOT / "cloudgrpc" / path).read_text(encoding="utf-8"))):
             if not isinstance(call, ast.Call):
                 continue
@@ -204,15 +209,15 @@ def render_email_ranks() -> str:
 
 
 def render_exit_codes() -> str:
-    from cloudgrpc.arguments import EXIT_CODES
+    from cloudgrpc.cli.arguments import EXIT_CODES
 
     return _format_table(("code", "meaning"), re.findall(r"(?<!\S)(\d+) ([a-z ]+?)(?= {2}| \(|\n)", EXIT_CODES))
 
 
 def errors() -> str:
-    from cloudgrpc.deployment import BY_HAND
+    from cloudgrpc.base.deployment import BY_HAND
+    from cloudgrpc.base.languages import placeholders
     from cloudgrpc.errors import CATALOGUE, CloudError, Limit
-    from cloudgrpc.languages import placeholders
 
     def hint_of(kind: type[CloudError]) -> str:
         # Quota advice depends on the server. The table shows the advice for a server that sells storage.
@@ -247,8 +252,8 @@ def render_events() -> str:
 
 def commands() -> str:
     """Return a table of subcommands for each role, preceded by the options that most roles share."""
-    from cloudgrpc import arguments
-    from cloudgrpc.about.command_tree import build_tree
+    from cloudgrpc.cli import arguments
+    from cloudgrpc.cli.about.command_tree import build_tree
 
     args = arguments.parse_arguments(["man"])
     roles = build_tree(args.parser, args.further).words
@@ -311,7 +316,7 @@ def render_rpcs() -> str:
 
 
 def _rpc_table(service: str, declarations: str) -> str:
-    from cloudgrpc.network.rpc_rules import load_rules
+    from cloudgrpc.common.network.rpc_rules import load_rules
     from cloudgrpc.pb.cloud_storage_pb2 import Rule
 
     rows = []

@@ -1,4 +1,4 @@
-"""Update the `.po` files in cloudgrpc/languages from the source, check them, or add a new language."""
+"""Update the `.po` files in cloudgrpc/base/languages from the source, check them, or add a new language."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ def build_parser() -> argparse.ArgumentParser:
 
 def main(words: list[str]) -> int:
     # These modules need packages from .venv, which the Python that launched this script may not have.
-    from cloudgrpc.languages import folders
+    from cloudgrpc.base.languages import folders
     from po_files import LanguageCatalogue
 
     parser = build_parser()

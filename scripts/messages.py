@@ -14,9 +14,9 @@ from typing import TYPE_CHECKING, Any
 import jinja2
 from jinja2 import nodes
 
-from cloudgrpc import languages
-from cloudgrpc.catalogue import Entry, Shown
-from cloudgrpc.remedies import REMEDIES
+from cloudgrpc.base import languages
+from cloudgrpc.base.catalogue import Entry, Shown
+from cloudgrpc.base.remedies import REMEDIES
 from environment import ROOT
 
 if TYPE_CHECKING:
@@ -28,10 +28,10 @@ ADMINS = "operators"
 
 # The parts of the package whose messages only admins see.
 ADMIN_PATHS = (
-    *("admin", "arguments.py", "cli.py", "doctor", "export", "serve", "servers", "setup", "shell", "terminal"),
-    *("actions/monitoring", "config", "core/backups", "core/database_url.py", "core/monitoring", "core/nodes"),
-    "text/reasons.py",
-    "text/text_files.py",
+    *("cli", "host", "node", "config", "client/admin", "client/shell", "client/terminal"),
+    *("gateway/process", "gateway/actions/monitoring", "common/servers", "common/language.py"),
+    *("core/backups", "core/database_url.py", "core/monitoring", "core/nodes"),
+    *("base/text/reasons.py", "base/text/text_files.py"),
 )
 
 # The calls that take a message, each with the number of leading arguments that are English text.
@@ -74,7 +74,7 @@ def extract_from_package() -> Iterator[MessageOccurrence]:
         yield from _extract_from_entry(entry)
     for remedy in REMEDIES.values():
         for template in filter(None, remedy):
-            yield MessageOccurrence(template, "cloudgrpc/remedies.py", ADMINS)
+            yield MessageOccurrence(template, "cloudgrpc/base/remedies.py", ADMINS)
 
 
 def extract_from_python(code: str, path: Path) -> Iterator[MessageOccurrence]:

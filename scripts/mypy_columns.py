@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from mypy.plugin import CheckerPluginInterface, FunctionContext, MethodContext
     from mypy.types import Type
 
-PACKAGE = "cloudgrpc.meta"
+PACKAGE = "cloudgrpc.gateway.meta"
 MODEL_SELECT = "peewee.ModelSelect"
 UNCHECKED = "Cannot check these columns; pass keywords, a TypedDict, asdict(), or a dictionary of the type Columns"
 

@@ -86,7 +86,7 @@ def _collect_licences() -> str:
     command = [
         str(environment.PYTHON),
         "-c",
-        "from cloudgrpc.about import licences; print(licences.collect_web_app_licences())",
+        "from cloudgrpc.cli.about import licences; print(licences.collect_web_app_licences())",
     ]
     env = {**environment.tool_environment(), "PYTHONUTF8": "1"}
     return subprocess.run(command, env=env, capture_output=True, encoding="utf-8", check=True).stdout

@@ -13,19 +13,19 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import page_messages
-from cloudgrpc import languages
-from cloudgrpc.catalogue import Entry, Shown
+from cloudgrpc.base import languages
+from cloudgrpc.base.catalogue import Entry, Shown
+from cloudgrpc.base.deployment import InstallationKind
+from cloudgrpc.base.languages.folders import get_babel_locale
+from cloudgrpc.base.languages.placeholders import REMEDY
+from cloudgrpc.base.remedies import REMEDIES
 from cloudgrpc.core.event_kinds import ClusterEvent
 from cloudgrpc.core.field_errors import FieldError
 from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
 from cloudgrpc.core.nodes.problems import NodeProblem
 from cloudgrpc.core.payments.reasons import PaymentFailureReason, PaymentReviewReason
 from cloudgrpc.core.units import SizeFact
-from cloudgrpc.deployment import InstallationKind
 from cloudgrpc.errors import CloudError
-from cloudgrpc.languages.folders import get_babel_locale
-from cloudgrpc.languages.placeholders import REMEDY
-from cloudgrpc.remedies import REMEDIES
 from messages import CUSTOMERS, MessageOccurrence, entry_translations, translate_for_customers
 
 if TYPE_CHECKING:

@@ -13,7 +13,8 @@ from typing import TYPE_CHECKING, Any, Literal, Union, get_args, get_origin, get
 
 from google.protobuf.descriptor import FieldDescriptor
 
-from cloudgrpc.catalogue import Entry
+from cloudgrpc.base.catalogue import Entry
+from cloudgrpc.common.network.rpc_rules import load_rules, method_name
 from cloudgrpc.core.event_kinds import AccountEvent, ClusterEvent
 from cloudgrpc.core.files.clutter import CLUTTER_PATTERN
 from cloudgrpc.core.files.folder_history import MESSAGES
@@ -22,7 +23,6 @@ from cloudgrpc.core.nodes.problems import NodeProblem
 from cloudgrpc.core.payments.reasons import PaymentFailureReason, PaymentReviewReason
 from cloudgrpc.core.photos import media
 from cloudgrpc.core.photos.media import MOTION_PHOTO_EXTENSIONS
-from cloudgrpc.network.rpc_rules import load_rules, method_name
 from cloudgrpc.pb import cloud_storage_pb2
 
 if TYPE_CHECKING:

@@ -22,10 +22,10 @@ from babel import Locale
 ROOT = Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(ROOT))
 
+from cloudgrpc.base.text.collation import fold  # noqa: E402
 from cloudgrpc.core.search.places import format_names  # noqa: E402 - found by the line above
 from cloudgrpc.core.search.word_lists import split_words  # noqa: E402
-from cloudgrpc.decoder.towns import TABLE_PATH, TownTable, get_cell  # noqa: E402
-from cloudgrpc.text.collation import fold  # noqa: E402
+from cloudgrpc.gateway.decoder.towns import TABLE_PATH, TownTable, get_cell  # noqa: E402
 
 CREDIT = "Adapted from GeoNames (https://www.geonames.org), CC BY 4.0. Country names are from the Unicode CLDR."
 
@@ -58,7 +58,7 @@ COUNTRY_ALIASES = {
 
 
 def build_table(towns: list[dict[str, Any]]) -> TownTable:
-    languages = ["en", *sorted({path.parent.name for path in ROOT.glob("cloudgrpc/languages/*/*.po")})]
+    languages = ["en", *sorted({path.parent.name for path in ROOT.glob("cloudgrpc/base/languages/*/*.po")})]
     territories = [Locale.parse(language).territories for language in languages]
     countries = {}
     cells = defaultdict(list)

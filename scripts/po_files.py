@@ -16,9 +16,9 @@ from babel.messages.pofile import read_po, write_po
 
 import old_terms
 import translator_notes
-from cloudgrpc.deployment import SERVER_ROLES, SETUP_ROLES
-from cloudgrpc.languages import placeholders, translations
-from cloudgrpc.languages.translations import message_key, to_forms
+from cloudgrpc.base.deployment import SERVER_ROLES, SETUP_ROLES
+from cloudgrpc.base.languages import placeholders, translations
+from cloudgrpc.base.languages.translations import message_key, to_forms
 from messages import ADMINS, CUSTOMERS
 
 if TYPE_CHECKING:

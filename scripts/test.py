@@ -46,10 +46,10 @@ BUF_LINT = """{"version": "v2", "lint": {"use": ["STANDARD"], "except": [
     "PACKAGE_DIRECTORY_MATCH", "PACKAGE_VERSION_SUFFIX", "RPC_REQUEST_STANDARD_NAME", "RPC_RESPONSE_STANDARD_NAME"]}}"""
 # mypy arguments for the code that runs on Windows. Errors in the server modules that it imports aren't reported.
 WINDOWS_MYPY_ARGS = """--platform win32 --cache-dir .mypy_cache/win32 --follow-imports silent -m environment -m run
-    -p cloudgrpc.client -p cloudgrpc.shell -p cloudgrpc.library -p cloudgrpc.admin -p cloudgrpc.terminal
-    -m cloudgrpc.cli -m cloudgrpc.trust.private_files -m cloudgrpc.setup.service_user -m cloudgrpc.network.rpc
-    -m cloudgrpc.system.files -m cloudgrpc.system.console -m cloudgrpc.system.windows -m cloudgrpc.system.flushing
-    -m cloudgrpc.system.shared_flush -m cloudgrpc.system.buffers"""
+    -p cloudgrpc.client -p cloudgrpc.library -m cloudgrpc.cli -m cloudgrpc.host.setup.service_user
+    -m cloudgrpc.common.trust.private_files -m cloudgrpc.common.network.rpc -m cloudgrpc.common.system.files
+    -m cloudgrpc.common.system.console -m cloudgrpc.common.system.windows -m cloudgrpc.common.system.flushing
+    -m cloudgrpc.common.system.shared_flush -m cloudgrpc.common.system.buffers"""
 # Tests spend half their time waiting, so each core can run two workers. Each worker has its own PostgreSQL and
 # clusters.
 WORKERS = min(2 * (os.cpu_count() or 1), 4)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.languages.placeholders import COMMAND, OPTIONAL_PART, PLACEHOLDER
+from cloudgrpc.base.languages.placeholders import COMMAND, OPTIONAL_PART, PLACEHOLDER
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -23,7 +23,7 @@ from xdist.scheduler import LoadFileScheduling
 import support.processes.grpc_forks  # noqa: F401 - it must come before anything that imports grpc
 
 # isort: split
-from cloudgrpc.system import clock as program_clock
+from cloudgrpc.common.system import clock as program_clock
 from support.clients.file_transfers import new_user
 from support.clusters import migrated_database
 from support.clusters.cluster import LocalCluster

@@ -20,9 +20,9 @@ from typing import Any, ClassVar, Literal, Self, dataclass_transform
 lazy import re
 lazy from collections.abc import Callable, Mapping
 
-from cloudgrpc.languages import placeholders
-from cloudgrpc.languages.placeholders import OPTIONAL_PART, PLACEHOLDER, is_condition
-lazy from cloudgrpc.deployment import Installation
+from cloudgrpc.base.languages import placeholders
+from cloudgrpc.base.languages.placeholders import OPTIONAL_PART, PLACEHOLDER, is_condition
+lazy from cloudgrpc.base.deployment import Installation
 
 Gravity = Literal["good", "info", "warning", "critical"]
 
@@ -52,7 +52,7 @@ class Entry:
         [{name:unless}text]  text that appears only if the fact is empty
         [{name:=read}text]   text that appears only if the fact is "read"
         {cloudgrpc:admin node drain $name}   the command to type on this installation, with the fact quoted
-        {remedy:read_log}    this installation's advice from `remedies.py`
+        {remedy:read_log}    this installation's advice from `base/remedies.py`
 
     Each template is also a translatable message. `Locale.say` renders an entry in the user's language.
     """

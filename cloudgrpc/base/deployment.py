@@ -111,7 +111,7 @@ def detect_launch_command(*, is_for_any_folder: bool = False) -> str:
         return shlex.quote(started_as.name if is_on_path else path)
     if started_as.name == "cloudgrpc.py":
         return f"python3 {shlex.quote(path)}"
-    script = Path(__file__).parents[1] / "scripts" / "run.py"
+    script = Path(__file__).parents[2] / "scripts" / "run.py"
     if not script.is_file():
         return f"{shlex.quote(sys.executable)} -m cloudgrpc"
     if not is_for_any_folder and script.is_relative_to(Path.cwd()):

@@ -6,7 +6,7 @@ in how the program is started doesn't belong here: `{cloudgrpc:…}` handles tha
 
 from typing import NamedTuple
 
-from cloudgrpc.deployment import InstallationKind
+from cloudgrpc.base.deployment import InstallationKind
 
 
 class Remedy(NamedTuple):

@@ -1,6 +1,7 @@
-"""Run the role that the command line names, such as `gateway`, report any error and return the exit code.
+"""The entry point: run the role that the command line names, report any error and return the exit code.
 
-A role's module is only imported when the role runs, which keeps --help fast.
+`arguments` parses the command line, and `about` has the version, licences, completion and man page. This folder may
+import any other, but a role's module is only imported when the role runs, which keeps --help fast.
 """
 
 from __future__ import annotations
@@ -15,16 +16,17 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, NoReturn
 
-from cloudgrpc import deployment
-from cloudgrpc.arguments import MODULES, UTILITY_MODULES, parse_arguments
+from cloudgrpc.base import deployment
+from cloudgrpc.cli.arguments import MODULES, UTILITY_MODULES, parse_arguments
+from cloudgrpc.client.terminal import streams
+from cloudgrpc.client.terminal.home_paths import resolve_setting_path
+from cloudgrpc.common import language
+from cloudgrpc.common.language import translate, translate_advice
+from cloudgrpc.common.system import executable
+from cloudgrpc.common.system.invocation import Invocation
 from cloudgrpc.errors import CloudError, Exit, OutputFailed, SystemUnsupported, Unexpected
-from cloudgrpc.serve import container_user
-from cloudgrpc.setup import service_user
-from cloudgrpc.system import executable
-from cloudgrpc.system.invocation import Invocation
-from cloudgrpc.terminal import language, streams
-from cloudgrpc.terminal.home_paths import resolve_setting_path
-from cloudgrpc.terminal.language import translate, translate_advice
+from cloudgrpc.host.serve import container_user
+from cloudgrpc.host.setup import service_user
 
 if TYPE_CHECKING:
     import argparse
@@ -52,7 +54,7 @@ def main(argv: Sequence[str] | None = None) -> NoReturn:
         # Run the preview decoder before reading any settings, so that its process never holds the secrets in them.
         if sys.argv[1:] == [DECODER]:
             _resume_gc()
-            sys.exit(importlib.import_module("cloudgrpc.decoder.worker").run())
+            sys.exit(importlib.import_module("cloudgrpc.gateway.decoder.worker").run())
         sys.exit(_run_with_streams(sys.argv[1:] if argv is None else argv))
     except KeyboardInterrupt:
         # Ctrl-C was pressed before the role started.
@@ -132,7 +134,7 @@ def _enter_deployment(args: argparse.Namespace) -> None:
         return
     is_server_specified = any(getattr(args, option, None) for option in ("data_dir", "gateway", "sources"))
     if args.role in deployment.SERVER_ROLES and not (starts_serve or is_server_specified):
-        from cloudgrpc.serve import last_folder
+        from cloudgrpc.host.serve import last_folder
 
         # The default data folder depends on the working directory, so the user may be in the wrong one.
         last_folder.report_if_elsewhere()

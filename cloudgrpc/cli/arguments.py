@@ -12,51 +12,58 @@ from pathlib import Path
 from typing import TYPE_CHECKING, NoReturn
 
 from cloudgrpc import __version__
-from cloudgrpc.about.flags import add_about
-from cloudgrpc.admin.flags import DATABASE_SUBCOMMANDS, VIEWS, add_admin, add_certs, add_secrets, build_database_parser
-from cloudgrpc.doctor.flags import add_doctor
-from cloudgrpc.export.flags import add_export
-from cloudgrpc.serve.flags import add_serve
-from cloudgrpc.servers.flags import add_demo_cluster, add_gateway, add_node, build_sandbox_parser, choose_node_host
-from cloudgrpc.setup import service_user
-from cloudgrpc.setup.flags import add_move, add_setup
-from cloudgrpc.shell import command_table
-from cloudgrpc.shell.flags import add_pay, add_shell
-from cloudgrpc.terminal.flags import flags_among
-from cloudgrpc.terminal.home_paths import expand_flag_value
-from cloudgrpc.terminal.overview import OverviewHelp, format_groups
+from cloudgrpc.cli.about.flags import add_about
+from cloudgrpc.cli.server_flags import add_demo_cluster, add_gateway, add_node, build_sandbox_parser, choose_node_host
+from cloudgrpc.client.admin.flags import (
+    DATABASE_SUBCOMMANDS,
+    VIEWS,
+    add_admin,
+    add_certs,
+    add_secrets,
+    build_database_parser,
+)
+from cloudgrpc.client.shell import command_table
+from cloudgrpc.client.shell.flags import add_pay, add_shell
+from cloudgrpc.client.terminal.flags import flags_among
+from cloudgrpc.client.terminal.home_paths import expand_flag_value
+from cloudgrpc.client.terminal.overview import OverviewHelp, format_groups
+from cloudgrpc.host.doctor.flags import add_doctor
+from cloudgrpc.host.export.flags import add_export
+from cloudgrpc.host.serve.flags import add_serve
+from cloudgrpc.host.setup import service_user
+from cloudgrpc.host.setup.flags import add_move, add_setup
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
 
 MODULES = {
-    "gateway": "cloudgrpc.servers.gateway.role",
-    "node": "cloudgrpc.servers.node.role",
-    "shell": "cloudgrpc.shell.role",
+    "gateway": "cloudgrpc.gateway.process.role",
+    "node": "cloudgrpc.node.role",
+    "shell": "cloudgrpc.client.shell.role",
     # Implemented by the shell's `pay` command.
-    "pay": "cloudgrpc.shell.role",
-    "admin": "cloudgrpc.admin.role",
-    "certs": "cloudgrpc.admin.certs.role",
-    "secrets": "cloudgrpc.admin.secrets.role",
-    "demo-cluster": "cloudgrpc.servers.demo.role",
+    "pay": "cloudgrpc.client.shell.role",
+    "admin": "cloudgrpc.client.admin.role",
+    "certs": "cloudgrpc.client.admin.certs.role",
+    "secrets": "cloudgrpc.client.admin.secrets.role",
+    "demo-cluster": "cloudgrpc.host.demo.role",
 }
 # Roles that describe this program, or check or set up this machine. They must work without valid settings, so their
 # `run` function receives a settings loader instead of the settings themselves.
 UTILITY_MODULES = {
-    "version": "cloudgrpc.about.version",
-    "serve": "cloudgrpc.serve.role",
-    "setup": "cloudgrpc.setup.role",
-    "upgrade": "cloudgrpc.setup.role",
-    "uninstall": "cloudgrpc.setup.role",
-    "move": "cloudgrpc.setup.server_move",
-    "export": "cloudgrpc.export.role",
-    "doctor": "cloudgrpc.doctor.role",
-    "completion": "cloudgrpc.about.completion",
-    "man": "cloudgrpc.about.man_page",
+    "version": "cloudgrpc.cli.about.version",
+    "serve": "cloudgrpc.host.serve.role",
+    "setup": "cloudgrpc.host.setup.role",
+    "upgrade": "cloudgrpc.host.setup.role",
+    "uninstall": "cloudgrpc.host.setup.role",
+    "move": "cloudgrpc.host.setup.server_move",
+    "export": "cloudgrpc.host.export.role",
+    "doctor": "cloudgrpc.host.doctor.role",
+    "completion": "cloudgrpc.cli.about.completion",
+    "man": "cloudgrpc.cli.about.man_page",
     "config": "cloudgrpc.config.sample",
 }
-SANDBOX = "cloudgrpc.servers.demo.campay_sandbox"
+SANDBOX = "cloudgrpc.host.demo.campay_sandbox"
 
 # The headings in `cloudgrpc --help`.
 ROLE_GROUPS = {
@@ -108,7 +115,7 @@ def parse_arguments(argv: Sequence[str]) -> argparse.Namespace:
         args.host = choose_node_host(parser, args)
     # This variable is only set in the node service that `setup` installs.
     if args.role == "node" and service_user.UPGRADES_VARIABLE in os.environ:
-        args.module = "cloudgrpc.setup.node_service"
+        args.module = "cloudgrpc.host.setup.node_service"
     if args.role == "pay" and args.words[:1] == ["sandbox"]:
         args.module = SANDBOX
         return build_sandbox_parser(_build_common_parser()).parse_args(args.words[1:], args)

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import argparse
 
-from cloudgrpc.text import numbers
-from cloudgrpc.text.invisible_characters import trim
+from cloudgrpc.base.text import numbers
+from cloudgrpc.base.text.invisible_characters import trim
 
 
 def add_gateway(roles: argparse._SubParsersAction[argparse.ArgumentParser], common: argparse.ArgumentParser) -> None:

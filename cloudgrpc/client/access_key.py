@@ -5,9 +5,9 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
+from cloudgrpc.base.text import text_files
 from cloudgrpc.core.accounts.access_keys import PREFIX, is_access_key
 from cloudgrpc.errors import InvalidField, LocalFile
-from cloudgrpc.text import text_files
 
 KEY_VARIABLE = "CLOUDGRPC_KEY"
 FILE_VARIABLE = "CLOUDGRPC_KEY_FILE"

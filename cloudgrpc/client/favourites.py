@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text.collation import path_key
 from cloudgrpc.client import paging
 from cloudgrpc.client.search import PAGE, to_remote_place
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.text.collation import path_key
 
 if TYPE_CHECKING:
     from cloudgrpc.client.places import RemotePlace

@@ -9,16 +9,16 @@ import time
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.transfers.direct.connections import SKIP_S
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.network.node_connections import SKIP_S
 from cloudgrpc.errors import CloudError
-from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
     import ssl
     from collections.abc import Callable
 
-    from cloudgrpc.network.chunk_http import ChunkConnection
+    from cloudgrpc.common.network.chunk_http import ChunkConnection
 
 DIRECT_VARIABLE = "CLOUDGRPC_DIRECT"
 CONNECT_S = 2.0
@@ -86,7 +86,7 @@ class NodeConnectivity:
     def connect(self, node: pb.DirectNode) -> ChunkConnection:
         """Connect to a node, verifying its identity if TLS is used. Raises: OSError."""
         # Imported lazily because it loads ssl, which most commands don't need.
-        from cloudgrpc.network import chunk_http
+        from cloudgrpc.common.network import chunk_http
 
         return chunk_http.connect(node.host, node.port, self._context, node.certificate_name, CONNECT_S)
 
@@ -113,7 +113,7 @@ class NodeConnectivity:
         `listed.authorities` contains the CA certificates used to verify nodes, and is empty without TLS.
         """
         if listed.authorities:
-            from cloudgrpc.network.chunk_http import create_client_context
+            from cloudgrpc.common.network.chunk_http import create_client_context
 
             self._context = create_client_context(listed.authorities)
         nodes = [node for node in listed.nodes if self._is_allowed(node)]

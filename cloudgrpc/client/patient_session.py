@@ -45,6 +45,6 @@ class RetryingSession(Session):
 
 def _is_safe_to_retry(request: object, error: CloudError) -> bool:
     # Imported lazily because it's slow to import.
-    from cloudgrpc.network.failover_channel import can_retry
+    from cloudgrpc.common.network.failover_channel import can_retry
 
     return can_retry(cast("grpc.Call", error.__cause__), request)

@@ -9,6 +9,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text.collation import sort_key
 from cloudgrpc.client.address import (
     DRIVE_PREFIX,
     ID,
@@ -26,7 +27,6 @@ from cloudgrpc.core.files.paged_lists import ListingPassTracker
 from cloudgrpc.core.files.paths import check_name, make_loose_key, name_key
 from cloudgrpc.errors import InvalidField, Missing, Overloaded, UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.text.collation import sort_key
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -5,11 +5,11 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text.collation import path_key
 from cloudgrpc.client import paging
 from cloudgrpc.client.address import Address, address_of
 from cloudgrpc.client.places import RemotePlace
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.text.collation import path_key
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -20,6 +20,10 @@ import msgspec
 
 from cloudgrpc import __version__
 from cloudgrpc.client.node_reach import NodeConnectivity
+from cloudgrpc.common.network import rpc, rpc_rules
+from cloudgrpc.common.system import locks
+from cloudgrpc.common.system.files import config_folder as config_folder  # noqa: PLC0414 - also imported from here
+from cloudgrpc.common.system.files import write_private
 from cloudgrpc.core import version_check
 from cloudgrpc.core.accounts.clients import format_shell_name
 from cloudgrpc.errors import (
@@ -32,20 +36,16 @@ from cloudgrpc.errors import (
     SessionEnded,
     Unavailable,
 )
-from cloudgrpc.network import rpc, rpc_rules
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
-from cloudgrpc.system import locks
-from cloudgrpc.system.files import config_folder as config_folder  # noqa: PLC0414 - also imported from here
-from cloudgrpc.system.files import write_private
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
     from cloudgrpc.client.outages import OutageWaiter
+    from cloudgrpc.common.network.failover_channel import FailoverChannel
     from cloudgrpc.errors import CloudError
-    from cloudgrpc.network.failover_channel import FailoverChannel
 
 CALL_TIMEOUT_S = 10.0
 
@@ -110,7 +110,7 @@ class Gateway:
         self._channel = cast("grpc.Channel", self._failover) if self._failover else _open_channel(address, tls)
         # Metadata identifying the program and computer, shown in the list of sessions.
         self._introduction = ((rpc.CLIENT_KEY, client_words(socket.gethostname())),)
-        # These three RPCs carry file contents. Their messages are serialised by hand; see `cloudgrpc.network.wire`.
+        # These three RPCs carry file contents. Their messages are serialised by hand; see `network.wire`.
         self.upload: grpc.StreamUnaryMultiCallable[bytes, pb.UploadFileResponse] = self._channel.stream_unary(
             "/cloudstorage.FileService/UploadFile", response_deserializer=pb.UploadFileResponse.FromString
         )
@@ -286,7 +286,7 @@ class Gateway:
 
     def _diagnose(self, details: str) -> CloudError | None:
         """Diagnose a TLS failure or a TLS/plaintext mismatch with the gateway. Return None if there is neither."""
-        from cloudgrpc.network import tls_diagnosis
+        from cloudgrpc.common.network import tls_diagnosis
 
         if not tls_diagnosis.is_diagnosable(details):
             return None
@@ -312,7 +312,7 @@ def _open_channel(address: str, tls: rpc.Tls | None) -> grpc.Channel:
 
 
 def _open_failover_channel(addresses: str, tls: rpc.Tls | None) -> FailoverChannel:
-    from cloudgrpc.network.failover_channel import FailoverChannel
+    from cloudgrpc.common.network.failover_channel import FailoverChannel
 
     return FailoverChannel({address: _open_channel(address, tls) for address in rpc.split_addresses(addresses)})
 

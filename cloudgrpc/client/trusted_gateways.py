@@ -13,13 +13,13 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from cloudgrpc.base.text import text_files
 from cloudgrpc.client.session import Gateway, config_folder
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.network.rpc import Tls
+from cloudgrpc.common.system import locks
+from cloudgrpc.common.system.files import write_private
 from cloudgrpc.errors import LocalFile, SettingsWrong
-from cloudgrpc.network import rpc
-from cloudgrpc.network.rpc import Tls
-from cloudgrpc.system import locks
-from cloudgrpc.system.files import write_private
-from cloudgrpc.text import text_files
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config

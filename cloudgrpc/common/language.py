@@ -1,7 +1,7 @@
 """Show the setup and diagnostic commands in the admin's language.
 
 A process has a single user, so it has a single language, which the command-line program selects at startup. All other
-commands use English. The translations are in the catalogues in `cloudgrpc.languages`.
+commands use English. The translations are in the catalogues in `cloudgrpc.base.languages`.
 """
 
 from __future__ import annotations
@@ -14,16 +14,16 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc import languages
+from cloudgrpc.base import languages
+from cloudgrpc.base.languages import ENGLISH
+from cloudgrpc.base.languages.folders import get_babel_locale
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.units import format_size
-from cloudgrpc.languages import ENGLISH
-from cloudgrpc.languages.folders import get_babel_locale
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from cloudgrpc.catalogue import Entry
+    from cloudgrpc.base.catalogue import Entry
 
 TRANSLATED_SUBCOMMANDS = frozenset({("secrets", "code"), ("secrets", "confirm"), ("admin", "import")})
 TRANSLATED_ROLES = frozenset({"serve", "setup", "upgrade", "uninstall", "move", "export", "doctor"})

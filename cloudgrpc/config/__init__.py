@@ -1,4 +1,7 @@
-"""Settings: definitions, validation rules and loading."""
+"""Settings: definitions, validation rules and loading.
+
+This folder may import `errors` and `base`. It isn't part of `base`, because `errors` imports that.
+"""
 
 from cloudgrpc.config.loading import PREFIX, REDACTED_KEYS, SECRET_KEYS, VARIABLE_ALIASES, Key, Raw, load, sections
 from cloudgrpc.config.rules import SITE_RULES, validate_site, validate_tiers

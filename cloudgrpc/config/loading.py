@@ -16,16 +16,16 @@ from typing import TYPE_CHECKING, Any, get_args, get_type_hints
 import msgspec
 from msgspec import Struct
 
+from cloudgrpc.base.old_formats import encodings
+from cloudgrpc.base.old_formats.settings import REMOVED_SETTINGS
+from cloudgrpc.base.text import numbers, text_files
+from cloudgrpc.base.text.reasons import format_setting_error, join_reasons
 from cloudgrpc.config.pasted_values import clean_value
 from cloudgrpc.config.rejected_values import add_rejected_value
 from cloudgrpc.config.rules import validate_config
 from cloudgrpc.config.settings import Config, Logging, Prefixes, PublicUrl, Texts, Tier
 from cloudgrpc.config.urls import parse_server_url
 from cloudgrpc.errors import SettingsWrong
-from cloudgrpc.old_formats import encodings
-from cloudgrpc.old_formats.settings import REMOVED_SETTINGS
-from cloudgrpc.text import numbers, text_files
-from cloudgrpc.text.reasons import format_setting_error, join_reasons
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from cloudgrpc.base.text.invisible_characters import clean_text, trim
 from cloudgrpc.config.urls import clean_server_url
-from cloudgrpc.text.invisible_characters import clean_text, trim
 
 if TYPE_CHECKING:
     from collections.abc import Callable

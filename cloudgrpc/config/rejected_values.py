@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import re
 
-from cloudgrpc.languages import Phrase
+from cloudgrpc.base.languages import Phrase
 
 MAX_SHOWN_CHARS = 200
 

@@ -6,12 +6,12 @@ import ipaddress
 import re
 from typing import TYPE_CHECKING, Any
 
+from cloudgrpc.base.languages import TranslatableText
+from cloudgrpc.base.text.invisible_characters import is_one_line
+from cloudgrpc.base.text.reasons import format_setting_error
 from cloudgrpc.config.rejected_values import add_rejected_value
 from cloudgrpc.config.settings import is_home_url, is_local_http_url, is_this_machine
 from cloudgrpc.config.urls import parse_server_url
-from cloudgrpc.languages import TranslatableText
-from cloudgrpc.text.invisible_characters import is_one_line
-from cloudgrpc.text.reasons import format_setting_error
 
 if TYPE_CHECKING:
     from cloudgrpc.config.settings import Config, Site, Tier

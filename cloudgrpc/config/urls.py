@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
-from cloudgrpc.text.invisible_characters import trim
+from cloudgrpc.base.text.invisible_characters import trim
 
 DEFAULT_PORTS = {"http": 80, "https": 443}
 

@@ -7,9 +7,9 @@ from typing import Any
 
 from msgspec import inspect
 
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.base.languages import TranslatableText
 from cloudgrpc.config.settings import Url
-from cloudgrpc.deployment import format_command
-from cloudgrpc.languages import TranslatableText
 
 
 def explain(error: Exception, hint: Any) -> str:

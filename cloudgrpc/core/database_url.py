@@ -5,10 +5,10 @@ from __future__ import annotations
 from dataclasses import dataclass
 from urllib.parse import parse_qsl, unquote, urlsplit
 
+from cloudgrpc.base.languages import TranslatableText
+from cloudgrpc.base.text.invisible_characters import trim
+from cloudgrpc.base.text.reasons import format_setting_error
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.languages import TranslatableText
-from cloudgrpc.text.invisible_characters import trim
-from cloudgrpc.text.reasons import format_setting_error
 
 SCHEMES = {"postgresql", "postgres"}
 SSLMODES = ("disable", "allow", "prefer", "require", "verify-ca", "verify-full")

@@ -7,7 +7,7 @@ entry. An event's fields are stored as its details, so they must not contain sec
 from typing import ClassVar
 lazy from collections.abc import Iterable
 
-from cloudgrpc.catalogue import Entry, Shown
+from cloudgrpc.base.catalogue import Entry, Shown
 from cloudgrpc.config import DEFAULT_CURRENCY
 from cloudgrpc.core.files.link_policy import ACCESS
 from cloudgrpc.core.units import FORMATS, format_minute, parse_unix_ms

@@ -1,10 +1,10 @@
 """Validation messages for user input.
 
-This is a message catalogue, as described in `catalogue.py`. Each entry is used as the `reason` of an `InvalidField`
-error, and its code lets the web app show the reason in the user's language.
+This is a message catalogue, as described in `base/catalogue.py`. Each entry is used as the `reason` of an
+`InvalidField` error, and its code lets the web app show the reason in the user's language.
 """
 
-from cloudgrpc.catalogue import Entry, Shown
+from cloudgrpc.base.catalogue import Entry, Shown
 
 
 class FieldError(Entry):

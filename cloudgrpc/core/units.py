@@ -8,7 +8,7 @@ import re
 from datetime import UTC, datetime, timedelta
 from typing import ClassVar
 
-from cloudgrpc.catalogue import Entry, Shown
+from cloudgrpc.base.catalogue import Entry, Shown
 from cloudgrpc.errors import InvalidField
 
 RFC3339 = re.compile(

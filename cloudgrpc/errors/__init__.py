@@ -4,7 +4,7 @@ The errors for each topic are declared in their own module, and their base class
 errors from the package itself, as in `from cloudgrpc.errors import NameTaken`.
 
 A server sends an error as a gRPC status and a message. The trailing metadata carries the error's code and facts, which
-the client uses to rebuild it. This package doesn't import gRPC, so that the CLI can start without it.
+the client uses to rebuild it. This package only imports `cloudgrpc.base`, so the CLI can start without gRPC.
 """
 
 from cloudgrpc.errors.accounts import *

@@ -1,7 +1,8 @@
 """Account errors: enrolment, sign-in, sessions, access keys and admin keys."""
 
-from cloudgrpc import deployment
-from cloudgrpc.catalogue import Shown
+from cloudgrpc.base import deployment
+from cloudgrpc.base.catalogue import Shown
+from cloudgrpc.base.languages import Phrase
 from cloudgrpc.errors.base import (
     BadInput,
     Exists,
@@ -14,7 +15,6 @@ from cloudgrpc.errors.base import (
     TooMany,
     Unavailable,
 )
-from cloudgrpc.languages import Phrase
 
 
 class CodeWrong(BadInput):

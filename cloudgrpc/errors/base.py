@@ -6,8 +6,8 @@ from enum import StrEnum
 from os import PathLike
 from typing import Any, ClassVar, Self
 
-from cloudgrpc.catalogue import Entry, Shown
-from cloudgrpc.deployment import BY_HAND
+from cloudgrpc.base.catalogue import Entry, Shown
+from cloudgrpc.base.deployment import BY_HAND
 
 Place = str | PathLike[str]
 Cause = str | Exception

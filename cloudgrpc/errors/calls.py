@@ -4,8 +4,9 @@ import os
 import sys
 from contextlib import suppress
 
-from cloudgrpc import deployment
-from cloudgrpc.catalogue import Entry, Shown
+from cloudgrpc.base import deployment
+from cloudgrpc.base.catalogue import Entry, Shown
+from cloudgrpc.base.languages import Phrase
 from cloudgrpc.errors.base import (
     BadInput,
     CloudError,
@@ -17,7 +18,6 @@ from cloudgrpc.errors.base import (
     TooSlow,
     Unavailable,
 )
-from cloudgrpc.languages import Phrase
 
 # A gateway may fail to start on a disk with less free space than this.
 _FULL_DISK_BYTES = 64 << 20

@@ -2,9 +2,9 @@
 
 from os import environ
 
-from cloudgrpc.catalogue import Shown
+from cloudgrpc.base.catalogue import Shown
+from cloudgrpc.base.languages import Phrase
 from cloudgrpc.errors.base import Cause, CloudError, Exit, Missing, Place, Status
-from cloudgrpc.languages import Phrase
 
 
 class GatewayUnknown(Missing):

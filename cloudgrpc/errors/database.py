@@ -1,6 +1,6 @@
 """Database errors: schema, backups, restores and moves to another server."""
 
-from cloudgrpc.catalogue import Shown
+from cloudgrpc.base.catalogue import Shown
 from cloudgrpc.errors.base import Cause, CloudError, Exit, Missing, NotNow, Place, Status, Unavailable
 
 

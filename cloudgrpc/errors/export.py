@@ -1,9 +1,9 @@
 """Errors from `cloudgrpc export`."""
 
-from cloudgrpc import deployment
-from cloudgrpc.catalogue import Shown
+from cloudgrpc.base import deployment
+from cloudgrpc.base.catalogue import Shown
+from cloudgrpc.base.languages import Phrase
 from cloudgrpc.errors.base import Cause, NotAllowed, NotNow
-from cloudgrpc.languages import Phrase
 
 
 class ExportFailed(NotNow):

@@ -1,6 +1,6 @@
 """Errors for files, folders, versions, previews and the trash."""
 
-from cloudgrpc.catalogue import Shown
+from cloudgrpc.base.catalogue import Shown
 from cloudgrpc.errors.base import (
     BadInput,
     Cause,

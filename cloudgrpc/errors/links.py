@@ -1,6 +1,6 @@
 """Errors for public links and albums."""
 
-from cloudgrpc.catalogue import Shown
+from cloudgrpc.base.catalogue import Shown
 from cloudgrpc.errors.base import BadInput, Limit, Missing, NotAllowed, TooMany
 
 

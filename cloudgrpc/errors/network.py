@@ -1,6 +1,6 @@
 """Errors from listening on a port and from TLS handshakes."""
 
-from cloudgrpc.catalogue import Shown
+from cloudgrpc.base.catalogue import Shown
 from cloudgrpc.errors.base import Cause, NotAllowed, NotNow, NotSignedIn, Place
 
 

@@ -1,6 +1,6 @@
 """Errors for storage nodes and the chunks they store."""
 
-from cloudgrpc.catalogue import Shown
+from cloudgrpc.base.catalogue import Shown
 from cloudgrpc.errors.base import BadInput, Cause, CloudError, Exists, Exit, Limit, Missing, NotNow, Status, Unavailable
 
 

@@ -1,6 +1,6 @@
 """Errors for payments, tiers and vouchers."""
 
-from cloudgrpc.catalogue import Entry, Shown
+from cloudgrpc.base.catalogue import Entry, Shown
 from cloudgrpc.errors.base import (
     BadInput,
     Cause,

@@ -2,7 +2,7 @@
 
 from typing import ClassVar
 
-from cloudgrpc.catalogue import Entry, Shown
+from cloudgrpc.base.catalogue import Entry, Shown
 from cloudgrpc.errors.base import Conflict, Limit, TooManyItems
 
 # Suffix for the hints of limits that a larger quota would raise.

@@ -1,6 +1,6 @@
 """Errors from setting up, starting and monitoring a server."""
 
-from cloudgrpc.catalogue import Shown
+from cloudgrpc.base.catalogue import Shown
 from cloudgrpc.errors.base import Cause, CloudError, Exit, NotNow, Place, Status, Unavailable
 
 

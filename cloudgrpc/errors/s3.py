@@ -1,6 +1,6 @@
 """S3-specific errors. S3 clients act on Amazon's error codes, so each error includes one."""
 
-from cloudgrpc.catalogue import Shown
+from cloudgrpc.base.catalogue import Shown
 from cloudgrpc.errors.base import BadInput, CloudError, Exit, Missing, NotNow, NotSignedIn, Status
 
 

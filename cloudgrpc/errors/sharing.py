@@ -1,6 +1,6 @@
 """Errors for files and folders that are shared with other people."""
 
-from cloudgrpc.catalogue import Shown
+from cloudgrpc.base.catalogue import Shown
 from cloudgrpc.errors.base import Limit, Missing, NotAllowed, NotNow
 from cloudgrpc.errors.calls import Overloaded
 

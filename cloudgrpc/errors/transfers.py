@@ -1,6 +1,6 @@
 """Upload and download errors."""
 
-from cloudgrpc.catalogue import Shown
+from cloudgrpc.base.catalogue import Shown
 from cloudgrpc.errors.base import (
     BadInput,
     CloudError,

@@ -1,6 +1,6 @@
 """Errors for secrets, master keys, certificates and join codes."""
 
-from cloudgrpc.catalogue import Shown
+from cloudgrpc.base.catalogue import Shown
 from cloudgrpc.errors.base import BadInput, Cause, Missing, NotNow, NotSignedIn, Place, TooMany, Unavailable
 
 

@@ -1,6 +1,6 @@
 """WebDAV-specific errors: locks, properties and preconditions."""
 
-from cloudgrpc.catalogue import Shown
+from cloudgrpc.base.catalogue import Shown
 from cloudgrpc.errors.base import Cause, Conflict, Limit, Missing, NotAllowed, Place
 
 

@@ -16,8 +16,8 @@ import time
 from collections import deque
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.system import executable
 from cloudgrpc.core.backoff import Backoff
-from cloudgrpc.system import executable
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from cloudgrpc.servers.child_process import ChildProcess
+    from cloudgrpc.host.child_process import ChildProcess
 
 POLL_INTERVAL_S = 0.2
 

@@ -16,6 +16,8 @@ from cloudgrpc.client.search import search, search_with_contents
 from cloudgrpc.client.shared_by_me import shared_by_me
 from cloudgrpc.client.shared_with_me import shared_with_me
 from cloudgrpc.client.storage import get_storage_info, set_auto_free
+from cloudgrpc.common.network.rpc import PIECE_BYTES
+from cloudgrpc.common.system.files import SEPARATORS
 from cloudgrpc.core import field_errors
 from cloudgrpc.errors import InvalidField, Missing, NameTaken, OwnerOnly, VersionMoved
 from cloudgrpc.library import records
@@ -39,9 +41,7 @@ from cloudgrpc.library.records import (
     Upload,
     Version,
 )
-from cloudgrpc.network.rpc import PIECE_BYTES
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.system.files import SEPARATORS
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence

@@ -22,12 +22,12 @@ from fsspec.utils import isfilelike, stringify_path
 from cloudgrpc import errors
 from cloudgrpc.client.address import address_of
 from cloudgrpc.client.transfers.parallel import WORKERS
+from cloudgrpc.common.network.rpc import SMALL_FILE_BYTES
 from cloudgrpc.library.batch_drive import BatchDrive, FilePair
 from cloudgrpc.library.file_objects import FileReader, FileWriter
 from cloudgrpc.library.folders import raise_first
 from cloudgrpc.library.local_source import LocalSource
 from cloudgrpc.library.patterns import PathPair, expand, pair_up, to_pattern
-from cloudgrpc.network.rpc import SMALL_FILE_BYTES
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

@@ -15,8 +15,8 @@ from fsspec.utils import check_contained, other_paths, stringify_path
 
 from cloudgrpc.client.address import is_pattern
 from cloudgrpc.client.transfers.disk_names import DiskFolder, list_names
+from cloudgrpc.common.system.files import SEPARATORS, SHORT_NAME_REASON, is_short_name
 from cloudgrpc.errors import CloudError, NameUnfit, UsageWrong
-from cloudgrpc.system.files import SEPARATORS, SHORT_NAME_REASON, is_short_name
 
 if TYPE_CHECKING:
     from collections.abc import Callable

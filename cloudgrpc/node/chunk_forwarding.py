@@ -10,18 +10,18 @@ import math
 from functools import lru_cache
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.transfers.direct.connections import SKIP_S, NodeConnections, Stopped
-from cloudgrpc.network import chunk_http
+from cloudgrpc.common.network import chunk_http
+from cloudgrpc.common.network.node_connections import SKIP_S, NodeConnections, Stopped
+from cloudgrpc.common.system import clock
+from cloudgrpc.common.trust.identity import node_identity
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.system import clock
-from cloudgrpc.trust.identity import node_identity
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from cloudgrpc.chunks.base import ChunkData
+    from cloudgrpc.common.chunks.base import ChunkData
+    from cloudgrpc.common.network.rpc import Tls
     from cloudgrpc.core.transfers.tickets import ForwardingHop
-    from cloudgrpc.network.rpc import Tls
 
 log = logging.getLogger(__name__)
 

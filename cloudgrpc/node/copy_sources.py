@@ -11,7 +11,7 @@ from cloudgrpc.errors import NodeUnavailable
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from cloudgrpc.chunks.base import ChunkData
+    from cloudgrpc.common.chunks.base import ChunkData
 
 # Connections are short-lived because the source's certificate is only checked when connecting.
 CONNECTION_LIFETIME_S = 3.0

@@ -10,21 +10,21 @@ from dataclasses import dataclass
 from http import HTTPStatus
 from typing import TYPE_CHECKING
 
-from cloudgrpc.chunks.base import ChunkData
-from cloudgrpc.chunks.disk import HEADER
-from cloudgrpc.chunks.durable_io import MAX_DIRECT_BYTES, FileImage
+from cloudgrpc.common.chunks.base import ChunkData
+from cloudgrpc.common.network.chunk_http import PATH
+from cloudgrpc.common.system.durable_io import MAX_DIRECT_BYTES, FileImage
 from cloudgrpc.core.transfers import tickets
 from cloudgrpc.errors import BadInput, CloudError
-from cloudgrpc.network.chunk_http import PATH
+from cloudgrpc.node.stores.disk import HEADER
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
 
-    from cloudgrpc.chunks.disk import DiskStore
+    from cloudgrpc.common.network.chunk_http import ChunkConnection
+    from cloudgrpc.common.system.meters import ProcessMetrics
     from cloudgrpc.core.transfers.tickets import DirectAccess, Ticket
-    from cloudgrpc.network.chunk_http import ChunkConnection
-    from cloudgrpc.servers.node.chunk_forwarding import ChunkForwarder
-    from cloudgrpc.system.meters import ProcessMetrics
+    from cloudgrpc.node.chunk_forwarding import ChunkForwarder
+    from cloudgrpc.node.stores.disk import DiskStore
 
 OK_STATUS_LINE = "HTTP/1.1 200 OK"
 

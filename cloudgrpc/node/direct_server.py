@@ -12,21 +12,21 @@ import socket
 import threading
 from typing import TYPE_CHECKING
 
-from cloudgrpc.chunks.disk import DiskStore
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.network.chunk_http import ChunkConnection, tune
+from cloudgrpc.common.network.tcp_acceptor import accept
+from cloudgrpc.common.network.tls_contexts import create_server_context
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.transfers.tickets import DirectAccess, derive_current_keys
-from cloudgrpc.network import rpc
-from cloudgrpc.network.chunk_http import ChunkConnection, tune
-from cloudgrpc.network.tcp_acceptor import accept
-from cloudgrpc.network.tls_contexts import create_server_context
-from cloudgrpc.servers.node.chunk_forwarding import ChunkForwarder
-from cloudgrpc.servers.node.direct_requests import ConcurrencyLimit, DirectLimits, DirectRequests
-from cloudgrpc.system import clock
+from cloudgrpc.node.chunk_forwarding import ChunkForwarder
+from cloudgrpc.node.direct_requests import ConcurrencyLimit, DirectLimits, DirectRequests
+from cloudgrpc.node.stores.disk import DiskStore
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from cloudgrpc.common.system.meters import ProcessMetrics
     from cloudgrpc.config import Node
-    from cloudgrpc.system.meters import ProcessMetrics
 
 log = logging.getLogger(__name__)
 

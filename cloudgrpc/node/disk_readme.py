@@ -5,11 +5,11 @@ from __future__ import annotations
 import logging
 from typing import TYPE_CHECKING
 
-from cloudgrpc import languages
+from cloudgrpc.base import languages
+from cloudgrpc.base.languages import TranslatableText
+from cloudgrpc.common.trust import private_files
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.errors import LocalFile
-from cloudgrpc.languages import TranslatableText
-from cloudgrpc.trust import private_files
 
 if TYPE_CHECKING:
     from pathlib import Path

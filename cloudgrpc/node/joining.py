@@ -13,6 +13,17 @@ from typing import TYPE_CHECKING
 
 import grpc
 
+from cloudgrpc.base.text import text_files
+from cloudgrpc.base.text.reasons import describe_os_error
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.network import rpc, tls_diagnosis
+from cloudgrpc.common.trust import private_files
+from cloudgrpc.common.trust.ca_bundle import CA_FILE, compute_bundle_digest
+from cloudgrpc.common.trust.certificate_authority import KEY_FILE, compute_csr_key_digest
+from cloudgrpc.common.trust.credentials import CERTS_FOLDER, Credentials
+from cloudgrpc.common.trust.identity import RESERVED_NODE_IDS, node_identity
+from cloudgrpc.common.trust.join_record import JoinCodeUse, JoinRecord, read_join_record, write_join_record
+from cloudgrpc.common.trust.secrets import CLUSTER, is_generated, secret_path
 from cloudgrpc.core.nodes import join_code
 from cloudgrpc.errors import (
     CertificateElsewhere,
@@ -25,19 +36,8 @@ from cloudgrpc.errors import (
     SettingsWrong,
     UsageWrong,
 )
-from cloudgrpc.network import rpc, tls_diagnosis
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import JoinServiceStub
-from cloudgrpc.terminal.language import tr
-from cloudgrpc.text import text_files
-from cloudgrpc.text.reasons import describe_os_error
-from cloudgrpc.trust import private_files
-from cloudgrpc.trust.ca_bundle import CA_FILE, compute_bundle_digest
-from cloudgrpc.trust.certificate_authority import KEY_FILE, compute_csr_key_digest
-from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
-from cloudgrpc.trust.identity import RESERVED_NODE_IDS, node_identity
-from cloudgrpc.trust.join_record import JoinCodeUse, JoinRecord, read_join_record, write_join_record
-from cloudgrpc.trust.secrets import CLUSTER, is_generated, secret_path
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

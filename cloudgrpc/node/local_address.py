@@ -6,7 +6,7 @@ import asyncio
 import contextlib
 import socket
 
-from cloudgrpc.network import rpc
+from cloudgrpc.common.network import rpc
 
 LOOPBACK_BY_WILDCARD = {"0.0.0.0": "127.0.0.1", "::": "::1", "[::]": "::1"}
 REFRESH_INTERVAL_S = 10.0

@@ -10,6 +10,12 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.network.gateway_channels import GatewayChannels
+from cloudgrpc.common.system import clock
+from cloudgrpc.common.system.machine_clocks import read_clock_id
+from cloudgrpc.common.trust.ca_bundle import compute_bundle_digest
+from cloudgrpc.common.trust.identity import GATEWAY_IDENTITY
 from cloudgrpc.core.backoff import Backoff
 from cloudgrpc.core.nodes.node_registration import TUNNEL
 from cloudgrpc.core.nodes.upgrades import UpgradeInstruction, Upgrader, UpgradeReport
@@ -28,27 +34,21 @@ from cloudgrpc.errors import (
     NotNow,
     NotOffered,
 )
-from cloudgrpc.network import rpc
-from cloudgrpc.network.gateway_channels import GatewayChannels
+from cloudgrpc.node.local_address import LocalAddressTracker
+from cloudgrpc.node.recovery_kit_file import RecoveryKitFile
+from cloudgrpc.node.storage import update_capacity
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.servers.node.local_address import LocalAddressTracker
-from cloudgrpc.servers.node.recovery_kit_file import RecoveryKitFile
-from cloudgrpc.servers.node.storage import update_capacity
-from cloudgrpc.system import clock
-from cloudgrpc.system.machine_clocks import read_clock_id
-from cloudgrpc.trust.ca_bundle import compute_bundle_digest
-from cloudgrpc.trust.identity import GATEWAY_IDENTITY
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Iterable
 
-    from cloudgrpc.actions.nodes.rejected_requests import RejectedRequestLog
-    from cloudgrpc.chunks.node_store import NodeStore
+    from cloudgrpc.common.network.gateway_channels import NodeRpc, Request, Response
+    from cloudgrpc.common.servers.rejected_requests import RejectedRequestLog
+    from cloudgrpc.common.trust.credentials import Credentials
+    from cloudgrpc.common.trust.identity import PresentedCertificate
     from cloudgrpc.core.encryption.rotation import AnySecret
-    from cloudgrpc.network.gateway_channels import NodeRpc, Request, Response
-    from cloudgrpc.servers.node.tunnel_dialer import TunnelDialer
-    from cloudgrpc.trust.credentials import Credentials
-    from cloudgrpc.trust.identity import PresentedCertificate
+    from cloudgrpc.node.stores.base import NodeStore
+    from cloudgrpc.node.tunnel_dialer import TunnelDialer
 
 log = logging.getLogger(__name__)
 

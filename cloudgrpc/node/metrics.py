@@ -5,18 +5,18 @@ from __future__ import annotations
 import logging
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.single_flight import SingleFlight
+from cloudgrpc.common.servers.metrics import PATIENCE_S, MetricsCollector, build_scalar_gauge
+from cloudgrpc.common.system.single_flight import SingleFlight
 from cloudgrpc.errors import CloudError
-from cloudgrpc.servers.metrics import PATIENCE_S, MetricsCollector, build_scalar_gauge
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
     from prometheus_client import Metric
 
-    from cloudgrpc.chunks.node_store import NodeStore
+    from cloudgrpc.common.system.meters import ProcessMetrics
     from cloudgrpc.core.monitoring.readiness import ReadinessResult
-    from cloudgrpc.system.meters import ProcessMetrics
+    from cloudgrpc.node.stores.base import NodeStore
 
 
 log = logging.getLogger(__name__)

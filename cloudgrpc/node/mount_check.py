@@ -13,8 +13,8 @@ import logging
 import os
 from pathlib import Path
 
-from cloudgrpc.chunks.durable_io import DiskOperations, NewFile, write_durably
-from cloudgrpc.system import clock
+from cloudgrpc.common.system import clock
+from cloudgrpc.common.system.durable_io import DiskOperations, NewFile, write_durably
 
 log = logging.getLogger(__name__)
 

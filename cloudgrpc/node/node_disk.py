@@ -7,19 +7,19 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc import config
-from cloudgrpc.actions.nodes.copy_sources import CopySource, CopySources
-from cloudgrpc.chunks.base import check_chunk, check_id, check_page_token
+from cloudgrpc.common.chunks.base import check_chunk, check_id, check_page_token
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.nodes.maintenance_limits import MaintenanceLimits, is_within_hours
 from cloudgrpc.core.nodes.node_registration import NODE_ID
 from cloudgrpc.core.replication.scrub import VerificationResult
 from cloudgrpc.errors import ChunkCorrupt, CloudError, DiskFailed, InvalidField, ListTooLong, NodeUnavailable
-from cloudgrpc.system import clock
+from cloudgrpc.node.copy_sources import CopySource, CopySources
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from cloudgrpc.chunks.base import ChunkData
-    from cloudgrpc.chunks.node_store import NodeStore
+    from cloudgrpc.common.chunks.base import ChunkData
+    from cloudgrpc.node.stores.base import NodeStore
 
 MAX_PAGE = 50_000
 MAX_DELETE = 10_000

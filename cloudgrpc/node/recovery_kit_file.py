@@ -6,9 +6,9 @@ import asyncio
 import logging
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.trust import private_files, sealed_recovery_kit
 from cloudgrpc.errors import LocalFile
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.trust import private_files, sealed_recovery_kit
 
 if TYPE_CHECKING:
     from pathlib import Path

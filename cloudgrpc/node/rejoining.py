@@ -14,19 +14,19 @@ from typing import TYPE_CHECKING
 
 import grpc
 
-from cloudgrpc.network import rpc
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.trust import key_proof
+from cloudgrpc.common.trust.certificate_authority import KEY_FILE
+from cloudgrpc.common.trust.credentials import CERTS_FOLDER
+from cloudgrpc.common.trust.gateway_credentials import WILDCARD_HOSTS, load_public_certificate
+from cloudgrpc.common.trust.identity import GATEWAY_IDENTITY
+from cloudgrpc.common.trust.join_record import read_join_record
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import JoinServiceStub
-from cloudgrpc.trust import key_proof
-from cloudgrpc.trust.certificate_authority import KEY_FILE
-from cloudgrpc.trust.credentials import CERTS_FOLDER
-from cloudgrpc.trust.gateway_credentials import WILDCARD_HOSTS, load_public_certificate
-from cloudgrpc.trust.identity import GATEWAY_IDENTITY
-from cloudgrpc.trust.join_record import read_join_record
 
 if TYPE_CHECKING:
+    from cloudgrpc.common.trust.credentials import Credentials
     from cloudgrpc.config import Config
-    from cloudgrpc.trust.credentials import Credentials
 
 CALL_TIMEOUT_S = 20.0
 NO_RESPONSE_CODES = (grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED)

@@ -8,31 +8,31 @@ import time
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.nodes.node_disk import NodeDisk
-from cloudgrpc.actions.nodes.rejected_requests import RejectedRequestLog
-from cloudgrpc.api.grpc.health import HealthReporter, full_service_names
-from cloudgrpc.api.grpc.identities import ALLOWED_ON_NODES, CertificateInterceptor
-from cloudgrpc.api.grpc.services.node_disk import NodeReadyInterceptor, add_node_disk
-from cloudgrpc.chunks.remote import RemoteStore
+from cloudgrpc.common.chunks.remote import RemoteStore
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.network.shared_memory import SharedMemoryServer
+from cloudgrpc.common.servers.grpc_connections import GrpcConnections
+from cloudgrpc.common.servers.health import HealthReporter, full_service_names
+from cloudgrpc.common.servers.identities import ALLOWED_ON_NODES, CertificateInterceptor
+from cloudgrpc.common.servers.interceptors import ClusterSecretInterceptor, ErrorInterceptor, RequestMeter
+from cloudgrpc.common.servers.process import create_stop_event, run_async, run_until_stopped, stop_on_parent_exit
+from cloudgrpc.common.servers.rejected_requests import RejectedRequestLog
+from cloudgrpc.common.servers.renewal import keep_renewed, make_node_renewer, renew_if_due
+from cloudgrpc.common.system.meters import ProcessMetrics
+from cloudgrpc.common.trust.credentials import CERTS_FOLDER
+from cloudgrpc.common.trust.identity import node_identity
+from cloudgrpc.common.trust.join_record import read_join_record, rename_gateway
+from cloudgrpc.common.trust.secrets import ensure_cluster_secret
 from cloudgrpc.config import GIB
 from cloudgrpc.core.nodes.node_registration import MAX_BYTES, NODE_ID, ZONE, ZONE_RULE
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import CertificateRevoked, NodeRemoved, PapersExpired, UsageWrong
-from cloudgrpc.network import rpc
-from cloudgrpc.network.shared_memory import SharedMemoryServer
-from cloudgrpc.servers.grpc_connections import GrpcConnections
-from cloudgrpc.servers.interceptors import ClusterSecretInterceptor, ErrorInterceptor, RequestMeter
-from cloudgrpc.servers.node import joining, rejoining, storage
-from cloudgrpc.servers.node.direct_server import DirectServer
-from cloudgrpc.servers.node.membership import ClusterMembership, NodeProfile, NodeTrustState
-from cloudgrpc.servers.node.tunnel_dialer import TunnelDialer
-from cloudgrpc.servers.process import create_stop_event, run_async, run_until_stopped, stop_on_parent_exit
-from cloudgrpc.servers.renewal import keep_renewed, make_node_renewer, renew_if_due
-from cloudgrpc.system.meters import ProcessMetrics
-from cloudgrpc.trust.credentials import CERTS_FOLDER
-from cloudgrpc.trust.identity import node_identity
-from cloudgrpc.trust.join_record import read_join_record, rename_gateway
-from cloudgrpc.trust.secrets import ensure_cluster_secret
+from cloudgrpc.node import joining, rejoining, storage
+from cloudgrpc.node.direct_server import DirectServer
+from cloudgrpc.node.membership import ClusterMembership, NodeProfile, NodeTrustState
+from cloudgrpc.node.node_disk import NodeDisk
+from cloudgrpc.node.service import NodeReadyInterceptor, add_node_disk
+from cloudgrpc.node.tunnel_dialer import TunnelDialer
 
 if TYPE_CHECKING:
     import argparse
@@ -40,12 +40,12 @@ if TYPE_CHECKING:
 
     import grpc
 
-    from cloudgrpc.chunks.node_store import NodeStore
+    from cloudgrpc.common.servers.http_listener import HttpListener
+    from cloudgrpc.common.trust.credentials import Credentials
     from cloudgrpc.config import Config
     from cloudgrpc.core.encryption.rotation import AnySecret
     from cloudgrpc.core.nodes.upgrades import Upgrader
-    from cloudgrpc.servers.http_listener import HttpListener
-    from cloudgrpc.trust.credentials import Credentials
+    from cloudgrpc.node.stores.base import NodeStore
 
 SHUTDOWN_GRACE_S = 1.0
 
@@ -301,9 +301,9 @@ def _build_http_listener(
     metrics: ProcessMetrics, store: NodeStore, readiness: NodeReadyInterceptor, host: str, port: int
 ) -> HttpListener:
     # Imported here, so that nodes without an HTTP port start faster.
-    from cloudgrpc.api.http.monitoring import build_app
-    from cloudgrpc.servers.http_listener import HttpListener
-    from cloudgrpc.servers.node.metrics import NodeMetrics
+    from cloudgrpc.common.servers.http_listener import HttpListener
+    from cloudgrpc.common.servers.monitoring_routes import build_app
+    from cloudgrpc.node.metrics import NodeMetrics
 
     return HttpListener(build_app(NodeMetrics(metrics, store, readiness.check_readiness)), host, port, "--http-port")
 

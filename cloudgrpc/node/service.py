@@ -9,25 +9,25 @@ from typing import TYPE_CHECKING, Any, NoReturn
 
 import grpc
 
-from cloudgrpc.actions.nodes.node_disk import MAX_PUT, MAX_VERIFY
-from cloudgrpc.chunks.base import ChunkData
+from cloudgrpc.common.chunks.base import ChunkData
+from cloudgrpc.common.network.rpc import NODE_KEY
+from cloudgrpc.common.network.wire import pack_retrieve_response, split_data
+from cloudgrpc.common.servers import rpc_outcomes
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.monitoring.readiness import ReadinessResult
 from cloudgrpc.errors import NodeUnavailable
-from cloudgrpc.network.rpc import NODE_KEY
-from cloudgrpc.network.wire import pack_retrieve_response, split_data
+from cloudgrpc.node.node_disk import MAX_PUT, MAX_VERIFY
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceServicer, add_NodeServiceServicer_to_server
-from cloudgrpc.servers import rpc_outcomes
-from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    from cloudgrpc.actions.nodes.node_disk import NodeDisk
+    from cloudgrpc.common.network.shared_memory import SharedMemoryServer
+    from cloudgrpc.common.system.meters import ProcessMetrics
     from cloudgrpc.core.transfers.tickets import DirectAccess
     from cloudgrpc.errors import CloudError
-    from cloudgrpc.network.shared_memory import SharedMemoryServer
-    from cloudgrpc.system.meters import ProcessMetrics
+    from cloudgrpc.node.node_disk import NodeDisk
 
     Direct = Callable[[], DirectAccess]
 

@@ -14,23 +14,23 @@ from typing import TYPE_CHECKING, Any
 
 import msgspec
 
-from cloudgrpc.chunks.bucket import Bucket, BucketError
-from cloudgrpc.chunks.bucket_store import BucketStore
-from cloudgrpc.chunks.disk import DiskStore
-from cloudgrpc.chunks.durable_io import DiskOperations, NewFile, write_durably
+from cloudgrpc.base.text.reasons import describe_os_error
+from cloudgrpc.common.servers.process import run_until_stopped
+from cloudgrpc.common.system.durable_io import DiskOperations, NewFile, write_durably
 from cloudgrpc.config import MIB
 from cloudgrpc.core.accounts import shared_quotas
 from cloudgrpc.errors import DiskFailed, LocalFile, StoreMismatch, StoreUnusable
-from cloudgrpc.servers.node import disk_readme, mount_check
-from cloudgrpc.servers.process import run_until_stopped
-from cloudgrpc.text.reasons import describe_os_error
+from cloudgrpc.node import disk_readme, mount_check
+from cloudgrpc.node.stores.bucket import Bucket, BucketError
+from cloudgrpc.node.stores.bucket_store import BucketStore
+from cloudgrpc.node.stores.disk import DiskStore
 
 if TYPE_CHECKING:
     from collections.abc import Coroutine
     from pathlib import Path
 
-    from cloudgrpc.chunks.node_store import NodeStore
     from cloudgrpc.config import Config
+    from cloudgrpc.node.stores.base import NodeStore
 
 log = logging.getLogger(__name__)
 

@@ -1,4 +1,4 @@
-"""Keep an idle tunnel open to every gateway, so that gateways can call this node. See `network/tunnels.py`."""
+"""Keep an idle tunnel open to every gateway, so that gateways can call this node. See `common/network/tunnels.py`."""
 
 from __future__ import annotations
 
@@ -11,15 +11,15 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 
+from cloudgrpc.common.network import rpc, tunnels
+from cloudgrpc.common.network.cluster_channel import ClusterChannel
+from cloudgrpc.common.system import clock
+from cloudgrpc.common.trust.identity import GATEWAY_IDENTITY
 from cloudgrpc.core.backoff import Backoff
 from cloudgrpc.errors import CloudError, GatewayUnreachable
-from cloudgrpc.network import rpc, tunnels
-from cloudgrpc.network.cluster_channel import ClusterChannel
+from cloudgrpc.node.local_address import LOOPBACK_BY_WILDCARD
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceStub
-from cloudgrpc.servers.node.local_address import LOOPBACK_BY_WILDCARD
-from cloudgrpc.system import clock
-from cloudgrpc.trust.identity import GATEWAY_IDENTITY
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable

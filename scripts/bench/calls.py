@@ -18,7 +18,7 @@ from environment import ROOT, say
 sys.path.insert(0, str(ROOT / "tests"))
 
 from cloudgrpc import config
-from cloudgrpc.meta import db, schema
+from cloudgrpc.gateway.meta import db, schema
 from support.metadata import common_requests
 from support.metadata.meta_database import MASTER_KEYS, Meta, sealing_with
 from support.runs.reaper import Reaper
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 # Milliseconds per request, keyed by request name.
 Figures = dict[str, float]

@@ -17,7 +17,7 @@ from environment import say
 from bench.crowd_database import DeployedPostgres
 from bench.log_monitor import FINISHED_BACKUP_QUERY, BackupByteCounter
 from cloudgrpc import config
-from cloudgrpc.meta import db
+from cloudgrpc.gateway.meta import db
 from support.clusters.cluster import LocalCluster
 from support.metadata import generated
 

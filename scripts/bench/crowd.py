@@ -45,7 +45,7 @@ BACKLOG_SCANS = 5
 SERVERS = ("gateway", "database", "decoders", "caddy", "nodes")
 
 # A release supports the change log if it contains this file.
-CHANGE_LOG = "cloudgrpc/actions/*/log_shipping.py"
+CHANGE_LOG = "cloudgrpc/**/actions/*/log_shipping.py"
 
 # MinIO stores two data shards and one parity shard.
 MINIO_COPIES = 1.5

@@ -29,8 +29,8 @@ from bench.ops import COPIES
 # The tests folder is only on `sys.path` after the imports above.
 from bench.crowd_database import DeployedPostgres
 from cloudgrpc import config
+from cloudgrpc.gateway.process import proxy_readiness
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.servers.gateway import proxy_readiness
 from support.clients.admin_cli import admin_key
 from support.clients.grpc_user import CALL_S, small_file
 from support.clusters.cluster import CHUNK_FILE
@@ -60,9 +60,9 @@ START_TIMEOUT_S = 120
 SOURCE_IP_OCTETS = range(10, 250)
 
 # Releases that contain this module send a whole screen of thumbnails in one response.
-THUMBNAIL_BATCHES = "cloudgrpc/api/http/thumbnail_batches.py"
+THUMBNAIL_BATCHES = "cloudgrpc/**/api/http/thumbnail_batches.py"
 # Releases that contain this package index the files' contents in the background.
-CONTENT_SEARCH = "cloudgrpc/actions/search"
+CONTENT_SEARCH = "cloudgrpc/**/actions/search"
 
 # The index of the sent-bytes column in /proc/net/dev, counting from after the interface name.
 SENT_BYTES_COLUMN = 8
@@ -160,7 +160,7 @@ class CrowdServer:
         for number in range(2, self._gateway_count + 1):
             self._start_extra_gateway(number)
 
-        if not storage and (checkout / CONTENT_SEARCH).exists():
+        if not storage and any(checkout.glob(CONTENT_SEARCH)):
             self._index_existing_files()
 
         # Caddy delays this request until its health check has found a gateway.
@@ -171,7 +171,7 @@ class CrowdServer:
 
     def server(self) -> LoadTarget:
         tls = ssl.create_default_context(cafile=self.cluster.ca)
-        batches_thumbnails = (self.cluster.checkout / THUMBNAIL_BATCHES).exists()
+        batches_thumbnails = any(self.cluster.checkout.glob(THUMBNAIL_BATCHES))
         return LoadTarget(
             self.site.front.address,
             PORT,

@@ -13,7 +13,7 @@ import psutil
 
 from bench import ops
 from bench.web import WebBenchResult
-from cloudgrpc.network.rpc import BATCH_FILES
+from cloudgrpc.common.network.rpc import BATCH_FILES
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.grpc_user import small_file
 from support.files import media_files

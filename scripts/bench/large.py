@@ -28,10 +28,10 @@ from environment import ROOT, say
 
 sys.path.insert(0, str(ROOT / "tests"))
 
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.sharing.email_lists import MAX_ADDRESSES
-from cloudgrpc.meta.models import new_id
+from cloudgrpc.gateway.meta.models import new_id
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.system import clock
 from support.clients.admin_cli import admin_key
 from support.clients.dav_client import DavClient
 from support.clients.s3_client import S3Client

@@ -14,9 +14,9 @@ from bench.ops import NODES, SETTINGS
 
 # isort: split
 # The tests folder is only on `sys.path` after the imports above.
-from cloudgrpc.trust.credentials import Credentials
-from cloudgrpc.trust.gateway_credentials import LOOPBACK_NAMES, certify
-from cloudgrpc.trust.identity import GATEWAY_IDENTITY
+from cloudgrpc.common.trust.credentials import Credentials
+from cloudgrpc.common.trust.gateway_credentials import LOOPBACK_NAMES, certify
+from cloudgrpc.common.trust.identity import GATEWAY_IDENTITY
 from support.clusters.home_cluster import HomeCluster
 from support.faults.namespaces import Internet
 from support.processes.installed_programs import search_path

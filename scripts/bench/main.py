@@ -39,7 +39,6 @@ LOG_PARTS = ("saves", "day", "recovery")
 DATABASE_PARTS = ("sqlite", "postgres")
 S3_PARTS = ("transfers", *DATABASE_PARTS)
 RELEASE_0_5_0 = "ab349c22"
-RELEASE_0_6_0 = "0e1ede37"
 DEFAULT_BASELINES = {
     MAIN_TABLE: "",
     "app-upload": "",
@@ -47,7 +46,7 @@ DEFAULT_BASELINES = {
     "large": "",
     "crowd": RELEASE_0_5_0,
     "dav": RELEASE_0_5_0,
-    "restore": RELEASE_0_6_0,
+    "restore": "",
 }
 MAX_ACCOUNTS = 5000
 MAX_SECONDS = 600
@@ -108,14 +107,14 @@ def build_parser() -> argparse.ArgumentParser:
     parser.add_argument(
         "--baseline",
         metavar="COMMIT",
-        help="commit to compare against (default: 0.5.0 for crowd and dav, 0.6.0 for restore, otherwise none)",
+        help="commit to compare against (default: 0.5.0 for crowd and dav, otherwise none)",
     )
     parser.add_argument(
         "--no-baseline",
         dest="baseline",
         action="store_const",
         const="",
-        help="measure crowd, dav or restore with this checkout only",
+        help="measure crowd or dav with this checkout only",
     )
     parser.add_argument(
         "--gateways",
@@ -197,6 +196,9 @@ def main(words: list[str]) -> int:
             return fail(f"{folder}: no such folder")
     if options.baseline and not releases.has_commit(options.baseline):
         return fail(f"this clone has no commit {options.baseline}; fetch it, or add --no-baseline")
+    # These two run their own code inside the baseline's gateway modules.
+    if options.baseline and options.only in {"large", "restore"} and not releases.has_role_folders(options.baseline):
+        return fail(f"{options.baseline} has no cloudgrpc/gateway folder; choose a later baseline")
     if options.peers:
         os.environ["PATH"] = f"{options.peers.resolve()}{os.pathsep}{os.environ['PATH']}"
     return BENCHMARKS[options.only](options)

@@ -14,7 +14,7 @@ import psutil
 
 from bench import ops
 from bench.web import BITS_PER_S, LATENCY_MS, WebBenchResult
-from cloudgrpc.network.rpc import BATCH_FILES
+from cloudgrpc.common.network.rpc import BATCH_FILES
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.browser_tab import NO_FOLDER_HANDLES, BrowserTab, launch_browser
 from support.clients.cookie_client import CookieClient

@@ -29,7 +29,15 @@ for section in defaults.__struct_fields__:
 
 
 def has_commit(commit: str) -> bool:
-    command = ["git", "-C", str(environment.ROOT), "cat-file", "-e", "--end-of-options", f"{commit}^{{commit}}"]
+    return _has_object(f"{commit}^{{commit}}")
+
+
+def has_role_folders(commit: str) -> bool:
+    return _has_object(f"{commit}:cloudgrpc/gateway")
+
+
+def _has_object(name: str) -> bool:
+    command = ["git", "-C", str(environment.ROOT), "cat-file", "-e", "--end-of-options", name]
     return subprocess.run(command, capture_output=True, check=False).returncode == 0
 
 

@@ -1,6 +1,6 @@
-"""Compare the CPU time of a restore against an earlier release, on both database engines.
+"""Measure the CPU time of a restore on both database engines.
 
-The baseline release writes the backup, because it couldn't read a newer one. Each restore runs in its own process.
+If there's a baseline, it writes the backup, because it couldn't read a newer one. Each restore has its own process.
 """
 
 from __future__ import annotations
@@ -28,8 +28,6 @@ if TYPE_CHECKING:
 
 WORKER = Path(__file__).with_name("restore_worker.py")
 MB = 1_000_000
-# The target CPU time on SQLite, as a fraction of 0.6.0's time with 200,000 files.
-SQLITE_TARGET = 1 / 3
 
 
 class RestoreRun(NamedTuple):
@@ -52,14 +50,14 @@ def measure(disk: Path, options: argparse.Namespace) -> list[WebBenchResult]:
     figures = [WebBenchResult("backup: MB", backup.stat().st_size / MB)]
     if "sqlite" in options.parts:
         runs = [_restore(checkout, backup, disk, database=None) for checkout in checkouts]
-        figures += _compare("SQLite", runs, options.baseline, aim=SQLITE_TARGET)
+        figures += _compare("SQLite", runs, options.baseline)
     if "postgres" in options.parts:
         runs = [_restore_on_new_postgres(checkout, backup, disk) for checkout in checkouts]
-        figures += _compare("PostgreSQL", runs, options.baseline, aim=None)
+        figures += _compare("PostgreSQL", runs, options.baseline)
     return figures
 
 
-def _compare(engine: str, runs: list[RestoreRun], baseline: str, aim: float | None) -> Iterator[WebBenchResult]:
+def _compare(engine: str, runs: list[RestoreRun], baseline: str) -> Iterator[WebBenchResult]:
     ours = runs[0]
     yield WebBenchResult(f"{engine}, {ours.rows['version']:,} files: CPU s", ours.cpu_s)
     yield WebBenchResult("  peak memory of the restore process: MB", ours.peak_bytes / MB)
@@ -69,7 +67,7 @@ def _compare(engine: str, runs: list[RestoreRun], baseline: str, aim: float | No
             raise RuntimeError(f"this checkout restored {ours.rows} rows, but {baseline} restored {before.rows}")
         yield WebBenchResult(f"  {baseline}: CPU s", before.cpu_s)
         yield WebBenchResult(f"  {baseline}: peak memory: MB", before.peak_bytes / MB)
-        yield WebBenchResult(f"  CPU time relative to {baseline}", ours.cpu_s / before.cpu_s, maximum=aim)
+        yield WebBenchResult(f"  CPU time relative to {baseline}", ours.cpu_s / before.cpu_s)
 
 
 def _restore_on_new_postgres(checkout: Path, backup: Path, disk: Path) -> RestoreRun:

@@ -1,6 +1,6 @@
 """Write or restore the backup of the restore benchmark, with whichever checkout is on PYTHONPATH.
 
-The baseline runs this file too, so it may only use names that exist in 0.6.0.
+Usage:
 
     restore_worker.py write BACKUP FOLDER FILES
     restore_worker.py restore BACKUP FOLDER DATABASE_SETTINGS_AS_JSON
@@ -12,22 +12,17 @@ import gc
 import json
 import sys
 import time
-from importlib import import_module
 from pathlib import Path
 
 import psutil
 
 from cloudgrpc import __version__, config
-from cloudgrpc.meta import schema
-from cloudgrpc.meta.models import DATABASE
+from cloudgrpc.gateway.meta import schema
+from cloudgrpc.gateway.meta.backups import backup, restoring
+from cloudgrpc.gateway.meta.migrations import backfills
+from cloudgrpc.gateway.meta.models import DATABASE
 from support.metadata import generated
 from support.metadata.meta_database import MASTER_KEYS, Meta, opened, sealing_with
-
-try:
-    from cloudgrpc.meta.backups import backup, restoring
-except ImportError:
-    # The package's name up to 0.7.0.
-    backup, restoring = (import_module(f"cloudgrpc.meta.database.{name}") for name in ("backup", "restoring"))
 
 NODES = 2
 CHECKED_TABLES = ("entry", "version", "chunk", "extent", "copy", "media", "drive_total")
@@ -43,8 +38,7 @@ def write_backup(path: Path, folder: Path, files: int) -> None:
             meta.add_node(f"node{number}")
         meta.run(generated.files, account_id, 0, files, NODES)
         meta.sql("PRAGMA cache_size = -1000000")
-        # The baseline has this function under another name.
-        meta.run(vars(schema).get("fill_derived") or import_module("cloudgrpc.meta.migrations.backfills").run)
+        meta.run(backfills.run)
         meta.sql("UPDATE media SET state = 'ready'")
         meta.sql("DELETE FROM job")
         meta.read(backup.write, file, __version__)
@@ -81,7 +75,7 @@ def _read_server_cpu_s(meta: Meta) -> float:
 
 
 def main(action: str, backup_path: str, folder: str, argument: str) -> None:
-    # The same settings as in cloudgrpc/cli.py.
+    # The same settings as in cloudgrpc/cli/__init__.py.
     gc.freeze()
     gc.set_threshold(20_000)
     with sealing_with(MASTER_KEYS):

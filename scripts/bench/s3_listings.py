@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 from bench import dav, large
 from bench.crowd_database import DeployedPostgres
 from bench.web import WebBenchResult
-from cloudgrpc.meta.models import new_id
+from cloudgrpc.gateway.meta.models import new_id
 from environment import say
 from support.clients.s3_client import S3Client
 from support.clusters.cluster import LocalCluster

@@ -26,13 +26,13 @@ sys.path.insert(0, str(ROOT / "tests"))
 
 from bench import views
 from cloudgrpc import config
-from cloudgrpc.actions.replication.audit import ChunkAudit
-from cloudgrpc.actions.replication.chunk_copier import BATCH
-from cloudgrpc.actions.replication.garbage_collection import PAGE
-from cloudgrpc.meta import db
-from cloudgrpc.meta.monitoring import cluster_totals
-from cloudgrpc.meta.nodes.nodes import COPIES_AT_ONCE
-from cloudgrpc.meta.replication import audit, copies, orphans, spread
+from cloudgrpc.gateway.actions.replication.audit import ChunkAudit
+from cloudgrpc.gateway.actions.replication.chunk_copier import BATCH
+from cloudgrpc.gateway.actions.replication.garbage_collection import PAGE
+from cloudgrpc.gateway.meta import db
+from cloudgrpc.gateway.meta.monitoring import cluster_totals
+from cloudgrpc.gateway.meta.nodes.nodes import COPIES_AT_ONCE
+from cloudgrpc.gateway.meta.replication import audit, copies, orphans, spread
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
 from support.clusters.cluster import LocalCluster

@@ -20,7 +20,7 @@ sys.path.insert(0, str(ROOT / "tests"))
 
 from bench.web import WebBenchResult
 from cloudgrpc.core.search.readable_files import MAX_SCANNED_PAGES
-from cloudgrpc.decoder import programs
+from cloudgrpc.gateway.decoder import programs
 from support.clusters.cluster import LocalCluster
 from support.clusters.search_index import index_everything, search_contents
 from support.files import media_files, printed_pages
@@ -123,7 +123,7 @@ def _measure_pages(cluster: LocalCluster, line_count: int) -> Iterator[WebBenchR
 
 def _build_text(line_count: int) -> str:
     """Return the web app's longer messages with their French translations."""
-    catalogue = ROOT / "cloudgrpc/languages/fr/customers.po"
+    catalogue = ROOT / "cloudgrpc/base/languages/fr/customers.po"
     sentences = re.findall(r'(?m)^msg(?:id|str) "([\w ,.]{50,})"$', catalogue.read_text(encoding="utf-8"))
     return "\n".join(textwrap.wrap(" ".join(sentences), LINE_LETTERS)[:line_count])
 

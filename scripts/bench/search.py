@@ -25,16 +25,16 @@ from bench.scale import measure_db_cpu_s
 from bench.views import Handlers, insert_rows
 from bench.web import WebBenchResult
 from cloudgrpc import config
+from cloudgrpc.base.text.collation import sort_key
 from cloudgrpc.core.search.index_cipher import NONCE_BYTES
 from cloudgrpc.core.search.readable_files import READER_VERSION
 from cloudgrpc.core.search.word_lists import build_word_list, pack_text
-from cloudgrpc.meta import bulk, db, schema
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.search import index_rows
-from cloudgrpc.meta.search.models import TEXT, WORDS
+from cloudgrpc.gateway.meta import bulk, db, schema
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.search import index_rows
+from cloudgrpc.gateway.meta.search.models import TEXT, WORDS
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.text.collation import sort_key
 from support.clusters.cluster import LocalCluster
 from support.clusters.search_index import index_everything
 from support.metadata import common_requests
@@ -47,7 +47,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
     from support.clients.grpc_user import GrpcUser
     from support.metadata.meta_database import Meta
 

@@ -19,31 +19,31 @@ from environment import ROOT, say
 
 sys.path.insert(0, str(ROOT / "tests"))
 
-from cloudgrpc.actions.files.cleanup import StorageCleanup
-from cloudgrpc.actions.files.file_search import FileSearch
-from cloudgrpc.actions.links.albums import Albums
-from cloudgrpc.actions.photos.on_this_day import OnThisDayPhotos
-from cloudgrpc.api.grpc.services.albums import AlbumRpcs
-from cloudgrpc.api.grpc.services.cleanup import CleanupRpcs
-from cloudgrpc.api.grpc.services.file import FileService
+from cloudgrpc.base.text.collation import sort_key
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.photos import anniversaries
 from cloudgrpc.core.photos.captions import Caption
 from cloudgrpc.core.photos.search import PhotoSearch
-from cloudgrpc.meta import bulk, db, schema
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import changes
-from cloudgrpc.meta.links import albums
-from cloudgrpc.meta.models import DATABASE, new_id
-from cloudgrpc.meta.photos import timeline
+from cloudgrpc.gateway.actions.files.cleanup import StorageCleanup
+from cloudgrpc.gateway.actions.files.file_search import FileSearch
+from cloudgrpc.gateway.actions.links.albums import Albums
+from cloudgrpc.gateway.actions.photos.on_this_day import OnThisDayPhotos
+from cloudgrpc.gateway.api.grpc.services.albums import AlbumRpcs
+from cloudgrpc.gateway.api.grpc.services.cleanup import CleanupRpcs
+from cloudgrpc.gateway.api.grpc.services.file import FileService
+from cloudgrpc.gateway.meta import bulk, db, schema
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.files import changes
+from cloudgrpc.gateway.meta.links import albums
+from cloudgrpc.gateway.meta.models import DATABASE, new_id
+from cloudgrpc.gateway.meta.photos import timeline
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.text.collation import sort_key
 from support.metadata import common_requests
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
     from support.metadata.meta_database import Meta
 
 MB = 1_000_000

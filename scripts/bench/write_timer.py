@@ -11,12 +11,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc import cli
-from cloudgrpc.meta.lanes import Lane
+from cloudgrpc.gateway.meta.lanes import Lane
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from cloudgrpc.meta.lanes import Call
+    from cloudgrpc.gateway.meta.lanes import Call
 
 MIN_LOGGED_S = 0.005
 

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Any
 
 from PIL import ExifTags, Image
 
-from cloudgrpc.actions.monitoring.traffic import BUCKET_S, BUCKETS_PER_DAY, TrafficLog
-from cloudgrpc.system.clock import utc_now
+from cloudgrpc.common.system.clock import utc_now
+from cloudgrpc.gateway.actions.monitoring.traffic import BUCKET_S, BUCKETS_PER_DAY, TrafficLog
 from support.clusters.tls_cluster import TlsCluster
 from support.files.media_files import encode_image
 from support.processes.program import ROOT

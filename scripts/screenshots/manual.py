@@ -10,7 +10,7 @@ from contextlib import closing
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.system.clock import utc_now
+from cloudgrpc.common.system.clock import utc_now
 from screenshots import demo, guide
 from screenshots.capture import capture_framed
 from support.clients.admin_cli import admin_key

@@ -17,8 +17,8 @@ from rich.style import Style
 from rich.terminal_theme import TerminalTheme
 from rich.text import Text
 
-from cloudgrpc.admin.client import AdminClient
-from cloudgrpc.admin.dashboard.app import Dashboard
+from cloudgrpc.client.admin.client import AdminClient
+from cloudgrpc.client.admin.dashboard.app import Dashboard
 from cloudgrpc.client.session import Gateway
 from screenshots.demo import FULL_PRICE_LIMIT_XAF, MB, PAYING_PHONE, enroll_users, save_recovery_kit
 from support.clients.admin_cli import admin, admin_key

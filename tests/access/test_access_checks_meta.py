@@ -10,13 +10,13 @@ import pytest
 
 from cloudgrpc.core.accounts.access_keys import KeyScope
 from cloudgrpc.errors import ContentTakenDown, InvitationStopped, LinksSuspended, Missing
-from cloudgrpc.meta.files import changes, files, tree
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.links import access_check, albums, takedowns
-from cloudgrpc.meta.links.models import Link, Report
-from cloudgrpc.meta.links.visits import VisitorPrincipal
-from cloudgrpc.meta.sharing import sharing
-from cloudgrpc.meta.sharing.sharing import Terms
+from cloudgrpc.gateway.meta.files import changes, files, tree
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.links import access_check, albums, takedowns
+from cloudgrpc.gateway.meta.links.models import Link, Report
+from cloudgrpc.gateway.meta.links.visits import VisitorPrincipal
+from cloudgrpc.gateway.meta.sharing import sharing
+from cloudgrpc.gateway.meta.sharing.sharing import Terms
 
 pytestmark = pytest.mark.quick
 

@@ -8,13 +8,13 @@ from dataclasses import replace
 
 import pytest
 
-from cloudgrpc.actions.transfers.access_recheck import RECHECK_BYTES
 from cloudgrpc.client.access_key import load_key
 from cloudgrpc.client.session import Gateway, SessionStore
+from cloudgrpc.client.shell.shell import Shell
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import Exit, InvalidField, LocalFile, TransferStopped
+from cloudgrpc.gateway.actions.transfers.access_recheck import RECHECK_BYTES
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.shell.shell import Shell
 from support.clients.admin_cli import admin, admin_json
 from support.clients.app_client import SyncAppClient
 from support.clients.file_transfers import new_user

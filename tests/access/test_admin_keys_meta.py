@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from cloudgrpc.actions.accounts.admin_keys import AdminKeys
 from cloudgrpc.core.accounts.admin_roles import GATEWAY_KEY_NAME, AdminIdentity, AdminRole
 from cloudgrpc.core.nodes.peers import CURRENT_PEER, PeerInfo
 from cloudgrpc.errors import (
@@ -22,8 +21,9 @@ from cloudgrpc.errors import (
     InvalidField,
     TooManyTries,
 )
-from cloudgrpc.meta.accounts.models import AdminKey
-from cloudgrpc.meta.models import DATABASE
+from cloudgrpc.gateway.actions.accounts.admin_keys import AdminKeys
+from cloudgrpc.gateway.meta.accounts.models import AdminKey
+from cloudgrpc.gateway.meta.models import DATABASE
 
 if TYPE_CHECKING:
     from collections.abc import Coroutine

@@ -7,10 +7,10 @@ from contextlib import suppress
 
 import pytest
 
-from cloudgrpc.actions.accounts.rate_limiter import PeerLimiter
 from cloudgrpc.core.accounts.devices import MAX_EMAIL_MARKS, DeviceKey
 from cloudgrpc.core.nodes.peers import PeerInfo
 from cloudgrpc.errors import TooManyCalls
+from cloudgrpc.gateway.actions.accounts.rate_limiter import PeerLimiter
 
 pytestmark = pytest.mark.quick
 

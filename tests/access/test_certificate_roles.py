@@ -16,12 +16,17 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.serialization import Encoding
 
-from cloudgrpc.api.grpc.identities import ALLOWED_ON_GATEWAYS, ALLOWED_ON_NODES, CERTIFICATE_KEY, CertificateInterceptor
+from cloudgrpc.common.network.rpc import NODE_KEY
+from cloudgrpc.common.servers.identities import (
+    ALLOWED_ON_GATEWAYS,
+    ALLOWED_ON_NODES,
+    CERTIFICATE_KEY,
+    CertificateInterceptor,
+)
+from cloudgrpc.common.servers.rpc_outcomes import NODE_SERVICE
+from cloudgrpc.common.trust.identity import GATEWAY_IDENTITY, node_identity
 from cloudgrpc.errors import CertificateOver, CertificateRevoked, IdentityWrong
-from cloudgrpc.network.rpc import NODE_KEY
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.servers.rpc_outcomes import NODE_SERVICE
-from cloudgrpc.trust.identity import GATEWAY_IDENTITY, node_identity
 
 pytestmark = pytest.mark.quick
 

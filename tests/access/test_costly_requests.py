@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from cloudgrpc.servers.message_limits import MAX_TEXT_BYTES
+from cloudgrpc.common.servers.message_limits import MAX_TEXT_BYTES
 from support.clients.dav_client import DavClient
 from support.clients.every_rpc import (
     METHODS,

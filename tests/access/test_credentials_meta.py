@@ -19,9 +19,9 @@ from cloudgrpc.errors import (
     SessionEnded,
     UploadEnded,
 )
-from cloudgrpc.meta.accounts import access_key_auth, access_keys, pairing, sessions
-from cloudgrpc.meta.files import changes, files, tree
-from cloudgrpc.meta.transfers import access
+from cloudgrpc.gateway.meta.accounts import access_key_auth, access_keys, pairing, sessions
+from cloudgrpc.gateway.meta.files import changes, files, tree
+from cloudgrpc.gateway.meta.transfers import access
 from support.metadata.meta_database import HOUR, LIMITS, visitor
 from support.metadata.office import Office
 

@@ -22,8 +22,8 @@ from google.protobuf.descriptor import FieldDescriptor
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
+from cloudgrpc.common.network import rpc
 from cloudgrpc.errors import CATALOGUE, Status
-from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.every_rpc import (
     CONTENT,

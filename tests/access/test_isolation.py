@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.network import rpc
+from cloudgrpc.common.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.every_rpc import (
     CONTENT,

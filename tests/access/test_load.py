@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 import grpc
 import pytest
 
-from cloudgrpc.network import rpc
+from cloudgrpc.common.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import AuthServiceStub, FileServiceStub
 from support.clients.grpc_user import CALL_S, rejected

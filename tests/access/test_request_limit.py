@@ -6,18 +6,18 @@ import asyncio
 
 import pytest
 
-from cloudgrpc.actions.accounts.rate_limiter import (
+from cloudgrpc.common.system import clock
+from cloudgrpc.common.system.machine_clocks import MachineClocks
+from cloudgrpc.core.accounts.rate_limit import RateLimit, try_reserve
+from cloudgrpc.core.nodes.peers import PeerInfo
+from cloudgrpc.errors import TooManyCalls
+from cloudgrpc.gateway.actions.accounts.rate_limiter import (
     BURST_S,
     MAX_WAITING,
     MAX_WAITING_PER_CLIENT,
     PeerLimiter,
     RateLimiter,
 )
-from cloudgrpc.core.accounts.rate_limit import RateLimit, try_reserve
-from cloudgrpc.core.nodes.peers import PeerInfo
-from cloudgrpc.errors import TooManyCalls
-from cloudgrpc.system import clock
-from cloudgrpc.system.machine_clocks import MachineClocks
 from support.clients.dav_client import DavClient
 from support.clients.file_transfers import new_user
 from support.clients.mounts import run

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from urllib3.exceptions import ProtocolError
 
-from cloudgrpc.actions.transfers.access_recheck import RECHECK_S
+from cloudgrpc.gateway.actions.transfers.access_recheck import RECHECK_S
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
 from support.clients.cookie_client import CookieClient

@@ -13,15 +13,15 @@ import pytest
 
 from cloudgrpc.core.nodes.peers import PeerInfo
 from cloudgrpc.errors import AccountDisabled, QuotaExceeded, QuotaMoved, SessionEnded, UserUnknown
-from cloudgrpc.meta.accounts import account_admin, accounts
-from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.files import files, storage_use
-from cloudgrpc.meta.transfers import upload_commit
+from cloudgrpc.gateway.meta.accounts import account_admin, accounts
+from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
+from cloudgrpc.gateway.meta.events.models import Event
+from cloudgrpc.gateway.meta.files import files, storage_use
+from cloudgrpc.gateway.meta.transfers import upload_commit
 from support.metadata.meta_database import GB, KEEP, Meta, session
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 

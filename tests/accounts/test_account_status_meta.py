@@ -6,9 +6,9 @@ import pytest
 
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.errors import ProofMissing
-from cloudgrpc.meta.accounts import account_admin, accounts, closed_accounts, users
-from cloudgrpc.meta.accounts.account_admin import StatusChange
-from cloudgrpc.meta.accounts.models import OidcLink
+from cloudgrpc.gateway.meta.accounts import account_admin, accounts, closed_accounts, users
+from cloudgrpc.gateway.meta.accounts.account_admin import StatusChange
+from cloudgrpc.gateway.meta.accounts.models import OidcLink
 from support.metadata.credentials import add_credentials
 from support.metadata.meta_database import session, visitor
 

@@ -19,19 +19,19 @@ from cloudgrpc.errors import (
     TooManyTries,
     UploadEnded,
 )
-from cloudgrpc.meta.accounts import accounts, closed_accounts, exports, passkeys, rate_limits, sessions
-from cloudgrpc.meta.accounts.models import Account, OtpChallenge, Pace, Session
-from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-from cloudgrpc.meta.files import changes, files
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.sharing import sharing
-from cloudgrpc.meta.sharing.sharing import Terms
-from cloudgrpc.meta.transfers.models import Upload
+from cloudgrpc.gateway.meta.accounts import accounts, closed_accounts, exports, passkeys, rate_limits, sessions
+from cloudgrpc.gateway.meta.accounts.models import Account, OtpChallenge, Pace, Session
+from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
+from cloudgrpc.gateway.meta.files import changes, files
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.sharing import sharing
+from cloudgrpc.gateway.meta.sharing.sharing import Terms
+from cloudgrpc.gateway.meta.transfers.models import Upload
 from support.metadata.meta_database import HOUR, LIMITS, Meta, session, visitor
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 

@@ -11,10 +11,10 @@ import pytest
 
 from cloudgrpc import __version__
 from cloudgrpc.client.session import client_words
+from cloudgrpc.client.shell.commands.account import _check_target
+from cloudgrpc.client.shell.commands.sessions import _find_session
 from cloudgrpc.errors import Exit, LocalFile, Missing, UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.shell.commands.account import _check_target
-from cloudgrpc.shell.commands.sessions import _find_session
 from support.clients.grpc_user import CALL_S, rejected
 from support.clients.shell_user import ShellTerminal, ShellUser, wrong_code
 from support.clusters.cluster import LocalCluster

@@ -9,11 +9,11 @@ import re
 import pytest
 import requests
 
+from cloudgrpc.client.terminal import qr_code
 from cloudgrpc.config import load
 from cloudgrpc.core.accounts.sign_in_links import extract_code
 from cloudgrpc.errors import Exit, SettingsWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.terminal import qr_code
 from support.clients.admin_cli import admin, admin_json, admin_key
 from support.clients.grpc_user import CALL_S, rejected
 from support.clients.shell_user import ShellUser

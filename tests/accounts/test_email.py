@@ -17,10 +17,10 @@ from hypothesis import strategies as st
 
 from cloudgrpc.config import Config, Mail, load
 from cloudgrpc.core.accounts.otp import check_email
-from cloudgrpc.doctor import checks_integrations
 from cloudgrpc.errors import InvalidField, MailBusy, MailFailed, SettingsWrong
-from cloudgrpc.integrations import email_sender
-from cloudgrpc.integrations.email_sender import EmailSender, compose
+from cloudgrpc.gateway.integrations import email_sender
+from cloudgrpc.gateway.integrations.email_sender import EmailSender, compose
+from cloudgrpc.host.doctor import checks_integrations
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin
 from support.clients.grpc_user import CALL_S, GrpcUser, rejected

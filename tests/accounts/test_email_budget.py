@@ -12,12 +12,12 @@ from cloudgrpc.core.accounts.email_priority import EmailBudget, EmailPriority
 from cloudgrpc.core.accounts.email_topics import ANNOUNCEMENTS
 from cloudgrpc.core.nodes.peers import PeerInfo, hash_device_email
 from cloudgrpc.errors import MailBudgetSpent
-from cloudgrpc.meta.accounts import email_budget, notification_lists, notifications
-from cloudgrpc.meta.accounts.email_budget import EmailGrant
-from cloudgrpc.meta.accounts.models import Account, MailedCode
-from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.gateway.meta.accounts import email_budget, notification_lists, notifications
+from cloudgrpc.gateway.meta.accounts.email_budget import EmailGrant
+from cloudgrpc.gateway.meta.accounts.models import Account, MailedCode
+from cloudgrpc.gateway.meta.jobs import queue
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.sharing import sharing
 from support.metadata.meta_database import HOUR, Meta
 from support.metadata.purchases import buy
 

@@ -10,10 +10,6 @@ from contextlib import suppress
 import pytest
 from peewee import Case
 
-from cloudgrpc.actions.accounts.accounts import Accounts
-from cloudgrpc.actions.accounts.notification_lists import NotificationLists
-from cloudgrpc.actions.accounts.notifications import NotificationSender
-from cloudgrpc.actions.jobs import Jobs
 from cloudgrpc.config import Config
 from cloudgrpc.core.accounts.email_priority import EmailBudget
 from cloudgrpc.core.accounts.locales import Locale
@@ -23,13 +19,17 @@ from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.nodes.peers import CURRENT_PEER, PeerInfo, hash_device_email
 from cloudgrpc.core.payments.plans import REMINDER_DAYS
 from cloudgrpc.errors import TooMany
-from cloudgrpc.meta.accounts.accounts import create
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.payments import crediting, plans
-from cloudgrpc.meta.payments.models import Payment, Plan, StorageGrant
-from cloudgrpc.meta.prepared import insert_row
-from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.gateway.actions.accounts.accounts import Accounts
+from cloudgrpc.gateway.actions.accounts.notification_lists import NotificationLists
+from cloudgrpc.gateway.actions.accounts.notifications import NotificationSender
+from cloudgrpc.gateway.actions.jobs import Jobs
+from cloudgrpc.gateway.meta.accounts.accounts import create
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.payments import crediting, plans
+from cloudgrpc.gateway.meta.payments.models import Payment, Plan, StorageGrant
+from cloudgrpc.gateway.meta.prepared import insert_row
+from cloudgrpc.gateway.meta.sharing import sharing
 from support.metadata.meta_database import GB
 from support.metadata.payments import GENEROUS_POLICY
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 
 from cloudgrpc.core.backups.key_check import ACCOUNT, StoredKey
-from cloudgrpc.meta.accounts import account_admin, closed_accounts
-from cloudgrpc.meta.encryption import stored_keys
-from cloudgrpc.meta.files import changes
-from cloudgrpc.meta.sharing import contacts, sharing
+from cloudgrpc.gateway.meta.accounts import account_admin, closed_accounts
+from cloudgrpc.gateway.meta.encryption import stored_keys
+from cloudgrpc.gateway.meta.files import changes
+from cloudgrpc.gateway.meta.sharing import contacts, sharing
 from support.metadata.backups import distrust_clock
 from support.metadata.credentials import add_credentials
 from support.metadata.meta_database import visitor

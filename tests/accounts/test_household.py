@@ -9,7 +9,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from cloudgrpc.actions.accounts.household import MAX_MEMBERS
+from cloudgrpc.gateway.actions.accounts.household import MAX_MEMBERS
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json
 from support.clusters.settings import IDLE

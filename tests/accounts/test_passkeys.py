@@ -9,8 +9,8 @@ import pytest
 
 from cloudgrpc.core.accounts.sessions import NO_EMAIL_SESSION_US
 from cloudgrpc.core.accounts.sign_in_links import expand_user_name
-from cloudgrpc.integrations.webauthn import get_passkey_host
-from cloudgrpc.meta.accounts.passkeys import MAX_PASSKEYS
+from cloudgrpc.gateway.integrations.webauthn import get_passkey_host
+from cloudgrpc.gateway.meta.accounts.passkeys import MAX_PASSKEYS
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.authenticator import FLAG, PAGE, Authenticator, add_passkey, list_passkeys, log_in, parse_challenge
 from support.clients.every_rpc import UNLIMITED, admin_key

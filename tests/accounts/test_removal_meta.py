@@ -5,12 +5,12 @@ from __future__ import annotations
 import pytest
 
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.meta.accounts import account_admin, closed_accounts
-from cloudgrpc.meta.events import event_lists, history
-from cloudgrpc.meta.files import changes, trash, versions
-from cloudgrpc.meta.jobs.continuations import ITEMS_PER_STEP
-from cloudgrpc.meta.links import links
-from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.gateway.meta.accounts import account_admin, closed_accounts
+from cloudgrpc.gateway.meta.events import event_lists, history
+from cloudgrpc.gateway.meta.files import changes, trash, versions
+from cloudgrpc.gateway.meta.jobs.continuations import ITEMS_PER_STEP
+from cloudgrpc.gateway.meta.links import links
+from cloudgrpc.gateway.meta.sharing import sharing
 from support.metadata.meta_database import visitor
 from support.metadata.office import LINK_POLICY
 

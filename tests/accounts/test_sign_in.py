@@ -14,7 +14,7 @@ import grpc
 import psutil
 import pytest
 
-from cloudgrpc.network import rpc
+from cloudgrpc.common.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import AuthServiceStub
 from support.clients.every_rpc import METHODS, RequiredCredentials, methods_needing

@@ -11,18 +11,18 @@ import pytest
 from cloudgrpc.core.accounts import otp
 from cloudgrpc.core.accounts.otp import CodeVerdict
 from cloudgrpc.errors import AccountUnknown, AlreadyEnrolled, PoolPromised, ProofMissing, SessionEnded, SignInLinkWrong
-from cloudgrpc.meta.accounts import accounts, sessions
-from cloudgrpc.meta.accounts.accounts import NewSession
-from cloudgrpc.meta.accounts.email_budget import EmailGrant
-from cloudgrpc.meta.accounts.models import Account, OtpChallenge, Proof, Session
-from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-from cloudgrpc.meta.files import storage_use, tree
-from cloudgrpc.meta.files.storage_use import StorageUsage
-from cloudgrpc.meta.models import new_id
+from cloudgrpc.gateway.meta.accounts import accounts, sessions
+from cloudgrpc.gateway.meta.accounts.accounts import NewSession
+from cloudgrpc.gateway.meta.accounts.email_budget import EmailGrant
+from cloudgrpc.gateway.meta.accounts.models import Account, OtpChallenge, Proof, Session
+from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
+from cloudgrpc.gateway.meta.files import storage_use, tree
+from cloudgrpc.gateway.meta.files.storage_use import StorageUsage
+from cloudgrpc.gateway.meta.models import new_id
 from support.metadata.meta_database import GB, HOUR, Meta, session, visitor
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 

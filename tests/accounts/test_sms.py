@@ -19,7 +19,7 @@ from cloudgrpc.core.accounts.notification_texts import build_sms
 from cloudgrpc.core.accounts.notifications import NOTIFICATION_TYPES, DeviceUploadRejected, PlanExpiring
 from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.errors import AlertNotSent, Exit
-from cloudgrpc.integrations.sms import SmsSender
+from cloudgrpc.gateway.integrations.sms import SmsSender
 
 pytestmark = pytest.mark.quick
 

@@ -11,8 +11,8 @@ from cloudgrpc.config import Config
 from cloudgrpc.config.settings import Alerts, Campay, Drive, Mail, Payments, Sms
 from cloudgrpc.core.accounts import terms
 from cloudgrpc.core.accounts.site import SiteSettings
-from cloudgrpc.doctor.checks_terms import run_checks
 from cloudgrpc.errors import Exit
+from cloudgrpc.host.doctor.checks_terms import run_checks
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin
 from support.clients.file_transfers import new_user

@@ -8,9 +8,9 @@ import pytest
 
 from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.core.sharing import email_lists
-from cloudgrpc.meta.accounts import account_admin, invitations
-from cloudgrpc.meta.files import changes
-from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.gateway.meta.accounts import account_admin, invitations
+from cloudgrpc.gateway.meta.files import changes
+from cloudgrpc.gateway.meta.sharing import sharing
 from support.metadata.meta_database import visitor
 
 pytestmark = pytest.mark.quick

@@ -6,11 +6,11 @@ import json
 
 import pytest
 
-from cloudgrpc.admin.client import AdminClient
-from cloudgrpc.admin.dashboard.actions import build_user_menu
+from cloudgrpc.client.admin.client import AdminClient
+from cloudgrpc.client.admin.dashboard.actions import build_user_menu
 from cloudgrpc.client.session import Gateway
+from cloudgrpc.client.terminal import render
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.terminal import render
 from support.clients.admin_cli import admin, admin_json, admin_key, admin_streams, start_in_terminal
 from support.clients.grpc_user import CALL_S, rejected
 

@@ -6,9 +6,9 @@ import argparse
 
 import pytest
 
-from cloudgrpc.admin import role
-from cloudgrpc.admin.commands import common, database
-from cloudgrpc.admin.commands.accounts import parse_quota_change
+from cloudgrpc.client.admin import role
+from cloudgrpc.client.admin.commands import common, database
+from cloudgrpc.client.admin.commands.accounts import parse_quota_change
 from cloudgrpc.errors import Exit, UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 

@@ -15,8 +15,8 @@ import grpc
 import pytest
 
 from cloudgrpc import cli
-from cloudgrpc.admin.client import AdminClient
-from cloudgrpc.admin.commands import backup_file
+from cloudgrpc.client.admin.client import AdminClient
+from cloudgrpc.client.admin.commands import backup_file
 from cloudgrpc.client.session import Gateway
 from cloudgrpc.errors import BackupUnreadable, Exit, PreconditionFailed, QuotaMoved
 from support.clients.admin_cli import admin, admin_args, admin_json, admin_key, start_in_terminal

@@ -15,10 +15,10 @@ from typing import TYPE_CHECKING
 import pytest
 from textual.widgets import Input
 
-from cloudgrpc.admin.client import AdminClient
-from cloudgrpc.admin.dashboard.app import Dashboard
-from cloudgrpc.admin.dashboard.events_page import EventsPage
-from cloudgrpc.admin.dashboard.poller import POLL_INTERVAL_S
+from cloudgrpc.client.admin.client import AdminClient
+from cloudgrpc.client.admin.dashboard.app import Dashboard
+from cloudgrpc.client.admin.dashboard.events_page import EventsPage
+from cloudgrpc.client.admin.dashboard.poller import POLL_INTERVAL_S
 from cloudgrpc.client.session import Gateway
 from cloudgrpc.errors import AdminKeyWrong, Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.admin.client import AdminClient, EventSelection, EventStreamStart
-from cloudgrpc.admin.feed import follow
+from cloudgrpc.client.admin.client import AdminClient, EventSelection, EventStreamStart
+from cloudgrpc.client.admin.feed import follow
 from cloudgrpc.errors import AdminKeyWrong, CloudError, GatewayUnreachable
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cloudgrpc.admin.views import charts
+from cloudgrpc.client.admin.views import charts
 from cloudgrpc.core.units import format_percent
 
 pytestmark = pytest.mark.quick

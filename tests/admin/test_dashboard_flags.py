@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from cloudgrpc import cli
-from cloudgrpc.admin.client import EventStreamStart
-from cloudgrpc.admin.views import events_view, selection
+from cloudgrpc.client.admin.client import EventStreamStart
+from cloudgrpc.client.admin.views import events_view, selection
 from cloudgrpc.errors import UsageWrong
 
 pytestmark = pytest.mark.quick

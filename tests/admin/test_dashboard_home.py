@@ -9,11 +9,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cloudgrpc.admin.dashboard import header
-from cloudgrpc.admin.dashboard.header import HeaderData, Link
-from cloudgrpc.admin.dashboard.home_text import TextSize, format_page
-from cloudgrpc.admin.views import event_text, node_text, status_text
-from cloudgrpc.admin.views.event_text import EventSeverity, merge_runs
+from cloudgrpc.client.admin.dashboard import header
+from cloudgrpc.client.admin.dashboard.header import HeaderData, Link
+from cloudgrpc.client.admin.dashboard.home_text import TextSize, format_page
+from cloudgrpc.client.admin.views import event_text, node_text, status_text
+from cloudgrpc.client.admin.views.event_text import EventSeverity, merge_runs
 from cloudgrpc.core.event_kinds import KINDS
 from cloudgrpc.errors import Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb

@@ -8,7 +8,7 @@ from unittest.mock import MagicMock
 
 import pytest
 
-from cloudgrpc.admin.certs import nodes
+from cloudgrpc.client.admin.certs import nodes
 from cloudgrpc.config import Config
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from cloudgrpc.admin.commands import payments
+from cloudgrpc.client.admin.commands import payments
+from cloudgrpc.client.terminal import receipt
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.terminal import receipt
 
 pytestmark = pytest.mark.quick
 

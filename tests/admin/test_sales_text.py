@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from cloudgrpc.admin.commands import sales
+from cloudgrpc.client.admin.commands import sales
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 pytestmark = pytest.mark.quick

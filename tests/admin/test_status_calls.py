@@ -8,7 +8,7 @@ import grpc
 import pytest
 
 from cloudgrpc import __version__
-from cloudgrpc.network import rpc
+from cloudgrpc.common.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.every_rpc import admin_key
 from support.clients.grpc_user import CALL_S, upload_messages

@@ -6,8 +6,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from cloudgrpc.admin.dashboard import header
-from cloudgrpc.admin.views import status_view
+from cloudgrpc.client.admin.dashboard import header
+from cloudgrpc.client.admin.views import status_view
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 pytestmark = pytest.mark.quick

@@ -10,10 +10,10 @@ import pytest
 from starlette.requests import Request
 from starlette.responses import Response
 
-from cloudgrpc.api.http.compression import CompressedResponse
-from cloudgrpc.api.http.console.cookie import AdminCookie
-from cloudgrpc.api.http.json_calls import to_response
-from cloudgrpc.api.http.session_cookie import SessionCookie
+from cloudgrpc.gateway.api.http.compression import CompressedResponse
+from cloudgrpc.gateway.api.http.console.cookie import AdminCookie
+from cloudgrpc.gateway.api.http.json_calls import to_response
+from cloudgrpc.gateway.api.http.session_cookie import SessionCookie
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 pytestmark = pytest.mark.quick

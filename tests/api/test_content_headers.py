@@ -37,7 +37,7 @@ CONVERSION_MODULES = {"conversions"}  # test_video_copies.py tests these headers
 
 
 def test_every_module_with_routes_is_classified():
-    modules = (ROOT / "cloudgrpc" / "api" / "http").glob("*.py")
+    modules = (ROOT / "cloudgrpc" / "gateway" / "api" / "http").glob("*.py")
     with_routes = {module.stem for module in modules if "def build_routes(" in module.read_text(encoding="utf-8")}
     assert with_routes == {*CONTENT_ROUTES, *OTHER_MODULES, *CONVERSION_MODULES}
 

@@ -10,10 +10,10 @@ import grpc
 import pytest
 
 from cloudgrpc import errors
+from cloudgrpc.base.languages.placeholders import find_names, include_remedies
+from cloudgrpc.common.network import rpc
 from cloudgrpc.core import field_errors
 from cloudgrpc.errors import CATALOGUE, CloudError, Exit, Status
-from cloudgrpc.languages.placeholders import find_names, include_remedies
-from cloudgrpc.network import rpc
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

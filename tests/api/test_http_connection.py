@@ -11,7 +11,7 @@ import pytest
 from starlette.requests import ClientDisconnect, Request
 from starlette.responses import Response
 
-from cloudgrpc.servers.http_connection import MAX_HEAD_BYTES
+from cloudgrpc.common.servers.http_connection import MAX_HEAD_BYTES
 from support.processes.program import HOST, PATIENCE_S
 from support.servers.campay_sandbox import serving
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 import pytest
 import requests
 
-from cloudgrpc.servers.process import MAX_CONNECTIONS, raise_open_file_limit
+from cloudgrpc.common.servers.process import MAX_CONNECTIONS, raise_open_file_limit
 from support.clients.dav_client import DavClient
 from support.clusters.settings import IDLE
 from support.clusters.tls_cluster import TlsCluster

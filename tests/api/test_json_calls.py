@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 import requests
 
-from cloudgrpc.actions.accounts.rate_limiter import BURST_S
+from cloudgrpc.gateway.actions.accounts.rate_limiter import BURST_S
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.every_rpc import methods_by_rule
 from support.clients.json_client import CALL_S, WebClient

@@ -9,8 +9,8 @@ import pytest
 import requests
 from starlette.responses import Response
 
-from cloudgrpc.api.http.reverse_proxy import PlainHttpMiddleware
 from cloudgrpc.core.nodes.peers import TrustedProxies
+from cloudgrpc.gateway.api.http.reverse_proxy import PlainHttpMiddleware
 from support.clients.cookie_client import CookieClient
 from support.clients.file_transfers import new_user
 from support.processes.program import HOST, ROOT
@@ -18,7 +18,9 @@ from support.processes.program import HOST, ROOT
 
 def list_paths():
     """Return every URL path in the source of the HTTP routes, with a photo's name for each parameter."""
-    source = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "cloudgrpc" / "api").rglob("*.py"))
+    source = "".join(
+        path.read_text(encoding="utf-8") for path in (ROOT / "cloudgrpc" / "gateway" / "api").rglob("*.py")
+    )
     return sorted({re.sub(r"\{.*?\}", "a.jpg", path) for path in re.findall(r'"(/[\w./{}:-]*)"', source)})
 
 

@@ -7,8 +7,8 @@ from contextlib import suppress
 import pytest
 from starlette.responses import PlainTextResponse
 
+from cloudgrpc.common.servers import http_connection
 from cloudgrpc.core.nodes.peers import TrustedProxies
-from cloudgrpc.servers import http_connection
 from support.clients.android import USER_AGENT
 from support.processes.program import HOST, PATIENCE_S
 from support.servers.campay_sandbox import serving

@@ -8,9 +8,9 @@ import pytest
 from google.protobuf import descriptor_pb2, descriptor_pool
 from google.protobuf.message_factory import GetMessageClass
 
-from cloudgrpc.api.grpc.admin.service import AdminService
-from cloudgrpc.api.grpc.services import auth, direct, file, history, join, payment, sharing, storage, upload
-from cloudgrpc.network.rpc_rules import is_read_only, load_rules
+from cloudgrpc.common.network.rpc_rules import is_read_only, load_rules
+from cloudgrpc.gateway.api.grpc.admin.service import AdminService
+from cloudgrpc.gateway.api.grpc.services import auth, direct, file, history, join, payment, sharing, storage, upload
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.every_rpc import METHODS, RULES, methods_by_rule
 

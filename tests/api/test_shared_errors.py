@@ -11,7 +11,7 @@ import weakref
 
 import pytest
 
-from cloudgrpc.servers.interceptors import release_frames
+from cloudgrpc.common.servers.interceptors import release_frames
 
 pytestmark = pytest.mark.quick
 

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.servers.client_socket import MAX_GATHER_BYTES
-from cloudgrpc.servers.http_listener import HttpListener
+from cloudgrpc.common.servers.client_socket import MAX_GATHER_BYTES
+from cloudgrpc.common.servers.http_listener import HttpListener
 from support.processes.program import HOST
 from support.runs.waiting import async_wait_until
 

@@ -14,12 +14,12 @@ import requests
 from cryptography import x509
 from starlette.responses import PlainTextResponse
 
+from cloudgrpc.common.servers import http_connection
+from cloudgrpc.common.trust.credentials import Credentials
+from cloudgrpc.common.trust.gateway_credentials import LOOPBACK_NAMES, certify
+from cloudgrpc.common.trust.identity import GATEWAY_IDENTITY
 from cloudgrpc.config import Web, load
 from cloudgrpc.errors import Exit, SettingsWrong
-from cloudgrpc.servers import http_connection
-from cloudgrpc.trust.credentials import Credentials
-from cloudgrpc.trust.gateway_credentials import LOOPBACK_NAMES, certify
-from cloudgrpc.trust.identity import GATEWAY_IDENTITY
 from support.clients.cookie_client import CookieClient
 from support.clients.file_transfers import MIB, content, new_user
 from support.clients.json_client import CALL_S, WebClient

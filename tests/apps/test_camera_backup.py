@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.actions.accounts.rate_limiter import BURST_S
 from cloudgrpc.core.webdav.phones import adjust_status
+from cloudgrpc.gateway.actions.accounts.rate_limiter import BURST_S
 from support.clients.admin_cli import admin, admin_json
 from support.clients.android import FOLDER, PART_BYTES, USER_AGENT, AndroidAppModel, CameraFile
 from support.clients.app_client import SyncAppClient

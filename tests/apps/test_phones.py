@@ -13,7 +13,7 @@ from xml.etree import ElementTree
 import pytest
 from PIL import Image
 
-from cloudgrpc.api.apps.empty_responses import RESPONSES
+from cloudgrpc.gateway.api.apps.empty_responses import RESPONSES
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.android import USER_AGENT
 from support.clients.app_client import NAMESPACES, PROPERTIES, SyncAppClient

@@ -13,22 +13,22 @@ from cloudgrpc.core.backups.backup_format import BackupHeader, BackupPacker, rea
 from cloudgrpc.core.files.attributes import FileAttributes
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.errors import BackupUnreadable, GatewayNotEmpty, NodeUnknown
-from cloudgrpc.meta import schema, schema_steps
-from cloudgrpc.meta.accounts.accounts import Caller
-from cloudgrpc.meta.accounts.models import AdminKey
-from cloudgrpc.meta.backups import backup, restore_mode, restoring
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.files import changes, copying
-from cloudgrpc.meta.files.attributes import set_attributes
-from cloudgrpc.meta.files.copying import CopyTarget
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.nodes import nodes
-from cloudgrpc.meta.nodes.models import RemovedNode
-from cloudgrpc.meta.payments.models import JoinedRequest
-from cloudgrpc.meta.sharing import contacts, sharing
-from cloudgrpc.meta.sharing.sharing import Terms
-from cloudgrpc.meta.transfers.uploads import PlannedChunk
+from cloudgrpc.gateway.meta import schema, schema_steps
+from cloudgrpc.gateway.meta.accounts.accounts import Caller
+from cloudgrpc.gateway.meta.accounts.models import AdminKey
+from cloudgrpc.gateway.meta.backups import backup, restore_mode, restoring
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.events.models import Event
+from cloudgrpc.gateway.meta.files import changes, copying
+from cloudgrpc.gateway.meta.files.attributes import set_attributes
+from cloudgrpc.gateway.meta.files.copying import CopyTarget
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.nodes import nodes
+from cloudgrpc.gateway.meta.nodes.models import RemovedNode
+from cloudgrpc.gateway.meta.payments.models import JoinedRequest
+from cloudgrpc.gateway.meta.sharing import contacts, sharing
+from cloudgrpc.gateway.meta.sharing.sharing import Terms
+from cloudgrpc.gateway.meta.transfers.uploads import PlannedChunk
 from support.metadata.backups import add_payment, another_database, back_up, find_faults, restore
 from support.metadata.every_table import fill_empty_tables, read_tables
 from support.metadata.meta_database import KEEP, LIMITS, Meta, plan

@@ -14,10 +14,10 @@ from cloudgrpc.core.backups import backup_format
 from cloudgrpc.core.backups.backup_format import DIGEST_BYTES, FORMAT, BackupHeader, BackupTableHeading, TableRows
 from cloudgrpc.core.encryption.rotation import parse_master_keys
 from cloudgrpc.errors import BackupUnreadable
-from cloudgrpc.meta.backups import backup, restoring
-from cloudgrpc.meta.db import SQLITE_FILE
-from cloudgrpc.meta.migrations import backfills
-from cloudgrpc.meta.models import DATABASE
+from cloudgrpc.gateway.meta.backups import backup, restoring
+from cloudgrpc.gateway.meta.db import SQLITE_FILE
+from cloudgrpc.gateway.meta.migrations import backfills
+from cloudgrpc.gateway.meta.models import DATABASE
 from support.metadata import generated
 from support.metadata.backups import another_database, back_up, find_faults, restore
 from support.metadata.meta_database import sealing_with

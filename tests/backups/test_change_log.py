@@ -7,8 +7,8 @@ import pytest
 from cloudgrpc.core.backups.change_log import MAX_SEGMENTS
 from cloudgrpc.core.backups.node_backups import BACKUP_PREFIX, SEGMENT_PREFIX
 from cloudgrpc.core.monitoring.admin_warnings import ChangesUnsaved
+from cloudgrpc.gateway.process.data_folder import UPGRADE_TEST_MARKER
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.servers.data_folder import UPGRADE_TEST_MARKER
 from support.clients.admin_cli import admin, admin_json, warning_codes
 from support.clients.grpc_user import GrpcUser, rejected
 from support.clusters.node_backups import (

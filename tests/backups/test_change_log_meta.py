@@ -11,13 +11,20 @@ import pytest
 
 from cloudgrpc.core.backups import backup_format
 from cloudgrpc.errors import SchemaNewer
-from cloudgrpc.meta import schema
-from cloudgrpc.meta.accounts import account_admin
-from cloudgrpc.meta.accounts.models import SiteSetting
-from cloudgrpc.meta.backups import backup, change_log, change_marks, change_triggers, log_compaction, node_backups
-from cloudgrpc.meta.backups.restoring import read_parts
-from cloudgrpc.meta.files import changes
-from cloudgrpc.meta.models import get_primary_key
+from cloudgrpc.gateway.meta import schema
+from cloudgrpc.gateway.meta.accounts import account_admin
+from cloudgrpc.gateway.meta.accounts.models import SiteSetting
+from cloudgrpc.gateway.meta.backups import (
+    backup,
+    change_log,
+    change_marks,
+    change_triggers,
+    log_compaction,
+    node_backups,
+)
+from cloudgrpc.gateway.meta.backups.restoring import read_parts
+from cloudgrpc.gateway.meta.files import changes
+from cloudgrpc.gateway.meta.models import get_primary_key
 from support.metadata.backups import another_database, find_faults, restore
 from support.metadata.meta_database import visitor
 from support.metadata.purchases import buy

@@ -13,11 +13,11 @@ from cloudgrpc.core.backups.backup_format import FORMAT, BackupHeader, BackupTab
 from cloudgrpc.core.backups.key_check import ACCOUNT, VERSION, KeyCheck, StoredKey
 from cloudgrpc.core.encryption.sealing import AccountKey, Keyring
 from cloudgrpc.errors import DatabaseDamaged
-from cloudgrpc.meta import schema_steps
-from cloudgrpc.meta.backups import integrity
-from cloudgrpc.meta.db import is_postgres
-from cloudgrpc.meta.export.snapshot import open_backup
-from cloudgrpc.meta.models import DATABASE
+from cloudgrpc.gateway.meta import schema_steps
+from cloudgrpc.gateway.meta.backups import integrity
+from cloudgrpc.gateway.meta.db import is_postgres
+from cloudgrpc.gateway.meta.export.snapshot import open_backup
+from cloudgrpc.gateway.meta.models import DATABASE
 
 pytestmark = pytest.mark.quick
 

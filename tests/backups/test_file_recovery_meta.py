@@ -9,17 +9,17 @@ import pytest
 from cloudgrpc.core.accounts.mailboxes import hash_email
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.errors import Missing, NameTaken
-from cloudgrpc.meta.accounts import account_admin, closed_accounts
-from cloudgrpc.meta.backups import recovered_files
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.export.snapshot import open_snapshot
-from cloudgrpc.meta.export.timeline_files import PathPart, TimelineSnapshot, iter_missing
-from cloudgrpc.meta.files import changes
-from cloudgrpc.meta.links import takedowns
-from cloudgrpc.meta.photos import hidden_filter, hidden_photos
-from cloudgrpc.meta.transfers import upload_commit
-from cloudgrpc.meta.transfers.uploads import StoredUpload
+from cloudgrpc.gateway.meta.accounts import account_admin, closed_accounts
+from cloudgrpc.gateway.meta.backups import recovered_files
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.export.snapshot import open_snapshot
+from cloudgrpc.gateway.meta.export.timeline_files import PathPart, TimelineSnapshot, iter_missing
+from cloudgrpc.gateway.meta.files import changes
+from cloudgrpc.gateway.meta.links import takedowns
+from cloudgrpc.gateway.meta.photos import hidden_filter, hidden_photos
+from cloudgrpc.gateway.meta.transfers import upload_commit
+from cloudgrpc.gateway.meta.transfers.uploads import StoredUpload
 from support.metadata.backups import back_up
 from support.metadata.meta_database import KEEP, LIMITS, visitor
 

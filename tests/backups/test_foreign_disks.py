@@ -6,9 +6,9 @@ import shutil
 
 import pytest
 
-from cloudgrpc.setup.disk_choice import choose_own_folders
-from cloudgrpc.setup.recovery_kit_secrets import read_secrets
-from cloudgrpc.terminal.recovery_kit import open_kit
+from cloudgrpc.client.terminal.recovery_kit import open_kit
+from cloudgrpc.host.setup.disk_choice import choose_own_folders
+from cloudgrpc.host.setup.recovery_kit_secrets import read_secrets
 from support.clients.admin_cli import admin
 from support.clusters.exports import export, export_args, run_secrets, tree
 from support.clusters.node_backups import lose_database, upload_and_log

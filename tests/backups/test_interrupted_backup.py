@@ -9,13 +9,13 @@ import sys
 
 import pytest
 
-from cloudgrpc.system.files import write_private
+from cloudgrpc.common.system.files import write_private
 from support.processes.program import ROOT
 
 KILLED_WRITER = """
 import os, signal, sys
 from pathlib import Path
-from cloudgrpc.admin.commands import backup_file
+from cloudgrpc.client.admin.commands import backup_file
 
 def pieces():
     yield bytes(1 << 20)

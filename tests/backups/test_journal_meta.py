@@ -10,14 +10,14 @@ import pytest
 from cloudgrpc.core.payments.offers import StorageOffer
 from cloudgrpc.core.payments.payment_states import CampayHistoryEntry
 from cloudgrpc.errors import BackupUnreadable
-from cloudgrpc.meta import schema_steps
-from cloudgrpc.meta.backups import backup, money_replay, restoring, revocation_replay, revocations
-from cloudgrpc.meta.backups.models import Revocation
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.models import get_fields
-from cloudgrpc.meta.payments import claims, gifts, payment_rebuild, vouchers
-from cloudgrpc.meta.payments.claims import ClaimConfirmation
-from cloudgrpc.meta.payments.models import Payment, Voucher
+from cloudgrpc.gateway.meta import schema_steps
+from cloudgrpc.gateway.meta.backups import backup, money_replay, restoring, revocation_replay, revocations
+from cloudgrpc.gateway.meta.backups.models import Revocation
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.models import get_fields
+from cloudgrpc.gateway.meta.payments import claims, gifts, payment_rebuild, vouchers
+from cloudgrpc.gateway.meta.payments.claims import ClaimConfirmation
+from cloudgrpc.gateway.meta.payments.models import Payment, Voucher
 from support.metadata.backups import another_database, back_up, journal_records, read_records, restore
 from support.metadata.meta_database import visitor
 from support.metadata.payments import GENEROUS_POLICY

@@ -8,17 +8,17 @@ from typing import TYPE_CHECKING, NoReturn
 import pytest
 
 from cloudgrpc import config
-from cloudgrpc.actions.backups.backup_store import BackupStore
-from cloudgrpc.actions.backups.backups import Backups
-from cloudgrpc.actions.backups.key_repair import LiveKeyRepair
-from cloudgrpc.actions.backups.log_maintenance import LogMaintenance
-from cloudgrpc.actions.backups.log_shipping import LogShipper
-from cloudgrpc.actions.backups.node_backups import NodeBackups
-from cloudgrpc.actions.backups.restore_mode import RestoreMode
-from cloudgrpc.actions.backups.timelines import Timelines
 from cloudgrpc.core.backups.change_log import MAX_SEGMENTS
-from cloudgrpc.meta.backups import change_log
-from cloudgrpc.meta.backups.models import NodeBackup
+from cloudgrpc.gateway.actions.backups.backup_store import BackupStore
+from cloudgrpc.gateway.actions.backups.backups import Backups
+from cloudgrpc.gateway.actions.backups.key_repair import LiveKeyRepair
+from cloudgrpc.gateway.actions.backups.log_maintenance import LogMaintenance
+from cloudgrpc.gateway.actions.backups.log_shipping import LogShipper
+from cloudgrpc.gateway.actions.backups.node_backups import NodeBackups
+from cloudgrpc.gateway.actions.backups.restore_mode import RestoreMode
+from cloudgrpc.gateway.actions.backups.timelines import Timelines
+from cloudgrpc.gateway.meta.backups import change_log
+from cloudgrpc.gateway.meta.backups.models import NodeBackup
 from support.metadata.transfers import Gateway, three_nodes
 
 if TYPE_CHECKING:

@@ -10,13 +10,13 @@ from dataclasses import replace
 import pytest
 
 from cloudgrpc.core.payments.incoming.transactions import ReportedTransaction
-from cloudgrpc.meta.accounts import account_admin
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.backups import journal, money_replay
-from cloudgrpc.meta.payments import claims, payment_admin, payments, vouchers
-from cloudgrpc.meta.payments.claims import ClaimConfirmation
-from cloudgrpc.meta.payments.incoming import transactions
-from cloudgrpc.meta.payments.models import IncomingTransaction, Payment, Voucher
+from cloudgrpc.gateway.meta.accounts import account_admin
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.backups import journal, money_replay
+from cloudgrpc.gateway.meta.payments import claims, payment_admin, payments, vouchers
+from cloudgrpc.gateway.meta.payments.claims import ClaimConfirmation
+from cloudgrpc.gateway.meta.payments.incoming import transactions
+from cloudgrpc.gateway.meta.payments.models import IncomingTransaction, Payment, Voucher
 from support.metadata.backups import journal_records
 from support.metadata.meta_database import visitor
 from support.metadata.payments import GENEROUS_POLICY

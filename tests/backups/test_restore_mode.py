@@ -8,19 +8,19 @@ import pytest
 
 from cloudgrpc.core.payments.payment_states import CampayHistoryEntry, PaymentState
 from cloudgrpc.errors import NotReconciled, NotRestored
-from cloudgrpc.meta.backups import restore_mode
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.nodes import nodes
-from cloudgrpc.meta.payments import payments
-from cloudgrpc.meta.replication import copies, orphans
+from cloudgrpc.gateway.meta.backups import restore_mode
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.nodes import nodes
+from cloudgrpc.gateway.meta.payments import payments
+from cloudgrpc.gateway.meta.replication import copies, orphans
 from support.metadata.backups import add_payment, another_database, back_up, restore
 from support.metadata.meta_database import HOUR, Meta
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from cloudgrpc.meta.backups.restore_mode import Reconciliation
+    from cloudgrpc.gateway.meta.backups.restore_mode import Reconciliation
 
 pytestmark = pytest.mark.quick
 

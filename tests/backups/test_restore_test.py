@@ -6,7 +6,7 @@ import signal
 
 import pytest
 
-from cloudgrpc.servers.restore_folders import create_scratch_folder
+from cloudgrpc.gateway.process.restore_folders import create_scratch_folder
 from support.clients.admin_cli import admin
 from support.clusters.settings import UNHURRIED
 from support.processes.program import FAULTS, ClusterProcess

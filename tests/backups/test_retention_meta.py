@@ -8,8 +8,8 @@ import pytest
 
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.errors import DriveMoving, DriveRestored
-from cloudgrpc.meta.backups import backup, change_log, change_marks, node_backups, recent_backups, server_move
-from cloudgrpc.meta.db import now
+from cloudgrpc.gateway.meta.backups import backup, change_log, change_marks, node_backups, recent_backups, server_move
+from cloudgrpc.gateway.meta.db import now
 from support.metadata.backups import distrust_clock
 from support.metadata.meta_database import HOUR
 

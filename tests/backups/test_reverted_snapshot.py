@@ -7,7 +7,7 @@ from contextlib import closing
 import pytest
 
 from backups.test_timelines import SETTINGS, boot_from
-from cloudgrpc.actions.backups.listing_guard import NODES_TIMEOUT_S
+from cloudgrpc.gateway.actions.backups.listing_guard import NODES_TIMEOUT_S
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients import s3_client
 from support.clients.admin_cli import admin

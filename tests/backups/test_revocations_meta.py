@@ -10,32 +10,32 @@ from pathlib import Path
 
 import pytest
 
-from cloudgrpc.actions.sharing.sharing import REMOVAL_BATCH_SIZE, ShareManager
-from cloudgrpc.admin.commands.restored_access import format_revocations
+from cloudgrpc.client.admin.commands.restored_access import format_revocations
 from cloudgrpc.core.accounts.access_keys import AccessKeyOptions
 from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.core.backups.revocations import RevocationKind, intersect_link_options
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files.link_policy import LinkOptions, LinkPolicy
 from cloudgrpc.errors import BackupAwaited, RemovedFromFolder
-from cloudgrpc.meta import schema
-from cloudgrpc.meta.accounts import access_keys, account_admin, accounts, closed_accounts, invitations, sessions
-from cloudgrpc.meta.accounts.models import Account, Session
-from cloudgrpc.meta.backups import (
+from cloudgrpc.gateway.actions.sharing.sharing import REMOVAL_BATCH_SIZE, ShareManager
+from cloudgrpc.gateway.meta import schema
+from cloudgrpc.gateway.meta.accounts import access_keys, account_admin, accounts, closed_accounts, invitations, sessions
+from cloudgrpc.gateway.meta.accounts.models import Account, Session
+from cloudgrpc.gateway.meta.backups import (
     money_replay,
     restore_mode,
     restored_access,
     revocation_replay,
     revocations,
 )
-from cloudgrpc.meta.backups.models import Revocation
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import changes
-from cloudgrpc.meta.links import albums, invitation_links, links, reports
-from cloudgrpc.meta.links.models import Report, TakenDown
-from cloudgrpc.meta.nodes import certificates
-from cloudgrpc.meta.nodes.models import Certificate
-from cloudgrpc.meta.sharing import contacts, sharing
+from cloudgrpc.gateway.meta.backups.models import Revocation
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import changes
+from cloudgrpc.gateway.meta.links import albums, invitation_links, links, reports
+from cloudgrpc.gateway.meta.links.models import Report, TakenDown
+from cloudgrpc.gateway.meta.nodes import certificates
+from cloudgrpc.gateway.meta.nodes.models import Certificate
+from cloudgrpc.gateway.meta.sharing import contacts, sharing
 from support.metadata.backups import another_database, back_up, find_faults, journal_records, read_records, restore
 from support.metadata.credentials import add_credentials
 from support.metadata.meta_database import LIMITS, session, visitor

@@ -13,11 +13,11 @@ from contextlib import ExitStack
 import grpc
 import pytest
 
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.trust.join_record import read_join_record
 from cloudgrpc.core.backups.node_backups import MARK_PREFIX, mark_id
 from cloudgrpc.errors import Exit
-from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.trust.join_record import read_join_record
 from support.clients.admin_cli import admin, admin_json, warning_codes
 from support.clients.grpc_user import GrpcUser, rejected
 from support.clusters.settings import LOGGED, UNHURRIED

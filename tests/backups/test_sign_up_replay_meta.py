@@ -7,16 +7,16 @@ from contextlib import ExitStack
 
 import pytest
 
-from cloudgrpc.admin.commands.restored_access import format_revocations
+from cloudgrpc.client.admin.commands.restored_access import format_revocations
 from cloudgrpc.core.accounts.sign_up_rules import SignUpRule, choose_stricter_rule
 from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.errors import AccountDisabled, NotInvited
-from cloudgrpc.meta.accounts import account_admin, accounts, closed_accounts, invitations, site
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-from cloudgrpc.meta.backups import restored_access, revocation_replay
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.gateway.meta.accounts import account_admin, accounts, closed_accounts, invitations, site
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
+from cloudgrpc.gateway.meta.backups import restored_access, revocation_replay
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.sharing import sharing
 from support.metadata.backups import another_database, back_up, journal_records, read_records, restore
 from support.metadata.meta_database import GB, session, visitor
 

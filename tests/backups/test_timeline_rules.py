@@ -7,8 +7,6 @@ from dataclasses import replace
 
 import pytest
 
-from cloudgrpc.actions.backups.backup_reader import BackupReader
-from cloudgrpc.actions.backups.sealed_files import SealedFile, SealedFileListing
 from cloudgrpc.core.backups.node_backups import BACKUP_PREFIX, SEGMENT_PREFIX, BackupManifest, BackupPiece
 from cloudgrpc.core.backups.timelines import (
     MAX_WRITERS,
@@ -19,6 +17,8 @@ from cloudgrpc.core.backups.timelines import (
     is_brief_loss,
 )
 from cloudgrpc.core.clock import DAY_US, SECOND_US
+from cloudgrpc.gateway.actions.backups.backup_reader import BackupReader
+from cloudgrpc.gateway.actions.backups.sealed_files import SealedFile, SealedFileListing
 
 pytestmark = pytest.mark.quick
 

@@ -10,13 +10,20 @@ from cloudgrpc.core.accounts.notifications import OVER_QUOTA
 from cloudgrpc.core.backups.timelines import LogPoint, TimelineDivergence
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.errors import DriveMoving, DriveReplaced, DriveRestored, FilesNotRecovered, NoNewerState
-from cloudgrpc.meta.backups import abandoned_timelines, change_log, recent_backups, restore_mode, rollback, server_move
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.nodes import node_admin
-from cloudgrpc.meta.nodes.models import Node
-from cloudgrpc.meta.payments import receipt_numbers
-from cloudgrpc.meta.payments.models import Countdown
-from cloudgrpc.meta.replication import orphans
+from cloudgrpc.gateway.meta.backups import (
+    abandoned_timelines,
+    change_log,
+    recent_backups,
+    restore_mode,
+    rollback,
+    server_move,
+)
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.nodes import node_admin
+from cloudgrpc.gateway.meta.nodes.models import Node
+from cloudgrpc.gateway.meta.payments import receipt_numbers
+from cloudgrpc.gateway.meta.payments.models import Countdown
+from cloudgrpc.gateway.meta.replication import orphans
 from support.metadata.backups import distrust_clock
 from support.metadata.purchases import begin
 

@@ -8,9 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from bench.main import BENCHMARKS, RELEASE_0_6_0
+from bench.main import BENCHMARKS
 from bench.sizes import MAIN_TABLE, SIZES, get_sizes
 from support.processes.installed_programs import NEWER_RCLONE, installed
+from support.releases.executable import RELEASE_0_6_0
 from support.runs.benchmarks import run_tiny
 
 pytestmark = pytest.mark.slow

@@ -12,12 +12,12 @@ from cryptography.hazmat.primitives.asymmetric import rsa
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
 from cloudgrpc import errors
-from cloudgrpc.actions.nodes.node_disk import NodeDisk
-from cloudgrpc.chunks.base import LAST_ID
-from cloudgrpc.chunks.bucket import BucketError
-from cloudgrpc.chunks.bucket_store import BucketStore
+from cloudgrpc.common.chunks.base import LAST_ID
 from cloudgrpc.config import Config, Data, Store
-from cloudgrpc.servers.node.storage import open_store
+from cloudgrpc.node.node_disk import NodeDisk
+from cloudgrpc.node.storage import open_store
+from cloudgrpc.node.stores.bucket import BucketError
+from cloudgrpc.node.stores.bucket_store import BucketStore
 from support.processes.program import HOST, free_port
 from support.servers.chunk_stores import GIB, BlockingWrapper, make_chunk, random_chunk
 from support.servers.s3 import HANG_UP, LISTS, SECRET, S3Server

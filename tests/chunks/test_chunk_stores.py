@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from cloudgrpc.chunks.base import ChunkData, ChunkStore, compute_checksum
-from cloudgrpc.chunks.bucket_store import BucketStore
-from cloudgrpc.chunks.remote import RemoteStore
-from cloudgrpc.chunks.replicated import ReplicatedStore
+from cloudgrpc.common.chunks.base import ChunkData, ChunkStore, compute_checksum
+from cloudgrpc.common.chunks.remote import RemoteStore
 from cloudgrpc.errors import ChunkMissing, ChunkRefused, InvalidField
+from cloudgrpc.gateway.chunks.replicated import ReplicatedStore
+from cloudgrpc.node.stores.bucket_store import BucketStore
 from support.servers.chunk_stores import (
     CLUSTER_SECRET,
     GIB,

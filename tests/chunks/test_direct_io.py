@@ -11,7 +11,14 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from cloudgrpc.chunks.durable_io import BLOCK_BYTES, MIN_DIRECT_BYTES, DiskOperations, FileImage, NewFile, write_durably
+from cloudgrpc.common.system.durable_io import (
+    BLOCK_BYTES,
+    MIN_DIRECT_BYTES,
+    DiskOperations,
+    FileImage,
+    NewFile,
+    write_durably,
+)
 
 if TYPE_CHECKING:
     from pathlib import Path

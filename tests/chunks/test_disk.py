@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from cloudgrpc.chunks.disk import HEADER
-from cloudgrpc.chunks.durable_io import DiskOperations
+from cloudgrpc.common.system.durable_io import DiskOperations
+from cloudgrpc.common.trust import private_files, sealed_recovery_kit
 from cloudgrpc.errors import (
     ChunkCorrupt,
     ChunkMissing,
@@ -25,14 +25,14 @@ from cloudgrpc.errors import (
     NodeForeign,
     NodeUnavailable,
 )
-from cloudgrpc.trust import private_files, sealed_recovery_kit
+from cloudgrpc.node.stores.disk import HEADER
 from support.runs.waiting import wait_until
 from support.servers.chunk_stores import BlockingWrapper, driving, open_disk, random_chunk, tree
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
-    from cloudgrpc.chunks.base import ChunkData
+    from cloudgrpc.common.chunks.base import ChunkData
 
 pytestmark = [pytest.mark.quick, pytest.mark.on_disk]
 

@@ -9,16 +9,16 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.chunks.disk import FLUSH_THREADS, DiskStore
-from cloudgrpc.chunks.durable_io import DiskOperations
+from cloudgrpc.common.system.durable_io import DiskOperations
 from cloudgrpc.errors import ChunkCorrupt, DiskFailed
+from cloudgrpc.node.stores.disk import FLUSH_THREADS, DiskStore
 from support.servers.chunk_stores import GIB, random_chunk
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
     from pathlib import Path
 
-    from cloudgrpc.chunks.base import ChunkData
+    from cloudgrpc.common.chunks.base import ChunkData
 
 pytestmark = pytest.mark.quick
 

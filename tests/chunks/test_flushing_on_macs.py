@@ -13,9 +13,9 @@ from pathlib import Path
 import pytest
 
 from cloudgrpc import config
-from cloudgrpc.chunks.durable_io import DiskOperations
-from cloudgrpc.system import flushing
-from cloudgrpc.trust import private_files
+from cloudgrpc.common.system import flushing
+from cloudgrpc.common.system.durable_io import DiskOperations
+from cloudgrpc.common.trust import private_files
 from support.metadata.meta_database import opened
 
 pytestmark = pytest.mark.quick

@@ -10,14 +10,14 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from cloudgrpc.chunks.base import LAST_ID
+from cloudgrpc.common.chunks.base import LAST_ID
 from support.servers.chunk_stores import open_disk, random_chunk
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-    from cloudgrpc.chunks.disk import DiskStore
+    from cloudgrpc.node.stores.disk import DiskStore
 
 pytestmark = pytest.mark.quick
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.chunks.put_batches import MAX_CHUNKS, PutBatcher
+from cloudgrpc.common.chunks.put_batches import MAX_CHUNKS, PutBatcher
 from cloudgrpc.errors import CloudError, DiskFull, NodeUnavailable
 from support.runs.waiting import PATIENCE_S
 

@@ -9,9 +9,8 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from cloudgrpc.chunks.base import ChunkData, check_id
-from cloudgrpc.chunks.remote import RemoteStore
-from cloudgrpc.chunks.replicated import ReplicatedStore
+from cloudgrpc.common.chunks.base import ChunkData, check_id
+from cloudgrpc.common.chunks.remote import RemoteStore
 from cloudgrpc.errors import (
     ChunkCorrupt,
     ChunkMissing,
@@ -23,6 +22,7 @@ from cloudgrpc.errors import (
     NodeUnavailable,
     QuorumMissed,
 )
+from cloudgrpc.gateway.chunks.replicated import ReplicatedStore
 from support.servers.chunk_stores import CLUSTER_SECRET, random_chunk
 from support.servers.memory_store import MemoryStore
 

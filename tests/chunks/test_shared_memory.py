@@ -11,12 +11,12 @@ from pathlib import Path
 
 import pytest
 
-from cloudgrpc.chunks.durable_io import DiskOperations
-from cloudgrpc.chunks.remote import RemoteStore
+from cloudgrpc.common.chunks.remote import RemoteStore
+from cloudgrpc.common.network import shared_memory
+from cloudgrpc.common.network.shared_memory import MAX_CONNECTIONS, TOKEN_BYTES, SharedMemoryClient, SharedMemoryServer
+from cloudgrpc.common.system.durable_io import DiskOperations
+from cloudgrpc.common.trust.secrets import SharedSecret
 from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, ClusterSecretWrong, DiskFull, NodeUnavailable
-from cloudgrpc.network import shared_memory
-from cloudgrpc.network.shared_memory import MAX_CONNECTIONS, TOKEN_BYTES, SharedMemoryClient, SharedMemoryServer
-from cloudgrpc.trust.secrets import SharedSecret
 from support.processes.program import HOST, PATIENCE_S
 from support.runs.waiting import async_wait_until
 from support.servers.chunk_stores import CLUSTER_SECRET, open_disk, random_chunk, serving, tunnel_to

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc import cli
-from cloudgrpc.about.command_tree import CommandNode, build_tree
+from cloudgrpc.cli.about.command_tree import CommandNode, build_tree
 from support.clients.shell_user import ShellTerminal
 from support.processes.installed_programs import installed
 from support.releases.executable import CLAIM_TTY_SCRIPT

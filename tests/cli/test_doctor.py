@@ -16,12 +16,12 @@ import psycopg2
 import pytest
 
 from cloudgrpc import cli
-from cloudgrpc.doctor import checks_folder, checks_machine, role
-from cloudgrpc.meta.backups import inspection
-from cloudgrpc.trust.certificate_authority import DAY_S, CertificateAuthority
-from cloudgrpc.trust.credentials import Credentials
-from cloudgrpc.trust.gateway_credentials import certify
-from cloudgrpc.trust.identity import GATEWAY_IDENTITY
+from cloudgrpc.common.trust.certificate_authority import DAY_S, CertificateAuthority
+from cloudgrpc.common.trust.credentials import Credentials
+from cloudgrpc.common.trust.gateway_credentials import certify
+from cloudgrpc.common.trust.identity import GATEWAY_IDENTITY
+from cloudgrpc.gateway.meta.backups import inspection
+from cloudgrpc.host.doctor import checks_folder, checks_machine, role
 from support.clients.admin_cli import admin
 from support.processes.program import HOST, ROOT, free_port
 from support.servers.campay_sandbox import SandboxServer
@@ -117,7 +117,7 @@ def test_search_check_names_missing_tesseract_or_language(doctor: Doctor, tmp_pa
 
 
 def test_slow_tesseract_is_not_a_problem(doctor: Doctor, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("cloudgrpc.doctor.checks_search.TIMEOUT_S", 0.5)
+    monkeypatch.setattr("cloudgrpc.host.doctor.checks_search.TIMEOUT_S", 0.5)
     tesseract = tmp_path / "tesseract"
     tesseract.write_text('#!/bin/sh\n[ "$1" = --list-langs ] || exec /bin/sleep 60\nprintf "eng\nfra\nosd\n"\n')
     tesseract.chmod(0o755)

@@ -18,7 +18,7 @@ import requests
 from pytest_httpserver import HTTPServer
 
 from cloudgrpc.errors import Exit
-from cloudgrpc.integrations.campay.sandbox_ledger import SandboxTransaction
+from cloudgrpc.gateway.integrations.campay.sandbox_ledger import SandboxTransaction
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_key
 from support.clients.android import AndroidAppModel, CameraFile

@@ -5,9 +5,9 @@ import json
 import pytest
 
 from cloudgrpc import cli
-from cloudgrpc.doctor.live_test.allow_list import UNLISTED, describe_json_shape, sanitise
-from cloudgrpc.doctor.live_test.report import LiveTestReport
 from cloudgrpc.errors import Exit
+from cloudgrpc.host.doctor.live_test.allow_list import UNLISTED, describe_json_shape, sanitise
+from cloudgrpc.host.doctor.live_test.report import LiveTestReport
 
 pytestmark = pytest.mark.quick
 

@@ -8,7 +8,7 @@ import pytest
 
 from cloudgrpc.config import Config
 from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
-from cloudgrpc.doctor import checks_folder, checks_status, findings, role
+from cloudgrpc.host.doctor import checks_folder, checks_status, findings, role
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 pytestmark = pytest.mark.quick

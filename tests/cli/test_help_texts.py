@@ -8,9 +8,10 @@ from contextlib import redirect_stdout
 
 import pytest
 
-from cloudgrpc import arguments, cli
-from cloudgrpc.about.command_tree import CommandNode, build_tree
-from cloudgrpc.about.subcommands import iter_role_subcommands, iter_subcommands
+from cloudgrpc import cli
+from cloudgrpc.cli import arguments
+from cloudgrpc.cli.about.command_tree import CommandNode, build_tree
+from cloudgrpc.cli.about.subcommands import iter_role_subcommands, iter_subcommands
 
 pytestmark = pytest.mark.quick
 

@@ -15,17 +15,19 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc import cli, languages
+from cloudgrpc import cli
+from cloudgrpc.base import languages
+from cloudgrpc.client.terminal import terminal
+from cloudgrpc.common import language
+from cloudgrpc.common.trust import private_files
 from cloudgrpc.core import database_url
 from cloudgrpc.core.monitoring.admin_warnings import NodeOfflineWarning
 from cloudgrpc.core.nodes import join_code
-from cloudgrpc.doctor import findings, role
 from cloudgrpc.errors import CloudError
+from cloudgrpc.host.doctor import findings, role
+from cloudgrpc.host.setup import proxy, service_user
+from cloudgrpc.host.setup.settings_file import SettingsFile
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.setup import proxy, service_user
-from cloudgrpc.setup.settings_file import SettingsFile
-from cloudgrpc.terminal import language, terminal
-from cloudgrpc.trust import private_files
 from support.processes.environment import ROOT
 
 if TYPE_CHECKING:
@@ -37,16 +39,16 @@ pytestmark = pytest.mark.quick
 PACKAGE = ROOT / "cloudgrpc"
 TRANSLATED_FILES = sorted(
     [
-        *PACKAGE.glob("serve/*.py"),
-        *PACKAGE.glob("setup/**/*.py"),
-        *PACKAGE.glob("doctor/**/*.py"),
-        *PACKAGE.glob("export/*.py"),
-        *PACKAGE.glob("admin/folder_import/*.py"),
+        *PACKAGE.glob("host/serve/*.py"),
+        *PACKAGE.glob("host/setup/**/*.py"),
+        *PACKAGE.glob("host/doctor/**/*.py"),
+        *PACKAGE.glob("host/export/*.py"),
+        *PACKAGE.glob("client/admin/folder_import/*.py"),
     ]
 )
 
 # The node service doesn't run in a terminal. It only reports to the gateway and its log.
-TRANSLATED_FILES.remove(PACKAGE / "setup/node_service.py")
+TRANSLATED_FILES.remove(PACKAGE / "host/setup/node_service.py")
 
 # Matches human-readable text: two words in a row, or a word next to a placeholder.
 PROSE = re.compile(r"(?<![-\w])[A-Za-z][a-z]+,? [a-z]{2,}\b|^[A-Za-z][a-z]+ \{\}|\{\} [a-z]{2,}$")
@@ -143,7 +145,7 @@ def test_all_admin_facing_text_is_marked_for_translation(path: Path) -> None:
 
 
 def test_no_text_is_translated_before_the_language_is_selected() -> None:
-    paths = [*TRANSLATED_FILES, *PACKAGE.glob("terminal/*.py")]
+    paths = [*TRANSLATED_FILES, *PACKAGE.glob("client/terminal/*.py"), PACKAGE / "common/language.py"]
     assert [ast.unparse(call) for path in paths for call in translations_at_import(parsed(path))] == []
 
 
@@ -326,12 +328,13 @@ def run_script(program: Path, script: str) -> str:
     ("no", "expected"), [("hapana", "[n/H] True False True True"), ("", "[y/N] False None True True")]
 )
 def test_new_language_folder_is_selectable_and_answers_match_its_prompt(program: Path, no: str, expected: str) -> None:
-    folder = program / "cloudgrpc/languages/sw"
+    folder = program / "cloudgrpc/base/languages/sw"
     folder.mkdir()
     entry = 'msgctxt "typed answer"\nmsgid "{}"\nmsgstr "{}"\n\n'
     (folder / "operators.po").write_text(entry.format("yes", "ndiyo") + entry.format("no", no))
     script = """
-from cloudgrpc.terminal import language, yes_no
+from cloudgrpc.common import language
+from cloudgrpc.client.terminal import yes_no
 language.select(language.detect_command_language(["setup", "--language", "sw"]))
 print(yes_no.choices(default=False), *map(yes_no.read, ["n", "h", "yes", "oui"]))
 """
@@ -345,8 +348,8 @@ def test_setup_stays_french_as_user_who_cannot_read_program_files(program: Path)
     os.chown(program / "home", 65534, 65534)
     script = """
 import pathlib
-from cloudgrpc.setup import service_user
-from cloudgrpc.terminal import language
+from cloudgrpc.host.setup import service_user
+from cloudgrpc.common import language
 service_user.HOME = pathlib.Path("home")
 language.select("fr")
 with service_user.as_user():

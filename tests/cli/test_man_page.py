@@ -10,8 +10,8 @@ from datetime import date
 import pytest
 
 from cloudgrpc import cli
-from cloudgrpc.about import man_text
-from cloudgrpc.about.command_tree import CommandNode, build_tree
+from cloudgrpc.cli.about import man_text
+from cloudgrpc.cli.about.command_tree import CommandNode, build_tree
 from cloudgrpc.errors import Exit
 from support.processes.installed_programs import installed
 

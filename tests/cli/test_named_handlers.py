@@ -7,12 +7,12 @@ import pkgutil
 import pytest
 
 from cloudgrpc import cli
-from cloudgrpc.about.subcommands import iter_subcommands
-from cloudgrpc.admin import flags
-from cloudgrpc.admin.certs import role as certs_role
-from cloudgrpc.admin.secrets import role as secrets_role
-from cloudgrpc.admin.views import selection
-from cloudgrpc.doctor import role as doctor_role
+from cloudgrpc.cli.about.subcommands import iter_subcommands
+from cloudgrpc.client.admin import flags
+from cloudgrpc.client.admin.certs import role as certs_role
+from cloudgrpc.client.admin.secrets import role as secrets_role
+from cloudgrpc.client.admin.views import selection
+from cloudgrpc.host.doctor import role as doctor_role
 
 pytestmark = [pytest.mark.quick, pytest.mark.lengthy]
 
@@ -28,9 +28,9 @@ HANDLERS = {
     "roles": lambda: [f"{module}:run" for module in cli.MODULES.values()],
     "admin": lambda: [f"{module}:build_parser" for module in flags.SUBCOMMANDS.values()],
     "database": lambda: [f"{module}:run" for module in flags.DATABASE_SUBCOMMANDS.values()],
-    "views": lambda: [f"cloudgrpc.admin.views.{view.module}:parse_options" for view in selection.VIEWS.values()],
-    "certs": lambda: list(list_parser_handlers("cloudgrpc.admin.certs", certs_role.build_parser())),
-    "secrets": lambda: list(list_parser_handlers("cloudgrpc.admin.secrets", secrets_role.build_parser())),
+    "views": lambda: [f"cloudgrpc.client.admin.views.{view.module}:parse_options" for view in selection.VIEWS.values()],
+    "certs": lambda: list(list_parser_handlers("cloudgrpc.client.admin.certs", certs_role.build_parser())),
+    "secrets": lambda: list(list_parser_handlers("cloudgrpc.client.admin.secrets", secrets_role.build_parser())),
     "doctor": lambda: [":".join(check) for check in (doctor_role.CHECKS | doctor_role.PRODUCTION_CHECKS).values()],
 }
 

@@ -8,7 +8,7 @@ import time
 import pytest
 
 import system_libraries
-from cloudgrpc.doctor.checks_build import check_build
+from cloudgrpc.host.doctor.checks_build import check_build
 
 pytestmark = pytest.mark.quick
 

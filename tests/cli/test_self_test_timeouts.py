@@ -9,7 +9,7 @@ import pytest
 
 from cloudgrpc.core.units import SizeFact
 from cloudgrpc.errors import PoolPromised, SelfTestFailed
-from cloudgrpc.servers.demo import self_test
+from cloudgrpc.host.demo import self_test
 
 pytestmark = pytest.mark.quick
 

@@ -13,16 +13,17 @@ from pathlib import Path
 import pytest
 
 import messages
-from cloudgrpc import cli, deployment, errors, languages
-from cloudgrpc.admin.commands import common
+from cloudgrpc import cli, errors
+from cloudgrpc.base import deployment, languages
+from cloudgrpc.base.deployment import InstallationKind, format_command
+from cloudgrpc.base.languages import Phrase, placeholders
+from cloudgrpc.base.remedies import REMEDIES
+from cloudgrpc.client.admin.commands import common
+from cloudgrpc.common.trust import private_files
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, NodeDiskFailed, NodeOfflineWarning
-from cloudgrpc.deployment import InstallationKind, format_command
-from cloudgrpc.doctor import checks_folder
-from cloudgrpc.languages import Phrase, placeholders
-from cloudgrpc.remedies import REMEDIES
-from cloudgrpc.setup import recovery, service_user
-from cloudgrpc.trust import private_files
+from cloudgrpc.host.doctor import checks_folder
+from cloudgrpc.host.setup import recovery, service_user
 from po_files import LITERAL_COMMAND, LanguageCatalogue
 from support.docs.command_parsing import parse_program
 

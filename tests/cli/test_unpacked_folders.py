@@ -14,8 +14,14 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.system import executable
-from cloudgrpc.system.executable import LOCK_FILE, MARKER_FILE, debounce_signal, prepare_process, remove_leftovers
+from cloudgrpc.common.system import executable
+from cloudgrpc.common.system.executable import (
+    LOCK_FILE,
+    MARKER_FILE,
+    debounce_signal,
+    prepare_process,
+    remove_leftovers,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -28,7 +34,7 @@ HOUR_S = 3600
 PACKAGED_PROGRAM = """
 import sys
 sys.frozen, sys._MEIPASS = True, sys.argv[1]
-from cloudgrpc.system.executable import prepare_process
+from cloudgrpc.common.system.executable import prepare_process
 prepare_process()
 print("settled in", flush=True)
 input()
@@ -175,7 +181,7 @@ sys.modules["tzdata"] = None
 sys.frozen = True
 from cloudgrpc import cli
 cli.executable.prepare_process()
-from cloudgrpc.meta.accounts import locales
+from cloudgrpc.gateway.meta.accounts import locales
 sys.exit(not locales.is_known_zone("Africa/Douala"))
 """
     subprocess.run([sys.executable, "-c", program], check=True)

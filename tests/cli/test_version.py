@@ -15,7 +15,7 @@ import pytest
 from packaging.requirements import Requirement
 
 from cloudgrpc import __version__, cli
-from cloudgrpc.about import bundle, crates, licences
+from cloudgrpc.cli.about import bundle, crates, licences
 from support.processes.program import HOST, ROOT, free_port
 
 if TYPE_CHECKING:

@@ -12,9 +12,9 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 
 from cloudgrpc.client.transfers.local_files import check_local_name, destination
+from cloudgrpc.common.system import files
 from cloudgrpc.core.files.mime_types import guess_type
 from cloudgrpc.errors import InvalidField, LocalFile
-from cloudgrpc.system import files
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

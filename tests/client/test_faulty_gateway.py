@@ -13,16 +13,17 @@ from typing import TYPE_CHECKING
 import grpc
 import pytest
 
-from cloudgrpc.actions.transfers.budget import MAX_CHUNKS_PER_ACCOUNT
 from cloudgrpc.client.progress import Unwatched
 from cloudgrpc.client.transfers import file_source as source_module
 from cloudgrpc.client.transfers import retries
-from cloudgrpc.client.transfers.direct.connections import Stopped
 from cloudgrpc.client.transfers.file_source import SLOW_S, Pieces, source_of
 from cloudgrpc.client.transfers.folder_upload import TreeUpload
 from cloudgrpc.client.transfers.local_tree import LocalTree, plan
 from cloudgrpc.client.transfers.parallel import BATCHES
 from cloudgrpc.client.transfers.transfer import Transfers
+from cloudgrpc.common.network.node_connections import Stopped
+from cloudgrpc.common.network.rpc import PIECE_BYTES, SMALL_FILE_BYTES
+from cloudgrpc.common.network.wire import split_data
 from cloudgrpc.errors import (
     CloudError,
     ContentDiffers,
@@ -36,8 +37,7 @@ from cloudgrpc.errors import (
     SessionEnded,
     UploadDiffers,
 )
-from cloudgrpc.network.rpc import PIECE_BYTES, SMALL_FILE_BYTES
-from cloudgrpc.network.wire import split_data
+from cloudgrpc.gateway.actions.transfers.budget import MAX_CHUNKS_PER_ACCOUNT
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.servers.fake_gateway import DATA, FILE_ID, FakeGateway, RecordingProgressMeter, checksum_of, serving
 

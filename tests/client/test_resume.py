@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.client.transfers import retries
-from cloudgrpc.client.transfers.direct.connections import Stopped
 from cloudgrpc.client.transfers.file_download import Extent
 from cloudgrpc.client.transfers.partial_file import is_part
 from cloudgrpc.client.transfers.transfer import Transfers
+from cloudgrpc.common.network.node_connections import Stopped
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import ContentDiffers, FileChanged, GatewayUnreachable, UploadDiffers, UploadEnded
 from support.servers.fake_gateway import (

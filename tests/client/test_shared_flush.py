@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from cloudgrpc.system import shared_flush
+from cloudgrpc.common.system import shared_flush
 
 pytestmark = [pytest.mark.quick, pytest.mark.skipif(shared_flush._find_libc() is None, reason="needs Linux 5.17")]
 

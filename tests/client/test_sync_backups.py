@@ -13,9 +13,9 @@ import pytest
 
 from cloudgrpc import Drive
 from cloudgrpc.client.transfers.partial_file import make_partial_name
+from cloudgrpc.common.system import files
 from cloudgrpc.errors import Exit, LocalFile, UsageWrong
 from cloudgrpc.library.filesystem import DriveFileSystem
-from cloudgrpc.system import files
 from support.clients.local_folders import after_planning, read_files, write_files
 from support.clients.shell_user import ShellUser
 from support.clusters.settings import IDLE

@@ -5,14 +5,14 @@ import asyncio
 import pytest
 
 from cloudgrpc import config
-from cloudgrpc.actions.retention import EffectiveSettings, RetentionGuard
 from cloudgrpc.core import retention
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.errors import PreconditionFailed
-from cloudgrpc.meta.clock.models import Downtime
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.nodes import live_gateways
-from cloudgrpc.meta.retention import losses, settings
+from cloudgrpc.gateway.actions.retention import EffectiveSettings, RetentionGuard
+from cloudgrpc.gateway.meta.clock.models import Downtime
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.nodes import live_gateways
+from cloudgrpc.gateway.meta.retention import losses, settings
 
 
 class Gateway:

@@ -9,8 +9,8 @@ import pytest
 
 from cloudgrpc import config
 from cloudgrpc.errors import SettingsWrong, UsageWrong
-from cloudgrpc.serve.options import parse_url
-from cloudgrpc.setup.settings_file import SettingsFile
+from cloudgrpc.host.serve.options import parse_url
+from cloudgrpc.host.setup.settings_file import SettingsFile
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -9,15 +9,15 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from cloudgrpc.base.old_formats import encodings
+from cloudgrpc.base.text import text_files
+from cloudgrpc.common.trust import recovery_kit_sealing, secrets_backup
+from cloudgrpc.common.trust.secret_files import SecretFile
+from cloudgrpc.common.trust.secrets import check_encodings, ensure_cluster_secret
 from cloudgrpc.config import load, scopes
 from cloudgrpc.core.encryption import recovery_code
 from cloudgrpc.errors import SettingsWrong
-from cloudgrpc.old_formats import encodings
-from cloudgrpc.setup import recovery_damage
-from cloudgrpc.text import text_files
-from cloudgrpc.trust import recovery_kit_sealing, secrets_backup
-from cloudgrpc.trust.secret_files import SecretFile
-from cloudgrpc.trust.secrets import check_encodings, ensure_cluster_secret
+from cloudgrpc.host.setup import recovery_damage
 
 if TYPE_CHECKING:
     from pathlib import Path

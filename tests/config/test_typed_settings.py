@@ -13,7 +13,7 @@ from dotenv import dotenv_values
 from cloudgrpc import cli
 from cloudgrpc.config import Config, env_file, load, sections, validation_messages
 from cloudgrpc.errors import SettingsWrong
-from cloudgrpc.setup.settings_file import SettingsFile
+from cloudgrpc.host.setup.settings_file import SettingsFile
 
 if TYPE_CHECKING:
     from pathlib import Path

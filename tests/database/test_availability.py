@@ -16,10 +16,10 @@ import pytest
 from msgspec.structs import replace
 
 from cloudgrpc.errors import DatabaseUnavailable
-from cloudgrpc.meta import db, schema
-from cloudgrpc.meta.backups import backup, inspection, restoring
-from cloudgrpc.meta.models import DATABASE
-from cloudgrpc.meta.postgres_transactions import MAX_LOCK_WAIT_S
+from cloudgrpc.gateway.meta import db, schema
+from cloudgrpc.gateway.meta.backups import backup, inspection, restoring
+from cloudgrpc.gateway.meta.models import DATABASE
+from cloudgrpc.gateway.meta.postgres_transactions import MAX_LOCK_WAIT_S
 from support.metadata.meta_database import Meta, database_settings, opened
 from support.processes.program import HOST, PATIENCE_S
 from support.runs.waiting import wait_until

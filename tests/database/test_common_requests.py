@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.meta.files import change_tokens
-from cloudgrpc.meta.models import DATABASE
+from cloudgrpc.gateway.meta.files import change_tokens
+from cloudgrpc.gateway.meta.models import DATABASE
 from support.metadata import common_requests
 from support.metadata.meta_database import Meta, fresh_meta
 from support.metadata.query_cost import measure_work
@@ -16,7 +16,7 @@ from support.metadata.query_cost import measure_work
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
     from support.servers.postgres import Postgres
 
 pytestmark = pytest.mark.usefixtures("keyring")

@@ -16,10 +16,10 @@ import requests
 from msgspec.structs import replace
 
 from cloudgrpc import config
-from cloudgrpc.doctor import checks_database
 from cloudgrpc.errors import DatabaseUnavailable, SettingsWrong
-from cloudgrpc.meta import connection, db
-from cloudgrpc.meta.backups import inspection
+from cloudgrpc.gateway.meta import connection, db
+from cloudgrpc.gateway.meta.backups import inspection
+from cloudgrpc.host.doctor import checks_database
 from support.clients.admin_cli import admin
 from support.clients.dav_client import DavClient
 from support.clients.file_transfers import new_user

@@ -11,10 +11,10 @@ import psycopg2
 import pytest
 
 from cloudgrpc import config
-from cloudgrpc.doctor import checks_database
-from cloudgrpc.meta import pooler_check
-from cloudgrpc.meta.backups import inspection
-from cloudgrpc.meta.models import DATABASE
+from cloudgrpc.gateway.meta import pooler_check
+from cloudgrpc.gateway.meta.backups import inspection
+from cloudgrpc.gateway.meta.models import DATABASE
+from cloudgrpc.host.doctor import checks_database
 from support.metadata.meta_database import database_settings, opened
 from support.runs.waiting import wait_until
 from support.servers.pgbouncer import pooled

@@ -23,14 +23,14 @@ from cloudgrpc.errors import (
     RowDiffers,
     RowNotCopied,
 )
-from cloudgrpc.meta import schema
-from cloudgrpc.meta.backups import comparison, copy_target
-from cloudgrpc.meta.backups.sqlite_source import SqliteSource
-from cloudgrpc.meta.db import SQLITE_FILE
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.models import DATABASE
-from cloudgrpc.meta.tables import TABLES
+from cloudgrpc.gateway.meta import schema
+from cloudgrpc.gateway.meta.backups import comparison, copy_target
+from cloudgrpc.gateway.meta.backups.sqlite_source import SqliteSource
+from cloudgrpc.gateway.meta.db import SQLITE_FILE
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.events.models import Event
+from cloudgrpc.gateway.meta.models import DATABASE
+from cloudgrpc.gateway.meta.tables import TABLES
 from support.metadata.every_table import fill_empty_tables, read_tables
 from support.metadata.meta_database import database_settings, opened
 from support.metadata.plain_events import PlainEvent

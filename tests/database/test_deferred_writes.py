@@ -12,10 +12,10 @@ import psycopg2
 import pytest
 
 from cloudgrpc.errors import DatabaseUnavailable
-from cloudgrpc.meta import db, prepared
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.models import DATABASE
-from cloudgrpc.meta.postgres_session import MAX_DEFER_S
+from cloudgrpc.gateway.meta import db, prepared
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.models import DATABASE
+from cloudgrpc.gateway.meta.postgres_session import MAX_DEFER_S
 from support.metadata.meta_database import database_settings, opened
 from support.processes.program import PATIENCE_S
 from support.runs.waiting import wait_until

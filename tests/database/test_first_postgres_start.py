@@ -8,9 +8,9 @@ from dataclasses import replace
 import pytest
 
 from cloudgrpc import config
-from cloudgrpc.doctor import checks_database
 from cloudgrpc.errors import Exit, SqliteNotMoved
-from cloudgrpc.servers import unmoved_sqlite
+from cloudgrpc.gateway.process import unmoved_sqlite
+from cloudgrpc.host.doctor import checks_database
 from support.clusters.settings import IDLE
 from support.metadata.meta_database import database_settings
 from support.releases.earlier_releases import ARCHIVED_STEPS, unpack_database

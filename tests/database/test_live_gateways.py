@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.errors import SchemaNewer
-from cloudgrpc.meta.nodes import live_gateways
-from cloudgrpc.servers.gateway.schema_watch import watch_schema
+from cloudgrpc.gateway.meta.nodes import live_gateways
+from cloudgrpc.gateway.process.schema_watch import watch_schema
 from support.processes.program import PATIENCE_S
 
 if TYPE_CHECKING:

@@ -17,8 +17,8 @@ import pytest
 
 from cloudgrpc import cli
 from cloudgrpc.errors import Exit
-from cloudgrpc.meta.backups import copy_target
-from cloudgrpc.meta.models import DATABASE
+from cloudgrpc.gateway.meta.backups import copy_target
+from cloudgrpc.gateway.meta.models import DATABASE
 from support.clusters.settings import IDLE
 from support.releases.earlier_releases import ARCHIVED_STEPS
 from support.runs.waiting import wait_until
@@ -44,7 +44,7 @@ KILL_MID_COPY_SCRIPT = """
 import os
 import signal
 from cloudgrpc import cli
-from cloudgrpc.meta.backups import copy_target
+from cloudgrpc.gateway.meta.backups import copy_target
 
 copy_in, copied = copy_target._copy_in, []
 

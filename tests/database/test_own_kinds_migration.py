@@ -7,9 +7,9 @@ import json
 import pytest
 
 from cloudgrpc.core.accounts.mailboxes import hash_email
-from cloudgrpc.meta import schema
-from cloudgrpc.meta.backups import restore_mode, revocation_replay
-from cloudgrpc.meta.db import now
+from cloudgrpc.gateway.meta import schema
+from cloudgrpc.gateway.meta.backups import restore_mode, revocation_replay
+from cloudgrpc.gateway.meta.db import now
 from support.metadata.meta_database import opened
 
 pytestmark = [pytest.mark.quick, pytest.mark.lengthy, pytest.mark.usefixtures("keyring")]

@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.meta import schema
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.models import DATABASE
+from cloudgrpc.gateway.meta import schema
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.models import DATABASE
 from support.metadata.meta_database import database_settings, opened
 
 if TYPE_CHECKING:

@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING, Any, get_args, get_origin, is_typeddict
 import peewee
 import pytest
 
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.files import descriptions, tree
-from cloudgrpc.meta.models import DATABASE
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.files import descriptions, tree
+from cloudgrpc.gateway.meta.models import DATABASE
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from cloudgrpc.meta import schema
-from cloudgrpc.meta.links import invitation_limits
+from cloudgrpc.gateway.meta import schema
+from cloudgrpc.gateway.meta.links import invitation_limits
 from support.metadata.meta_database import opened
 
 pytestmark = [pytest.mark.quick, pytest.mark.lengthy, pytest.mark.usefixtures("keyring")]

@@ -12,14 +12,14 @@ import pytest
 from cloudgrpc.core.accounts.admin_roles import AdminRole
 from cloudgrpc.core.files.name_patterns import NamePattern
 from cloudgrpc.core.files.search_words import SearchWords
-from cloudgrpc.meta.accounts import account_admin, accounts, admin_keys, closed_accounts, exports, users
-from cloudgrpc.meta.backups import restore_mode
-from cloudgrpc.meta.clock.timestamp_repair import MaxDurations, TimestampRepair
-from cloudgrpc.meta.db import is_postgres, now
-from cloudgrpc.meta.encryption import plain_data, sealing
-from cloudgrpc.meta.encryption.plain_data import CopyRequirement, EncryptedChunk
-from cloudgrpc.meta.events import event_lists, events, folder_history, history
-from cloudgrpc.meta.files import (
+from cloudgrpc.gateway.meta.accounts import account_admin, accounts, admin_keys, closed_accounts, exports, users
+from cloudgrpc.gateway.meta.backups import restore_mode
+from cloudgrpc.gateway.meta.clock.timestamp_repair import MaxDurations, TimestampRepair
+from cloudgrpc.gateway.meta.db import is_postgres, now
+from cloudgrpc.gateway.meta.encryption import plain_data, sealing
+from cloudgrpc.gateway.meta.encryption.plain_data import CopyRequirement, EncryptedChunk
+from cloudgrpc.gateway.meta.events import event_lists, events, folder_history, history
+from cloudgrpc.gateway.meta.files import (
     brief_lists,
     change_tokens,
     changes,
@@ -44,25 +44,25 @@ from cloudgrpc.meta.files import (
     undo_log,
     versions,
 )
-from cloudgrpc.meta.files.changes import MoveTarget
-from cloudgrpc.meta.files.copying import CopyTarget
-from cloudgrpc.meta.files.file_search import SearchFilter
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.files.trash import RestoreTarget
-from cloudgrpc.meta.links import albums, links, sharing_previews
-from cloudgrpc.meta.models import DATABASE, new_id
-from cloudgrpc.meta.monitoring import overview
-from cloudgrpc.meta.nodes import certificates, node_admin, nodes
-from cloudgrpc.meta.photos import hidden_photos, sidecar_matching, timeline
-from cloudgrpc.meta.replication import consistency, copies, orphans, reclaiming, scrubs, spread
-from cloudgrpc.meta.replication.models import Copy
-from cloudgrpc.meta.replication.spread import SurplusCopy
-from cloudgrpc.meta.sharing import access_reports, sharing
-from cloudgrpc.meta.sharing.sharing import Terms
-from cloudgrpc.meta.transfers import upload_commit, upload_start, uploads
-from cloudgrpc.meta.transfers.uploads import PlannedChunk, StoredChunk, StoredUpload
-from cloudgrpc.meta.webdav import read_operations
-from cloudgrpc.meta.webdav.path_lookup import DavRequest
+from cloudgrpc.gateway.meta.files.changes import MoveTarget
+from cloudgrpc.gateway.meta.files.copying import CopyTarget
+from cloudgrpc.gateway.meta.files.file_search import SearchFilter
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.files.trash import RestoreTarget
+from cloudgrpc.gateway.meta.links import albums, links, sharing_previews
+from cloudgrpc.gateway.meta.models import DATABASE, new_id
+from cloudgrpc.gateway.meta.monitoring import overview
+from cloudgrpc.gateway.meta.nodes import certificates, node_admin, nodes
+from cloudgrpc.gateway.meta.photos import hidden_photos, sidecar_matching, timeline
+from cloudgrpc.gateway.meta.replication import consistency, copies, orphans, reclaiming, scrubs, spread
+from cloudgrpc.gateway.meta.replication.models import Copy
+from cloudgrpc.gateway.meta.replication.spread import SurplusCopy
+from cloudgrpc.gateway.meta.sharing import access_reports, sharing
+from cloudgrpc.gateway.meta.sharing.sharing import Terms
+from cloudgrpc.gateway.meta.transfers import upload_commit, upload_start, uploads
+from cloudgrpc.gateway.meta.transfers.uploads import PlannedChunk, StoredChunk, StoredUpload
+from cloudgrpc.gateway.meta.webdav import read_operations
+from cloudgrpc.gateway.meta.webdav.path_lookup import DavRequest
 from support.metadata import meta_database
 from support.metadata.backup_keys import add_backup_key
 from support.metadata.large_folder import clone_statements

@@ -8,16 +8,16 @@ from contextlib import asynccontextmanager
 
 import pytest
 
+from cloudgrpc.common.system.fair_semaphore import ACCOUNT, PATIENCE, QueueDelay
 from cloudgrpc.errors import AccessKeyWrong, DatabaseDamaged, Missing
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import access_key_auth
-from cloudgrpc.meta.accounts.models import AccessKey
-from cloudgrpc.meta.db import disable_timeouts, now, read_clock
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.models import DATABASE
-from cloudgrpc.meta.postgres_statements import SqlStatement
-from cloudgrpc.meta.read_groups import MAX_RUNNING_GROUPS
-from cloudgrpc.system.fair_semaphore import ACCOUNT, PATIENCE, QueueDelay
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import access_key_auth
+from cloudgrpc.gateway.meta.accounts.models import AccessKey
+from cloudgrpc.gateway.meta.db import disable_timeouts, now, read_clock
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.models import DATABASE
+from cloudgrpc.gateway.meta.postgres_statements import SqlStatement
+from cloudgrpc.gateway.meta.read_groups import MAX_RUNNING_GROUPS
 from support.processes.program import PATIENCE_S
 from support.runs.waiting import async_wait_until
 

@@ -13,12 +13,12 @@ import pytest
 from playhouse.migrations import Runner
 
 from cloudgrpc.errors import NameTaken, SchemaNewer
-from cloudgrpc.meta import schema, schema_steps
-from cloudgrpc.meta.accounts.accounts import Caller
-from cloudgrpc.meta.files import files, trash
-from cloudgrpc.meta.files.trash import RestoreTarget
-from cloudgrpc.meta.models import Cluster, Table
-from cloudgrpc.meta.tables import TABLES
+from cloudgrpc.gateway.meta import schema, schema_steps
+from cloudgrpc.gateway.meta.accounts.accounts import Caller
+from cloudgrpc.gateway.meta.files import files, trash
+from cloudgrpc.gateway.meta.files.trash import RestoreTarget
+from cloudgrpc.gateway.meta.models import Cluster, Table
+from cloudgrpc.gateway.meta.tables import TABLES
 from support.metadata.meta_database import LIMITS, Meta, opened
 
 if TYPE_CHECKING:

@@ -10,8 +10,8 @@ import psycopg2
 import pytest
 from peewee import Select, Table, fn
 
-from cloudgrpc.meta import db, postgres_pool, postgres_session, prepared
-from cloudgrpc.meta.models import DATABASE
+from cloudgrpc.gateway.meta import db, postgres_pool, postgres_session, prepared
+from cloudgrpc.gateway.meta.models import DATABASE
 from support.metadata.meta_database import database_settings, opened
 from support.metadata.query_cost import measure_work
 from support.servers.pgbouncer import pooled

@@ -15,16 +15,16 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc import config
+from cloudgrpc.common.system.fair_semaphore import ACCOUNT
 from cloudgrpc.errors import DatabaseUnavailable, Missing, SqliteTooOld
-from cloudgrpc.meta import db as meta_db
-from cloudgrpc.meta import sqlite_writer
-from cloudgrpc.meta.db import SQLITE_FILE
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.models import DATABASE, Lease
-from cloudgrpc.meta.postgres_slots import MAX_CONNECTIONS
-from cloudgrpc.system.fair_semaphore import ACCOUNT
+from cloudgrpc.gateway.meta import db as meta_db
+from cloudgrpc.gateway.meta import sqlite_writer
+from cloudgrpc.gateway.meta.db import SQLITE_FILE
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.events.models import Event
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.models import DATABASE, Lease
+from cloudgrpc.gateway.meta.postgres_slots import MAX_CONNECTIONS
 from support.metadata.meta_database import Meta, database_settings, opened
 from support.metadata.plain_events import PlainEvent
 from support.runs.waiting import PATIENCE_S

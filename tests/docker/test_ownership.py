@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from cloudgrpc.serve import container_files
+from cloudgrpc.host.serve import container_files
 
 pytestmark = pytest.mark.quick
 needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root can change a file's owner")
@@ -30,7 +30,7 @@ def create(folder, user_id, *names):
 def hand_over(kind, folder):
     script = f"""
 import os, pathlib
-from cloudgrpc.serve import container_files
+from cloudgrpc.host.serve import container_files
 os.setreuid({NEW_USER}, 0)
 container_files.hand_over_{kind}(pathlib.Path({str(folder)!r}), ({NEW_USER}, {NEW_USER}))
 """

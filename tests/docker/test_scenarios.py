@@ -12,7 +12,7 @@ import subprocess
 import pytest
 from playwright.sync_api import expect
 
-from cloudgrpc.meta import schema_steps
+from cloudgrpc.gateway.meta import schema_steps
 from support.clients.browser_tab import BrowserTab, launch_browser
 from support.faults.namespaces import HOME_ADDRESS
 from support.files import printed_pages

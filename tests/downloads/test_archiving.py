@@ -11,16 +11,16 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.actions.transfers.archiving import ArchiveSource
-from cloudgrpc.actions.transfers.small_uploads import SmallFile
 from cloudgrpc.core.nodes.peers import CURRENT_PEER, PeerInfo
-from cloudgrpc.meta.files import changes, files
-from cloudgrpc.meta.transfers.archive_listing import MEMBERS_PER_PAGE
+from cloudgrpc.gateway.actions.transfers.archiving import ArchiveSource
+from cloudgrpc.gateway.actions.transfers.small_uploads import SmallFile
+from cloudgrpc.gateway.meta.files import changes, files
+from cloudgrpc.gateway.meta.transfers.archive_listing import MEMBERS_PER_PAGE
 from support.metadata.meta_database import upload_request
 from support.metadata.transfers import Gateway, three_nodes
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
     from support.metadata.meta_database import Meta
 
 pytestmark = pytest.mark.quick

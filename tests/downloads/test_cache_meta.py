@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.replication import orphans
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.replication import orphans
 from support.metadata.meta_database import HOUR
 
 pytestmark = pytest.mark.quick

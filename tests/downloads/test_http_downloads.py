@@ -17,7 +17,7 @@ import pytest
 import requests
 
 from cloudgrpc import config
-from cloudgrpc.servers.http_listener import HttpListener
+from cloudgrpc.common.servers.http_listener import HttpListener
 from support.clients.cookie_client import CookieClient
 from support.clients.file_transfers import CHUNK, MIB, content, digest, new_user
 from support.clusters.settings import IDLE

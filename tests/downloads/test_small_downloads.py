@@ -15,8 +15,8 @@ from cloudgrpc import Drive
 from cloudgrpc.client.places import ROOT_PLACE, Places, WorkingFolder
 from cloudgrpc.client.session import Gateway, Session
 from cloudgrpc.client.transfers.transfer import Transfers
+from cloudgrpc.common.network import rpc
 from cloudgrpc.errors import LocalFile
-from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.file_transfers import content, digest, new_user
 from support.clients.grpc_user import CALL_S, GrpcUser, rejected, small_file
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 pytestmark = [pytest.mark.slow, pytest.mark.on_disk]
 
 OLD_NODE_SCRIPT = """
-from cloudgrpc.api.grpc.services import node_disk
+from cloudgrpc.node import service as node_disk
 from cloudgrpc.cli import main
 
 async def unknown(*_):

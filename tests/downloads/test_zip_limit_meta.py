@@ -6,10 +6,10 @@ import asyncio
 
 import pytest
 
-from cloudgrpc.actions.transfers import archiving
-from cloudgrpc.actions.transfers.budget import MemoryBudget
 from cloudgrpc.errors import ArchiveTooLarge
-from cloudgrpc.meta.transfers import archive_listing
+from cloudgrpc.gateway.actions.transfers import archiving
+from cloudgrpc.gateway.actions.transfers.budget import MemoryBudget
+from cloudgrpc.gateway.meta.transfers import archive_listing
 
 pytestmark = pytest.mark.quick
 

@@ -8,12 +8,12 @@ from collections import defaultdict
 from typing import TYPE_CHECKING
 
 from cloudgrpc import config
-from cloudgrpc.actions.backups.backup_reader import BackupReader
-from cloudgrpc.chunks.folder_reader import FolderReader
-from cloudgrpc.meta.backups.backup import TABLES_WITH_KEYS, get_column_names, get_table_name
-from cloudgrpc.meta.backups.restoring import read_parts
-from cloudgrpc.meta.models import get_primary_key
-from cloudgrpc.servers.gateway.self_backup import make_key_loader
+from cloudgrpc.gateway.actions.backups.backup_reader import BackupReader
+from cloudgrpc.gateway.meta.backups.backup import TABLES_WITH_KEYS, get_column_names, get_table_name
+from cloudgrpc.gateway.meta.backups.restoring import read_parts
+from cloudgrpc.gateway.meta.models import get_primary_key
+from cloudgrpc.gateway.process.self_backup import make_key_loader
+from cloudgrpc.node.stores.folder_reader import FolderReader
 from drive_model.drive import NODE_IDS, InvariantViolation
 
 if TYPE_CHECKING:

@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from cloudgrpc import config
-from cloudgrpc.actions.encryption.plain_data import BackgroundEncryptor
-from cloudgrpc.actions.encryption.rewrapping import KeyRewrapper
 from cloudgrpc.core.encryption.rotation import MasterKeys
-from cloudgrpc.meta.encryption import plain_data, sealing
+from cloudgrpc.gateway.actions.encryption.plain_data import BackgroundEncryptor
+from cloudgrpc.gateway.actions.encryption.rewrapping import KeyRewrapper
+from cloudgrpc.gateway.meta.encryption import plain_data, sealing
 from support.metadata.meta_database import MASTER_KEYS, Meta, sealing_with
 from support.metadata.transfers import FILM, Gateway, block_reads, downloaded, stored_film, three_nodes
 from support.runs.waiting import async_wait_until
@@ -22,8 +22,8 @@ from support.runs.waiting import async_wait_until
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
     from support.metadata.transfers import FakeNode
 
 pytestmark = pytest.mark.quick

@@ -12,9 +12,9 @@ import pytest
 
 from apps.test_chunking import ChunkedUploadFolder
 from backups.test_lost_gateway import lose_gateway
-from cloudgrpc.chunks.disk import HEADER
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.units import format_size
+from cloudgrpc.node.stores.disk import HEADER
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from encryption.test_encryption_at_rest import restart_gateway
 from support.clients.admin_cli import admin, admin_json

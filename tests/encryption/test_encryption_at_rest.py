@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING
 import grpc
 import pytest
 
-from cloudgrpc.chunks.disk import HEADER
+from cloudgrpc.common.network import rpc
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.errors import Exit
-from cloudgrpc.network import rpc
+from cloudgrpc.node.stores.disk import HEADER
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.file_transfers import CHUNK, PartialUpload, content, digest, new_user
 from support.clients.grpc_user import CALL_S, GrpcUser

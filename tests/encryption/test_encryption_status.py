@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from cloudgrpc.admin.views import status_text, status_view
+from cloudgrpc.client.admin.views import status_text, status_view
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 pytestmark = pytest.mark.quick

@@ -8,17 +8,17 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.actions.encryption.master_keys import MasterKeys as GatewayMasterKeys
-from cloudgrpc.actions.encryption.rewrapping import KeyRewrapper
+from cloudgrpc.common.trust import secrets_backup
 from cloudgrpc.config import Config, Data
 from cloudgrpc.core.encryption.gateway_keys import KeyReport
 from cloudgrpc.core.encryption.rotation import MasterKeys
 from cloudgrpc.errors import MasterKeyElsewhere, MasterKeyMissing
-from cloudgrpc.meta import schema
-from cloudgrpc.meta.encryption import key_agreement, key_reports, master_keys, sealing
-from cloudgrpc.meta.encryption.master_keys import MasterKeyUsage
-from cloudgrpc.meta.nodes import live_gateways, nodes
-from cloudgrpc.trust import secrets_backup
+from cloudgrpc.gateway.actions.encryption.master_keys import MasterKeys as GatewayMasterKeys
+from cloudgrpc.gateway.actions.encryption.rewrapping import KeyRewrapper
+from cloudgrpc.gateway.meta import schema
+from cloudgrpc.gateway.meta.encryption import key_agreement, key_reports, master_keys, sealing
+from cloudgrpc.gateway.meta.encryption.master_keys import MasterKeyUsage
+from cloudgrpc.gateway.meta.nodes import live_gateways, nodes
 from support.metadata.meta_database import HOUR, sealing_with
 
 if TYPE_CHECKING:

@@ -8,31 +8,45 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from cloudgrpc.chunks.sealed_store import build_chunk
 from cloudgrpc.core.encryption.rotation import MasterKeys
 from cloudgrpc.core.encryption.sealing import SEALED_PREFIX, TAG_BYTES, ContentCipher
 from cloudgrpc.core.s3.metadata import ObjectMetadata
 from cloudgrpc.errors import MasterKeyMissing
-from cloudgrpc.meta.accounts import closed_accounts
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.encryption import master_keys, plain_data, sealing
-from cloudgrpc.meta.encryption.plain_data import CopyRequirement, EncryptedChunk, EncryptionProgress, UnencryptedChunk
-from cloudgrpc.meta.files import changes, chunk_lists, copying, descriptions, files, folder_lists, purging, versions
-from cloudgrpc.meta.files.copying import CopyTarget
-from cloudgrpc.meta.files.models import Version
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.monitoring import cluster_totals
-from cloudgrpc.meta.photos import thumbnails
-from cloudgrpc.meta.replication import consistency, orphans
-from cloudgrpc.meta.replication.models import Stray
-from cloudgrpc.meta.s3 import lookup, multipart
-from cloudgrpc.meta.sharing import sharing
-from cloudgrpc.meta.sharing.sharing import Terms
-from cloudgrpc.meta.transfers import upload_commit, upload_start
+from cloudgrpc.gateway.chunks.sealed_store import build_chunk
+from cloudgrpc.gateway.meta.accounts import closed_accounts
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.encryption import master_keys, plain_data, sealing
+from cloudgrpc.gateway.meta.encryption.plain_data import (
+    CopyRequirement,
+    EncryptedChunk,
+    EncryptionProgress,
+    UnencryptedChunk,
+)
+from cloudgrpc.gateway.meta.files import (
+    changes,
+    chunk_lists,
+    copying,
+    descriptions,
+    files,
+    folder_lists,
+    purging,
+    versions,
+)
+from cloudgrpc.gateway.meta.files.copying import CopyTarget
+from cloudgrpc.gateway.meta.files.models import Version
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.monitoring import cluster_totals
+from cloudgrpc.gateway.meta.photos import thumbnails
+from cloudgrpc.gateway.meta.replication import consistency, orphans
+from cloudgrpc.gateway.meta.replication.models import Stray
+from cloudgrpc.gateway.meta.s3 import lookup, multipart
+from cloudgrpc.gateway.meta.sharing import sharing
+from cloudgrpc.gateway.meta.sharing.sharing import Terms
+from cloudgrpc.gateway.meta.transfers import upload_commit, upload_start
 from support.metadata.meta_database import HOUR, KEEP, LIMITS, MASTER_KEYS, Meta, sealing_with, upload_request
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 

@@ -11,11 +11,11 @@ import tracemalloc
 
 import pytest
 
-from cloudgrpc.chunks.base import ChunkData, compute_checksum, require_checksum
-from cloudgrpc.chunks.sealed_store import INLINE_BYTES, build_chunk, decrypt_chunk_async
+from cloudgrpc.common.chunks.base import ChunkData, compute_checksum, require_checksum
 from cloudgrpc.core.encryption.sealing import KEY_BYTES, TAG_BYTES, ContentCipher
 from cloudgrpc.core.transfers.compression import MIN_BYTES, compress_if_worthwhile, decompress
 from cloudgrpc.errors import ChunkCorrupt
+from cloudgrpc.gateway.chunks.sealed_store import INLINE_BYTES, build_chunk, decrypt_chunk_async
 from support.clients.file_transfers import compressible_content, content
 from support.servers.chunk_stores import make_chunk
 

@@ -11,28 +11,37 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.chunks.sealed_store import build_chunk
 from cloudgrpc.core.encryption.rotation import MasterKeys
 from cloudgrpc.core.encryption.sealing import TAG_BYTES, ContentCipher, get_master_key_id
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import KeyDamaged, MasterKeyMissing, Missing
-from cloudgrpc.meta.accounts import accounts, closed_accounts, exports
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-from cloudgrpc.meta.backups import restoring
-from cloudgrpc.meta.encryption import key_agreement, sealing
-from cloudgrpc.meta.files import changes, chunk_lists, copying, descriptions, file_search, files, folder_lists, versions
-from cloudgrpc.meta.files.copying import CopyTarget
-from cloudgrpc.meta.files.file_search import SearchFilter
-from cloudgrpc.meta.files.models import Version
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.replication import consistency
-from cloudgrpc.meta.replication.models import Chunk
-from cloudgrpc.meta.sharing import sharing
-from cloudgrpc.meta.sharing.sharing import Terms
-from cloudgrpc.meta.transfers import upload_commit, upload_sessions, upload_start, uploads
-from cloudgrpc.meta.transfers.upload_start import StartedUpload
-from cloudgrpc.meta.transfers.uploads import PlannedChunk, UploadResult
+from cloudgrpc.gateway.chunks.sealed_store import build_chunk
+from cloudgrpc.gateway.meta.accounts import accounts, closed_accounts, exports
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
+from cloudgrpc.gateway.meta.backups import restoring
+from cloudgrpc.gateway.meta.encryption import key_agreement, sealing
+from cloudgrpc.gateway.meta.files import (
+    changes,
+    chunk_lists,
+    copying,
+    descriptions,
+    file_search,
+    files,
+    folder_lists,
+    versions,
+)
+from cloudgrpc.gateway.meta.files.copying import CopyTarget
+from cloudgrpc.gateway.meta.files.file_search import SearchFilter
+from cloudgrpc.gateway.meta.files.models import Version
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.replication import consistency
+from cloudgrpc.gateway.meta.replication.models import Chunk
+from cloudgrpc.gateway.meta.sharing import sharing
+from cloudgrpc.gateway.meta.sharing.sharing import Terms
+from cloudgrpc.gateway.meta.transfers import upload_commit, upload_sessions, upload_start, uploads
+from cloudgrpc.gateway.meta.transfers.upload_start import StartedUpload
+from cloudgrpc.gateway.meta.transfers.uploads import PlannedChunk, UploadResult
 from support.metadata.backups import another_database, back_up, restore
 from support.metadata.meta_database import (
     HOUR,
@@ -49,7 +58,7 @@ from support.metadata.meta_database import (
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 

@@ -6,14 +6,14 @@ import asyncio
 
 import pytest
 
-from cloudgrpc.actions.links.passwords import LinkPasswords
 from cloudgrpc.core.encryption.rotation import MasterKeys
 from cloudgrpc.core.search.index_cipher import NONCE_BYTES
 from cloudgrpc.errors import KeyDamaged
-from cloudgrpc.meta.encryption import plain_data, sealing
-from cloudgrpc.meta.photos import locations
-from cloudgrpc.meta.search import index_rows
-from cloudgrpc.meta.search.models import WORDS
+from cloudgrpc.gateway.actions.links.passwords import LinkPasswords
+from cloudgrpc.gateway.meta.encryption import plain_data, sealing
+from cloudgrpc.gateway.meta.photos import locations
+from cloudgrpc.gateway.meta.search import index_rows
+from cloudgrpc.gateway.meta.search.models import WORDS
 from support.metadata.meta_database import sealing_with
 
 pytestmark = pytest.mark.quick

@@ -7,17 +7,17 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from cloudgrpc.base.languages.placeholders import find_names, include_remedies
+from cloudgrpc.base.old_formats import messages as old_messages
 from cloudgrpc.core import event_kinds
 from cloudgrpc.core.accounts import notifications
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.monitoring.admin_warnings import ClaimsWaiting
 from cloudgrpc.core.payments import reasons
 from cloudgrpc.errors import MobileMoneyDown, PaymentRefused
-from cloudgrpc.languages.placeholders import find_names, include_remedies
-from cloudgrpc.old_formats import messages as old_messages
 
 if TYPE_CHECKING:
-    from cloudgrpc.catalogue import Entry
+    from cloudgrpc.base.catalogue import Entry
 
 pytestmark = pytest.mark.quick
 

@@ -13,8 +13,8 @@ from cloudgrpc.errors import AdminKeyWrong, AdminRoleTooLow, InvalidField, Missi
 
 pytestmark = pytest.mark.quick
 
-PACKAGE = Path(cloudgrpc.__file__).parent
-SOURCE = "".join(path.read_text() for folder in ("meta", "actions") for path in (PACKAGE / folder).rglob("*.py"))
+GATEWAY = Path(cloudgrpc.__file__).parent / "gateway"
+SOURCE = "".join(path.read_text() for folder in ("meta", "actions") for path in (GATEWAY / folder).rglob("*.py"))
 
 
 def test_every_catalogue_event_is_recorded_somewhere() -> None:

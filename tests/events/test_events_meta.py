@@ -17,13 +17,13 @@ import psycopg2
 import pytest
 
 from cloudgrpc.errors import Missing, UserUnknown
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.events import event_lists, events
-from cloudgrpc.meta.events.event_lists import EventFilter, EventRecord
-from cloudgrpc.meta.events.event_notifier import MIN_INTERVAL_S, PostgresNotifier
-from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.files import changes
-from cloudgrpc.meta.models import Cluster
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.events import event_lists, events
+from cloudgrpc.gateway.meta.events.event_lists import EventFilter, EventRecord
+from cloudgrpc.gateway.meta.events.event_notifier import MIN_INTERVAL_S, PostgresNotifier
+from cloudgrpc.gateway.meta.events.models import Event
+from cloudgrpc.gateway.meta.files import changes
+from cloudgrpc.gateway.meta.models import Cluster
 from support.metadata.meta_database import HOUR, LIMITS, SECOND, Meta, visitor
 from support.metadata.plain_events import PlainEvent
 from support.runs.waiting import PATIENCE_S, wait_until

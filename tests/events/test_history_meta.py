@@ -12,22 +12,22 @@ import pytest
 
 from cloudgrpc.core import paging
 from cloudgrpc.core.units import format_rfc3339
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.events import event_lists, events, history
-from cloudgrpc.meta.events.history import MAX_EVENT_ID
-from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.files import changes, copying, versions
-from cloudgrpc.meta.files.changes import MoveTarget
-from cloudgrpc.meta.files.copying import CopyTarget
-from cloudgrpc.meta.models import DATABASE
-from cloudgrpc.meta.sharing import sharing
-from cloudgrpc.meta.sharing.sharing import Terms
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.events import event_lists, events, history
+from cloudgrpc.gateway.meta.events.history import MAX_EVENT_ID
+from cloudgrpc.gateway.meta.events.models import Event
+from cloudgrpc.gateway.meta.files import changes, copying, versions
+from cloudgrpc.gateway.meta.files.changes import MoveTarget
+from cloudgrpc.gateway.meta.files.copying import CopyTarget
+from cloudgrpc.gateway.meta.models import DATABASE
+from cloudgrpc.gateway.meta.sharing import sharing
+from cloudgrpc.gateway.meta.sharing.sharing import Terms
 from support.metadata.meta_database import HOUR, KEEP, LIMITS, Meta, visitor
 from support.metadata.plain_events import PlainEvent
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.events.history import HistoryEvent
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.events.history import HistoryEvent
 
 pytestmark = pytest.mark.quick
 
@@ -247,7 +247,7 @@ def test_legacy_events_get_code_and_path_appropriate_to_each_reader(database: Me
     make_folder(database, bob, "a (b) was created", outer)
     before = shown()
     database.run(as_released)
-    migration = importlib.import_module("cloudgrpc.meta.migrations.0037_coded_messages")
+    migration = importlib.import_module("cloudgrpc.gateway.meta.migrations.0037_coded_messages")
     database.run(lambda: migration.up(None, DATABASE.obj))
     assert shown() == before
     assert {"folder.made", "share.made"} <= {code for code, _ in before}

@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING
 import psutil
 import pytest
 
+from cloudgrpc.common.system.executable import LOCK_FILE, MARKER_FILE
 from cloudgrpc.errors import Exit
-from cloudgrpc.system.executable import LOCK_FILE, MARKER_FILE
 from support.processes.program import PATIENCE_S, free_port
 from support.releases.executable import (
     CHILD_PROCESSES,

@@ -14,7 +14,7 @@ import pytest
 
 import x265
 from cloudgrpc import __version__
-from cloudgrpc.about import licences
+from cloudgrpc.cli.about import licences
 from cloudgrpc.errors import Exit
 from support.files import media_files
 from support.files.heic_libraries import INSTALLED, copy_libraries, decode

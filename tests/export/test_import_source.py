@@ -2,7 +2,7 @@
 
 import pytest
 
-from cloudgrpc.admin.folder_import import skipped, source
+from cloudgrpc.client.admin.folder_import import skipped, source
 
 pytestmark = pytest.mark.quick
 

@@ -4,7 +4,7 @@ from contextlib import closing
 
 import pytest
 
-from cloudgrpc.meta.export.index import ExportIndex, IndexedFile
+from cloudgrpc.gateway.meta.export.index import ExportIndex, IndexedFile
 
 pytestmark = pytest.mark.quick
 

@@ -5,7 +5,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from cloudgrpc.client.transfers.disk_names import find_windows_name_error, fold_name
-from cloudgrpc.export.names import NameRules
+from cloudgrpc.host.export.names import NameRules
 
 pytestmark = pytest.mark.quick
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from cloudgrpc.actions.export import schedule
+from cloudgrpc.gateway.actions.export import schedule
 from support.clients.admin_cli import warning_codes
 from support.clusters.exports import export, tree
 

@@ -4,7 +4,7 @@ from contextlib import closing
 
 import pytest
 
-from cloudgrpc.export.target import ExportTarget
+from cloudgrpc.host.export.target import ExportTarget
 from support.clusters.exports import tree
 
 pytestmark = pytest.mark.quick

@@ -8,15 +8,15 @@ import pytest
 
 from cloudgrpc.core.accounts.access_keys import AccessKeyOptions, KeyScope
 from cloudgrpc.errors import LastCopy
-from cloudgrpc.meta.accounts import access_keys
-from cloudgrpc.meta.files import changes, copying, duplicates, largest_files, trash
-from cloudgrpc.meta.files.copying import CopyTarget
-from cloudgrpc.meta.photos import hidden_photos, timeline
-from cloudgrpc.meta.photos.timeline import PhotoFilter
-from cloudgrpc.meta.search import sweep
-from cloudgrpc.meta.sharing import sharing
-from cloudgrpc.meta.transfers import originals
-from cloudgrpc.meta.transfers.originals import DeviceFile, FileBackupState
+from cloudgrpc.gateway.meta.accounts import access_keys
+from cloudgrpc.gateway.meta.files import changes, copying, duplicates, largest_files, trash
+from cloudgrpc.gateway.meta.files.copying import CopyTarget
+from cloudgrpc.gateway.meta.photos import hidden_photos, timeline
+from cloudgrpc.gateway.meta.photos.timeline import PhotoFilter
+from cloudgrpc.gateway.meta.search import sweep
+from cloudgrpc.gateway.meta.sharing import sharing
+from cloudgrpc.gateway.meta.transfers import originals
+from cloudgrpc.gateway.meta.transfers.originals import DeviceFile, FileBackupState
 from support.metadata.backup_keys import add_backup_key
 from support.metadata.meta_database import KEEP, LIMITS
 from support.metadata.migrations import run_fill

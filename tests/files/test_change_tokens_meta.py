@@ -16,16 +16,16 @@ import pytest
 from cloudgrpc.core.files.attributes import FileAttributes
 from cloudgrpc.core.sharing.consent import ACCEPTED
 from cloudgrpc.errors import CloudError
-from cloudgrpc.meta.accounts import account_admin
-from cloudgrpc.meta.files import change_tokens, changes, copying, purging, trash, versions
-from cloudgrpc.meta.files.attributes import set_attributes
-from cloudgrpc.meta.files.descriptions import File
-from cloudgrpc.meta.models import DATABASE, new_id
-from cloudgrpc.meta.sharing import contacts, sharing
-from cloudgrpc.meta.transfers import upload_commit, upload_start, uploads
-from cloudgrpc.meta.transfers.uploads import StoredUpload
-from cloudgrpc.meta.webdav import read_operations, write_operations
-from cloudgrpc.meta.webdav.path_lookup import DavRequest
+from cloudgrpc.gateway.meta.accounts import account_admin
+from cloudgrpc.gateway.meta.files import change_tokens, changes, copying, purging, trash, versions
+from cloudgrpc.gateway.meta.files.attributes import set_attributes
+from cloudgrpc.gateway.meta.files.descriptions import File
+from cloudgrpc.gateway.meta.models import DATABASE, new_id
+from cloudgrpc.gateway.meta.sharing import contacts, sharing
+from cloudgrpc.gateway.meta.transfers import upload_commit, upload_start, uploads
+from cloudgrpc.gateway.meta.transfers.uploads import StoredUpload
+from cloudgrpc.gateway.meta.webdav import read_operations, write_operations
+from cloudgrpc.gateway.meta.webdav.path_lookup import DavRequest
 from support.metadata.backups import another_database, back_up, find_faults, restore
 from support.metadata.meta_database import HOUR, KEEP, LIMITS, Meta, upload_request, visitor
 from support.metadata.migrations import backdate_backup
@@ -34,8 +34,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.webdav.read_operations import DavResource
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.webdav.read_operations import DavResource
 
 pytestmark = pytest.mark.quick
 

@@ -13,13 +13,13 @@ from blake3 import blake3
 from cloudgrpc.core.files.attributes import FileAttributes
 from cloudgrpc.core.photos.captions import Caption
 from cloudgrpc.errors import LastCopy, Missing, OwnerOnly
-from cloudgrpc.meta.files import changes, copying, duplicates, favourites, files, largest_files, trash
-from cloudgrpc.meta.files.copying import CopyTarget
-from cloudgrpc.meta.links import albums
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.photos import captions, hidden_photos, photo_dates
-from cloudgrpc.meta.sharing import sharing
-from cloudgrpc.meta.transfers import upload_commit, upload_start
+from cloudgrpc.gateway.meta.files import changes, copying, duplicates, favourites, files, largest_files, trash
+from cloudgrpc.gateway.meta.files.copying import CopyTarget
+from cloudgrpc.gateway.meta.links import albums
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.photos import captions, hidden_photos, photo_dates
+from cloudgrpc.gateway.meta.sharing import sharing
+from cloudgrpc.gateway.meta.transfers import upload_commit, upload_start
 from support.metadata.meta_database import HOUR, KEEP, LIMITS, upload_request
 from support.metadata.migrations import run_fill
 

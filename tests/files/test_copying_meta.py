@@ -22,7 +22,7 @@ from cloudgrpc.errors import (
     TooDeep,
     VersionMoved,
 )
-from cloudgrpc.meta.files import (
+from cloudgrpc.gateway.meta.files import (
     changes,
     chunk_lists,
     copying,
@@ -34,14 +34,14 @@ from cloudgrpc.meta.files import (
     tree,
     versions,
 )
-from cloudgrpc.meta.files.copying import CopyTarget, EntryCopyResult
-from cloudgrpc.meta.files.tree import DriveLimits
-from cloudgrpc.meta.sharing import sharing
-from cloudgrpc.meta.sharing.sharing import Terms
+from cloudgrpc.gateway.meta.files.copying import CopyTarget, EntryCopyResult
+from cloudgrpc.gateway.meta.files.tree import DriveLimits
+from cloudgrpc.gateway.meta.sharing import sharing
+from cloudgrpc.gateway.meta.sharing.sharing import Terms
 from support.metadata.meta_database import KEEP, LIMITS, Meta
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 

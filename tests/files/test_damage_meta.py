@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from cloudgrpc.meta.files import change_tokens, folder_lists, healing
-from cloudgrpc.meta.files.models import Version
-from cloudgrpc.meta.nodes import node_admin
-from cloudgrpc.meta.replication import audit, copies, tallies
+from cloudgrpc.gateway.meta.files import change_tokens, folder_lists, healing
+from cloudgrpc.gateway.meta.files.models import Version
+from cloudgrpc.gateway.meta.nodes import node_admin
+from cloudgrpc.gateway.meta.replication import audit, copies, tallies
 
 
 def list_damaged(database, person):

@@ -12,8 +12,8 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule, run_state_machine_as_test
 
 from cloudgrpc.errors import CloudError, Missing
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.files import (
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.files import (
     changes,
     copying,
     folder_lists,
@@ -24,23 +24,23 @@ from cloudgrpc.meta.files import (
     tree,
     versions,
 )
-from cloudgrpc.meta.files.changes import DeleteConditions, MoveTarget
-from cloudgrpc.meta.files.copying import CopyTarget
-from cloudgrpc.meta.files.models import Extent
-from cloudgrpc.meta.files.trash import RestoreTarget
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.replication.models import Chunk
-from cloudgrpc.meta.sharing import shared_versions, sharing
-from cloudgrpc.meta.sharing.sharing import Terms
-from cloudgrpc.meta.transfers import upload_commit, upload_start, uploads
-from cloudgrpc.meta.transfers.uploads import PlannedChunk, StoredChunk, UploadRequest
+from cloudgrpc.gateway.meta.files.changes import DeleteConditions, MoveTarget
+from cloudgrpc.gateway.meta.files.copying import CopyTarget
+from cloudgrpc.gateway.meta.files.models import Extent
+from cloudgrpc.gateway.meta.files.trash import RestoreTarget
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.replication.models import Chunk
+from cloudgrpc.gateway.meta.sharing import shared_versions, sharing
+from cloudgrpc.gateway.meta.sharing.sharing import Terms
+from cloudgrpc.gateway.meta.transfers import upload_commit, upload_start, uploads
+from cloudgrpc.gateway.meta.transfers.uploads import PlannedChunk, StoredChunk, UploadRequest
 from support.metadata.drive_model import ReferenceDriveModel
 from support.metadata.meta_database import HOUR, MIME, Meta
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 

@@ -7,17 +7,17 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.core.accounts.access_keys import AccessKeyOptions
-from cloudgrpc.meta.accounts import access_key_auth, access_keys
-from cloudgrpc.meta.files import changes, copying, saves, trash, tree
-from cloudgrpc.meta.links import links
-from cloudgrpc.meta.photos import hidden_photos
-from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.gateway.meta.accounts import access_key_auth, access_keys
+from cloudgrpc.gateway.meta.files import changes, copying, saves, trash, tree
+from cloudgrpc.gateway.meta.links import links
+from cloudgrpc.gateway.meta.photos import hidden_photos
+from cloudgrpc.gateway.meta.sharing import sharing
 from photos.test_hidden_photos_meta import hidden_paths, shown
 from support.metadata.meta_database import KEEP, LIMITS, Meta
 from trash.test_rewind_audiences_meta import create_link, visible_sizes
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 

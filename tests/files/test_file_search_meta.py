@@ -9,16 +9,16 @@ import pytest
 from cloudgrpc.core import paging
 from cloudgrpc.core.files.name_patterns import NamePattern
 from cloudgrpc.errors import Missing
-from cloudgrpc.meta.files import changes, file_search
-from cloudgrpc.meta.files.file_search import SearchFilter
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.sharing import sharing
-from cloudgrpc.meta.sharing.sharing import Terms
+from cloudgrpc.gateway.meta.files import changes, file_search
+from cloudgrpc.gateway.meta.files.file_search import SearchFilter
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.sharing import sharing
+from cloudgrpc.gateway.meta.sharing.sharing import Terms
 from support.metadata.meta_database import HOUR, LIMITS, NUMBERS, Meta
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.files.file_search import SearchHit
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.files.file_search import SearchHit
 
 pytestmark = pytest.mark.quick
 

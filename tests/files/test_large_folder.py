@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from cloudgrpc.meta.db import READER_CACHE_KIB, SQLITE_READER_THREADS
-from cloudgrpc.meta.sqlite_writer import WRITER_CACHE_KIB
+from cloudgrpc.gateway.meta.db import READER_CACHE_KIB, SQLITE_READER_THREADS
+from cloudgrpc.gateway.meta.sqlite_writer import WRITER_CACHE_KIB
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.grpc_user import CALL_S
 from support.metadata.large_folder import FILE_BYTES, fill

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 import grpc
 import pytest
 
-from cloudgrpc.meta.files.folder_copies import ENTRIES_PER_STEP
-from cloudgrpc.meta.jobs.continuations import ITEMS_PER_STEP
+from cloudgrpc.gateway.meta.files.folder_copies import ENTRIES_PER_STEP
+from cloudgrpc.gateway.meta.jobs.continuations import ITEMS_PER_STEP
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
 from support.clients.dav_client import DavClient

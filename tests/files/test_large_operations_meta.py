@@ -11,15 +11,15 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from cloudgrpc import config
-from cloudgrpc.actions.files.trash import Trash
-from cloudgrpc.actions.jobs import Jobs
-from cloudgrpc.actions.large_operations import LargeOperations
-from cloudgrpc.actions.photos.hidden_photos import HiddenPhotos
 from cloudgrpc.errors import CopyInterrupted, Missing, NameTaken, QuotaExceeded
-from cloudgrpc.meta.accounts import account_admin, closed_accounts, email_change, exports
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import (
+from cloudgrpc.gateway.actions.files.trash import Trash
+from cloudgrpc.gateway.actions.jobs import Jobs
+from cloudgrpc.gateway.actions.large_operations import LargeOperations
+from cloudgrpc.gateway.actions.photos.hidden_photos import HiddenPhotos
+from cloudgrpc.gateway.meta.accounts import account_admin, closed_accounts, email_change, exports
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import (
     auto_free,
     changes,
     copying,
@@ -34,22 +34,22 @@ from cloudgrpc.meta.files import (
     trash,
     tree,
 )
-from cloudgrpc.meta.files.changes import MoveTarget
-from cloudgrpc.meta.files.contents import VersionFinder
-from cloudgrpc.meta.files.copying import CopyTarget, EntryCopyResult
-from cloudgrpc.meta.files.folder_copies import ENTRIES_PER_STEP
-from cloudgrpc.meta.jobs.continuations import ITEMS_PER_STEP
-from cloudgrpc.meta.models import ROWS_PER_STEP
-from cloudgrpc.meta.photos.imported_metadata import ImportedMetadata
-from cloudgrpc.meta.replication import consistency
-from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.gateway.meta.files.changes import MoveTarget
+from cloudgrpc.gateway.meta.files.contents import VersionFinder
+from cloudgrpc.gateway.meta.files.copying import CopyTarget, EntryCopyResult
+from cloudgrpc.gateway.meta.files.folder_copies import ENTRIES_PER_STEP
+from cloudgrpc.gateway.meta.jobs.continuations import ITEMS_PER_STEP
+from cloudgrpc.gateway.meta.models import ROWS_PER_STEP
+from cloudgrpc.gateway.meta.photos.imported_metadata import ImportedMetadata
+from cloudgrpc.gateway.meta.replication import consistency
+from cloudgrpc.gateway.meta.sharing import sharing
 from support.metadata import large_folder, row_limit
 from support.metadata.meta_database import HOUR, KEEP, LIMITS, Meta, visitor
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 

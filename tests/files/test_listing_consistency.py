@@ -19,7 +19,7 @@ from cloudgrpc.client.transfers.sync_local import LocalSide
 from cloudgrpc.client.transfers.sync_plan import plan_sync
 from cloudgrpc.client.transfers.transfer import UNWATCHED
 from cloudgrpc.errors import FolderBusy
-from cloudgrpc.meta.webdav.read_operations import ENTRIES_PER_PAGE
+from cloudgrpc.gateway.meta.webdav.read_operations import ENTRIES_PER_PAGE
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.dav_client import DavClient
 from support.clients.grpc_user import small_file

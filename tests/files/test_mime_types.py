@@ -5,7 +5,7 @@ from __future__ import annotations
 import requests
 
 from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE
-from cloudgrpc.meta.migrations import backfills
+from cloudgrpc.gateway.meta.migrations import backfills
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.cookie_client import CookieClient
 from support.clients.grpc_user import small_file

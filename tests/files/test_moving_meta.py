@@ -20,17 +20,17 @@ from cloudgrpc.errors import (
     TooDeep,
     VersionMoved,
 )
-from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.files import changes, files, folder_lists, trash, tree
-from cloudgrpc.meta.files.changes import DeleteConditions, MoveTarget
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.files.tree import DriveLimits
-from cloudgrpc.meta.sharing import sharing
-from cloudgrpc.meta.sharing.sharing import Terms
+from cloudgrpc.gateway.meta.events.models import Event
+from cloudgrpc.gateway.meta.files import changes, files, folder_lists, trash, tree
+from cloudgrpc.gateway.meta.files.changes import DeleteConditions, MoveTarget
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.files.tree import DriveLimits
+from cloudgrpc.gateway.meta.sharing import sharing
+from cloudgrpc.gateway.meta.sharing.sharing import Terms
 from support.metadata.meta_database import LIMITS, Meta
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 

@@ -10,9 +10,9 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
+from cloudgrpc.base.text.collation import sort_key
 from cloudgrpc.core.files.name_patterns import WILDCARDS, NamePattern
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.text.collation import sort_key
 
 pytestmark = pytest.mark.quick
 

@@ -13,17 +13,17 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 import cloudgrpc
+from cloudgrpc.base.text.collation import fold, path_key, sort_key
 from cloudgrpc.core.files.paths import MAX_NAME_BYTES
-from cloudgrpc.meta.files import brief_lists, changes, copying, folder_lists, trash
-from cloudgrpc.meta.files.changes import MoveTarget
-from cloudgrpc.meta.files.copying import CopyTarget
-from cloudgrpc.meta.files.trash import RestoreTarget
-from cloudgrpc.meta.migrations import backfills
-from cloudgrpc.text.collation import fold, path_key, sort_key
+from cloudgrpc.gateway.meta.files import brief_lists, changes, copying, folder_lists, trash
+from cloudgrpc.gateway.meta.files.changes import MoveTarget
+from cloudgrpc.gateway.meta.files.copying import CopyTarget
+from cloudgrpc.gateway.meta.files.trash import RestoreTarget
+from cloudgrpc.gateway.meta.migrations import backfills
 from support.metadata.meta_database import KEEP, LIMITS
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
     from support.metadata.meta_database import Meta
 
 pytestmark = pytest.mark.quick

@@ -9,8 +9,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cloudgrpc.actions.page_tokens import MAX_NUMBER, read_token, write_token
 from cloudgrpc.errors import InvalidField
+from cloudgrpc.gateway.actions.page_tokens import MAX_NUMBER, read_token, write_token
 
 pytestmark = pytest.mark.quick
 

@@ -11,18 +11,27 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from cloudgrpc.errors import InvalidField, Missing, NameTaken
-from cloudgrpc.meta.files import changes, chunk_lists, copying, files, folder_lists, storage_use, trash, versions
-from cloudgrpc.meta.files.changes import MoveTarget
-from cloudgrpc.meta.files.copying import CopyTarget
-from cloudgrpc.meta.files.descriptions import File, Folder
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.files.trash import RestoreTarget
-from cloudgrpc.meta.replication import orphans
+from cloudgrpc.gateway.meta.files import (
+    changes,
+    chunk_lists,
+    copying,
+    files,
+    folder_lists,
+    storage_use,
+    trash,
+    versions,
+)
+from cloudgrpc.gateway.meta.files.changes import MoveTarget
+from cloudgrpc.gateway.meta.files.copying import CopyTarget
+from cloudgrpc.gateway.meta.files.descriptions import File, Folder
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.files.trash import RestoreTarget
+from cloudgrpc.gateway.meta.replication import orphans
 from support.metadata.meta_database import HOUR, INVALID_IDS, KEEP, LIMITS, Meta
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.files.folder_lists import FolderPage
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.files.folder_lists import FolderPage
 
 pytestmark = pytest.mark.quick
 

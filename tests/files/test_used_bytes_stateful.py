@@ -14,18 +14,18 @@ from hypothesis.stateful import Bundle, RuleBasedStateMachine, consumes, invaria
 from peewee import fn
 
 from cloudgrpc.errors import QuotaExceeded, UploadEnded
-from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.files import changes, folder_lists, purging
-from cloudgrpc.meta.files.models import Extent
-from cloudgrpc.meta.nodes import nodes
-from cloudgrpc.meta.replication import copies, orphans
-from cloudgrpc.meta.replication.models import Chunk, Copy
-from cloudgrpc.meta.transfers import uploads
-from cloudgrpc.meta.transfers.models import UploadChunk
+from cloudgrpc.gateway.meta.db import rows
+from cloudgrpc.gateway.meta.files import changes, folder_lists, purging
+from cloudgrpc.gateway.meta.files.models import Extent
+from cloudgrpc.gateway.meta.nodes import nodes
+from cloudgrpc.gateway.meta.replication import copies, orphans
+from cloudgrpc.gateway.meta.replication.models import Chunk, Copy
+from cloudgrpc.gateway.meta.transfers import uploads
+from cloudgrpc.gateway.meta.transfers.models import UploadChunk
 from support.metadata.meta_database import HOUR, Meta
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 

@@ -8,11 +8,11 @@ import pytest
 
 from cloudgrpc.core.accounts.access_keys import KeyScope
 from cloudgrpc.core.files.attributes import FileAttributes
-from cloudgrpc.meta.files import copying, saves, tree, versions
-from cloudgrpc.meta.files.copying import CopyTarget
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.models import get_fields, new_id
-from cloudgrpc.meta.transfers import upload_commit, upload_start
+from cloudgrpc.gateway.meta.files import copying, saves, tree, versions
+from cloudgrpc.gateway.meta.files.copying import CopyTarget
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.models import get_fields, new_id
+from cloudgrpc.gateway.meta.transfers import upload_commit, upload_start
 from support.metadata.meta_database import HOUR, KEEP, LIMITS, upload_request
 
 pytestmark = pytest.mark.quick

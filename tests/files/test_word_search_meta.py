@@ -8,17 +8,17 @@ import pytest
 
 from cloudgrpc.core.files.name_patterns import NamePattern
 from cloudgrpc.core.files.search_words import SearchWords
-from cloudgrpc.meta.files import changes, word_search
-from cloudgrpc.meta.files.file_search import SearchFilter
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.files.search_scopes import WordQuery
-from cloudgrpc.meta.sharing import sharing
-from cloudgrpc.meta.sharing.sharing import Terms
+from cloudgrpc.gateway.meta.files import changes, word_search
+from cloudgrpc.gateway.meta.files.file_search import SearchFilter
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.files.search_scopes import WordQuery
+from cloudgrpc.gateway.meta.sharing import sharing
+from cloudgrpc.gateway.meta.sharing.sharing import Terms
 from support.metadata.meta_database import HOUR, Meta
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.files.file_search import SearchHit
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.files.file_search import SearchHit
 
 pytestmark = pytest.mark.quick
 

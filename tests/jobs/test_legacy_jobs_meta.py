@@ -18,12 +18,12 @@ from cloudgrpc.core.backups.backup_format import (
     BackupTableHeading,
 )
 from cloudgrpc.core.jobs import PREVIEW, VIDEO_COPY
-from cloudgrpc.meta import schema
-from cloudgrpc.meta.accounts import notifications, sms
-from cloudgrpc.meta.backups import restoring
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.photos import video_copies
+from cloudgrpc.gateway.meta import schema
+from cloudgrpc.gateway.meta.accounts import notifications, sms
+from cloudgrpc.gateway.meta.backups import restoring
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.jobs import queue
+from cloudgrpc.gateway.meta.photos import video_copies
 from support.metadata.backups import another_database
 from support.metadata.meta_database import database_settings, opened
 

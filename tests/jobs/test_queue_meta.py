@@ -10,18 +10,18 @@ from functools import partial
 
 import pytest
 
-from cloudgrpc.actions.jobs import Jobs
 from cloudgrpc.core import jobs
 from cloudgrpc.core.accounts.notifications import PlanExpiring, ShareReceived
 from cloudgrpc.core.clock import DAY_US, ClockState
 from cloudgrpc.core.jobs import EMAIL, HOUR_US, MINUTE_US, PREVIEW, VIDEO_COPY
 from cloudgrpc.errors import CloudError, CopiesUnreachable, DataLost
-from cloudgrpc.meta.accounts import closed_accounts, notification_lists, notifications, sms
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.clock.models import Clock
-from cloudgrpc.meta.clock.timestamp_repair import MaxDurations, TimestampRepair
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.jobs import queue
+from cloudgrpc.gateway.actions.jobs import Jobs
+from cloudgrpc.gateway.meta.accounts import closed_accounts, notification_lists, notifications, sms
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.clock.models import Clock
+from cloudgrpc.gateway.meta.clock.timestamp_repair import MaxDurations, TimestampRepair
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.jobs import queue
 from support.metadata.purchases import buy
 
 pytestmark = pytest.mark.quick

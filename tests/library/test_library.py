@@ -92,7 +92,19 @@ def test_library_does_not_import_server_or_terminal_modules(user: GrpcUser) -> N
     loaded = run_python(
         "import sys, cloudgrpc\ncloudgrpc.Drive().write_bytes('a', b'')\nprint(*sys.modules, sep='\\n')"
     )
-    ours = [f"cloudgrpc.{name}" for name in ("actions", "api", "chunks", "meta", "servers", "shell", "trust", "cli")]
+    ours = [
+        f"cloudgrpc.{name}"
+        for name in (
+            "cli",
+            "host",
+            "gateway",
+            "node",
+            "client.shell",
+            "common.chunks",
+            "common.servers",
+            "common.trust",
+        )
+    ]
     assert {*ours, "rich", "cryptography", "peewee", "fsspec"} & set(loaded) == set()
 
 

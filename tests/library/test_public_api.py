@@ -12,8 +12,8 @@ import pytest
 
 import cloudgrpc
 from cloudgrpc import AsyncDrive, Drive, errors
+from cloudgrpc.client.shell.command_table import NAMES
 from cloudgrpc.library.filesystem import DriveFileSystem
-from cloudgrpc.shell.command_table import NAMES
 from support.docs.manual import PAGES
 
 if TYPE_CHECKING:

@@ -16,8 +16,8 @@ from urllib.parse import urlsplit
 import pytest
 import requests
 
-from cloudgrpc.actions.transfers.access_recheck import RECHECK_S
 from cloudgrpc.errors import Exit
+from cloudgrpc.gateway.actions.transfers.access_recheck import RECHECK_S
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json
 from support.clients.file_transfers import content, new_user

@@ -8,10 +8,10 @@ from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files.link_downloads import DownloadPortion
 from cloudgrpc.core.files.link_policy import LinkPolicy
 from cloudgrpc.errors import LinkEnded, LinkUsedUp
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.links import links, visits
-from cloudgrpc.meta.links.models import Link
-from cloudgrpc.meta.links.visits import VisitorFingerprint
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.links import links, visits
+from cloudgrpc.gateway.meta.links.models import Link
+from cloudgrpc.gateway.meta.links.visits import VisitorFingerprint
 
 pytestmark = pytest.mark.quick
 

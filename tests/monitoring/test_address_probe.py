@@ -11,9 +11,9 @@ from werkzeug import Response
 
 from cloudgrpc import config
 from cloudgrpc.core.nodes.proxy_check import ProxyCheck
-from cloudgrpc.doctor import checks_proxy
-from cloudgrpc.servers.gateway.address_monitor import AddressMonitor
-from cloudgrpc.servers.gateway.alerting import AlertProbes
+from cloudgrpc.gateway.process.address_monitor import AddressMonitor
+from cloudgrpc.gateway.process.alerting import AlertProbes
+from cloudgrpc.host.doctor import checks_proxy
 from support.processes.program import HOST
 from support.servers.smtp import SelfSignedCertificate
 

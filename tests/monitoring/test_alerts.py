@@ -16,7 +16,7 @@ from pytest_httpserver import HTTPServer
 
 from cloudgrpc.config import Alerts
 from cloudgrpc.errors import AlertNotSent
-from cloudgrpc.integrations import alert_hooks
+from cloudgrpc.gateway.integrations import alert_hooks
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_json
 from support.clients.grpc_user import CALL_S

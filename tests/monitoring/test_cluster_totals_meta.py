@@ -11,15 +11,15 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.meta.files import changes, trash
-from cloudgrpc.meta.files.trash import RestoreTarget
-from cloudgrpc.meta.monitoring import cluster_totals
-from cloudgrpc.meta.replication.models import Copy
+from cloudgrpc.gateway.meta.files import changes, trash
+from cloudgrpc.gateway.meta.files.trash import RestoreTarget
+from cloudgrpc.gateway.meta.monitoring import cluster_totals
+from cloudgrpc.gateway.meta.replication.models import Copy
 from support.metadata.meta_database import LIMITS, Meta
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.monitoring.cluster_totals import ClusterTotals
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.monitoring.cluster_totals import ClusterTotals
 
 NODES = ["node1", "node2", "node3"]
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import json
 
 from cloudgrpc.core.clock import DAY_US, ClockReading
-from cloudgrpc.meta.clock import uptime
-from cloudgrpc.meta.db import now
+from cloudgrpc.gateway.meta.clock import uptime
+from cloudgrpc.gateway.meta.db import now
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json
 

@@ -16,22 +16,22 @@ from prometheus_client import generate_latest
 from prometheus_client.parser import text_string_to_metric_families
 
 from cloudgrpc import __version__, config
-from cloudgrpc.actions.monitoring import readiness
-from cloudgrpc.actions.monitoring.cluster_totals import ClusterTotalsReader
-from cloudgrpc.actions.monitoring.overview import StatusCollector
-from cloudgrpc.actions.monitoring.readiness import ReadinessCheck
-from cloudgrpc.actions.nodes.certificate_expiry import CertificateExpiry
-from cloudgrpc.actions.nodes.node_stats import NodeStats
-from cloudgrpc.actions.nodes.nodes import NodeRegistry
-from cloudgrpc.api.http import metrics
-from cloudgrpc.api.http.metrics import GatewayMetrics
+from cloudgrpc.common.system.meters import ProcessMetrics
 from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
-from cloudgrpc.meta import db, schema
-from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
+from cloudgrpc.gateway.actions.monitoring import readiness
+from cloudgrpc.gateway.actions.monitoring.cluster_totals import ClusterTotalsReader
+from cloudgrpc.gateway.actions.monitoring.overview import StatusCollector
+from cloudgrpc.gateway.actions.monitoring.readiness import ReadinessCheck
+from cloudgrpc.gateway.actions.nodes.certificate_expiry import CertificateExpiry
+from cloudgrpc.gateway.actions.nodes.node_stats import NodeStats
+from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+from cloudgrpc.gateway.api.http import metrics
+from cloudgrpc.gateway.api.http.metrics import GatewayMetrics
+from cloudgrpc.gateway.meta import db, schema
+from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
+from cloudgrpc.gateway.process.registry import ComponentRegistry
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.servers.gateway.registry import ComponentRegistry
-from cloudgrpc.system.meters import ProcessMetrics
 from support.clients.every_rpc import admin_key
 from support.clients.file_transfers import content
 from support.clients.grpc_user import CALL_S

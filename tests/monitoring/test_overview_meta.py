@@ -7,15 +7,15 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.errors import UserUnknown
-from cloudgrpc.meta.accounts import closed_accounts, users
-from cloudgrpc.meta.files import changes
-from cloudgrpc.meta.monitoring import overview
+from cloudgrpc.gateway.meta.accounts import closed_accounts, users
+from cloudgrpc.gateway.meta.files import changes
+from cloudgrpc.gateway.meta.monitoring import overview
 from support.metadata.meta_database import GB, HOUR, INVALID_IDS, SECOND, Meta
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.accounts.users import UserDetails, UserSummary
-    from cloudgrpc.meta.monitoring.overview import ClusterOverview
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.users import UserDetails, UserSummary
+    from cloudgrpc.gateway.meta.monitoring.overview import ClusterOverview
 
 pytestmark = pytest.mark.quick
 

@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from cloudgrpc.actions.monitoring import rejected_writes
-from cloudgrpc.meta.db import RejectedWrite
-from cloudgrpc.system import clock
+from cloudgrpc.common.system import clock
+from cloudgrpc.gateway.actions.monitoring import rejected_writes
+from cloudgrpc.gateway.meta.db import RejectedWrite
 
 pytestmark = pytest.mark.quick
 

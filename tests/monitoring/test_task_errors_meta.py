@@ -10,18 +10,18 @@ from unittest import mock
 import pytest
 
 from cloudgrpc import errors
-from cloudgrpc.actions.accounts.access_keys import AccessKeys
-from cloudgrpc.actions.activity import ActivityMonitor
-from cloudgrpc.actions.leases import MAINTENANCE_LEASE, Leases
-from cloudgrpc.actions.maintenance import MaintenanceScheduler, MaintenanceTask
-from cloudgrpc.actions.monitoring.task_errors import TaskErrorRecorder
-from cloudgrpc.actions.payments.shop import Shop
 from cloudgrpc.config import Config
 from cloudgrpc.core import jobs
 from cloudgrpc.core.monitoring.admin_warnings import NodeOfflineWarning, ServerDiskFull
 from cloudgrpc.core.monitoring.task_errors import TaskError, list_warnings
-from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.monitoring import task_errors
+from cloudgrpc.gateway.actions.accounts.access_keys import AccessKeys
+from cloudgrpc.gateway.actions.activity import ActivityMonitor
+from cloudgrpc.gateway.actions.leases import MAINTENANCE_LEASE, Leases
+from cloudgrpc.gateway.actions.maintenance import MaintenanceScheduler, MaintenanceTask
+from cloudgrpc.gateway.actions.monitoring.task_errors import TaskErrorRecorder
+from cloudgrpc.gateway.actions.payments.shop import Shop
+from cloudgrpc.gateway.meta.jobs import queue
+from cloudgrpc.gateway.meta.monitoring import task_errors
 
 if TYPE_CHECKING:
     from cloudgrpc.core.monitoring.admin_warnings import AdminWarning

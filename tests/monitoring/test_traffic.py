@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from cloudgrpc.actions.monitoring.traffic import TrafficLog
+from cloudgrpc.gateway.actions.monitoring.traffic import TrafficLog
 
 pytestmark = pytest.mark.quick
 

@@ -10,9 +10,9 @@ import grpc
 import pytest
 from grpc.aio import AioRpcError, Metadata
 
+from cloudgrpc.common.network import tls_diagnosis
+from cloudgrpc.common.network.cluster_channel import ClusterChannel
 from cloudgrpc.errors import TlsExpected
-from cloudgrpc.network import tls_diagnosis
-from cloudgrpc.network.cluster_channel import ClusterChannel
 
 pytestmark = pytest.mark.quick
 

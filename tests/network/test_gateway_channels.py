@@ -8,7 +8,7 @@ from contextlib import AsyncExitStack
 import grpc
 import pytest
 
-from cloudgrpc.network.gateway_channels import GatewayChannels
+from cloudgrpc.common.network.gateway_channels import GatewayChannels
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as pb_grpc
 

@@ -13,14 +13,14 @@ from typing import TYPE_CHECKING
 import pytest
 from pytest_httpserver import HTTPServer
 
+from cloudgrpc.common.network import rpc, tls_diagnosis
 from cloudgrpc.config.settings import Alerts, Campay, Oidc
 from cloudgrpc.errors import AlertNotSent
-from cloudgrpc.integrations import alert_hooks, email_sender
-from cloudgrpc.integrations.campay.http import CampayTransport
-from cloudgrpc.integrations.campay.responses import NoCampayResponse
-from cloudgrpc.integrations.http_transport import HttpFailure, HttpTransport, ResponseTooLarge
-from cloudgrpc.integrations.oidc import OidcClient, ProviderFault
-from cloudgrpc.network import rpc, tls_diagnosis
+from cloudgrpc.gateway.integrations import alert_hooks, email_sender
+from cloudgrpc.gateway.integrations.campay.http import CampayTransport
+from cloudgrpc.gateway.integrations.campay.responses import NoCampayResponse
+from cloudgrpc.gateway.integrations.http_transport import HttpFailure, HttpTransport, ResponseTooLarge
+from cloudgrpc.gateway.integrations.oidc import OidcClient, ProviderFault
 from support.servers.smtp import SelfSignedCertificate
 
 if TYPE_CHECKING:

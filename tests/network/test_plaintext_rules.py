@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from cloudgrpc.common.network.rpc import check_call
 from cloudgrpc.errors import PlaintextCall
-from cloudgrpc.network.rpc import check_call
 
 pytestmark = pytest.mark.quick
 

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 import grpc
 import pytest
 
-from cloudgrpc.admin.client import AdminClient, EventSelection, EventStreamStart
+from cloudgrpc.client.admin.client import AdminClient, EventSelection, EventStreamStart
 from cloudgrpc.client.session import Gateway
-from cloudgrpc.network import rpc
+from cloudgrpc.common.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
 from support.clusters.settings import IDLE

@@ -8,9 +8,9 @@ import certifi
 import pytest
 
 from cloudgrpc import config
-from cloudgrpc.integrations import address_probe, email_sender
-from cloudgrpc.meta import connection
-from cloudgrpc.network import rpc, system_cas, tls_diagnosis
+from cloudgrpc.common.network import rpc, system_cas, tls_diagnosis
+from cloudgrpc.gateway.integrations import address_probe, email_sender
+from cloudgrpc.gateway.meta import connection
 from support.servers.smtp import SelfSignedCertificate
 
 pytestmark = [pytest.mark.quick, pytest.mark.linux]

@@ -6,7 +6,7 @@ import socket
 
 import pytest
 
-from cloudgrpc.system.tcp_counters import TcpCounters
+from cloudgrpc.common.system.tcp_counters import TcpCounters
 
 pytestmark = pytest.mark.quick
 

@@ -9,8 +9,8 @@ import threading
 
 import pytest
 
-from cloudgrpc.network import rpc
-from cloudgrpc.network.tls_diagnosis import diagnose
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.network.tls_diagnosis import diagnose
 from support.processes.program import HOST
 
 

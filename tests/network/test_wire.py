@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cloudgrpc.network.wire import (
+from cloudgrpc.common.network.wire import (
     pack_data,
     pack_retrieve_response,
     pack_store_request,

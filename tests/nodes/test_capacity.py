@@ -11,9 +11,9 @@ import pytest
 
 from cloudgrpc.core.replication.scrub import ProofResult
 from cloudgrpc.errors import NodeUnknown
-from cloudgrpc.meta.accounts import overcommit
-from cloudgrpc.meta.nodes import nodes
-from cloudgrpc.meta.replication import scrubs
+from cloudgrpc.gateway.meta.accounts import overcommit
+from cloudgrpc.gateway.meta.nodes import nodes
+from cloudgrpc.gateway.meta.replication import scrubs
 from support.clients.admin_cli import admin, admin_json
 from support.clusters.settings import IDLE
 from support.clusters.tls_cluster import TlsCluster

@@ -10,8 +10,12 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from cloudgrpc.actions.nodes.certificate_expiry import CertificateExpiry
-from cloudgrpc.actions.nodes.joining import CERTIFICATE_BURST, CODE_LIFETIME_S, JoinEndpoint, NodeCertificates
+from cloudgrpc.common.trust import key_proof
+from cloudgrpc.common.trust.ca_bundle import compute_bundle_digest
+from cloudgrpc.common.trust.certificate_authority import CertificateAuthority
+from cloudgrpc.common.trust.credentials import Credentials
+from cloudgrpc.common.trust.identity import PresentedCertificate, node_identity
+from cloudgrpc.common.trust.secrets import SharedSecret
 from cloudgrpc.core.nodes.certificate_expiry import CertificateOwner
 from cloudgrpc.core.nodes.join_code import JoinCode, decode
 from cloudgrpc.core.nodes.peers import CURRENT_PEER, PeerInfo
@@ -28,17 +32,13 @@ from cloudgrpc.errors import (
     TooManyCertificates,
     TooManyTries,
 )
-from cloudgrpc.meta import schema
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.nodes import certificates, node_admin
-from cloudgrpc.meta.nodes.certificates import NewCertificate
-from cloudgrpc.meta.nodes.models import Certificate, Invite
-from cloudgrpc.trust import key_proof
-from cloudgrpc.trust.ca_bundle import compute_bundle_digest
-from cloudgrpc.trust.certificate_authority import CertificateAuthority
-from cloudgrpc.trust.credentials import Credentials
-from cloudgrpc.trust.identity import PresentedCertificate, node_identity
-from cloudgrpc.trust.secrets import SharedSecret
+from cloudgrpc.gateway.actions.nodes.certificate_expiry import CertificateExpiry
+from cloudgrpc.gateway.actions.nodes.joining import CERTIFICATE_BURST, CODE_LIFETIME_S, JoinEndpoint, NodeCertificates
+from cloudgrpc.gateway.meta import schema
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.nodes import certificates, node_admin
+from cloudgrpc.gateway.meta.nodes.certificates import NewCertificate
+from cloudgrpc.gateway.meta.nodes.models import Certificate, Invite
 from support.clusters.certificates import identity_from_pem, serial_from_pem
 from support.metadata.meta_database import HOUR, INVALID_IDS
 

@@ -10,11 +10,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cloudgrpc.actions.nodes.node_stats import NodeStats
 from cloudgrpc.config import Cluster
 from cloudgrpc.core.nodes import problems
 from cloudgrpc.core.nodes.health import NodeHealth, NodeVitals, assess_offline, evaluate
 from cloudgrpc.errors import ChunkMissing, CloudError, DiskFailed, DiskFull, NodeUnavailable
+from cloudgrpc.gateway.actions.nodes.node_stats import NodeStats
 
 pytestmark = pytest.mark.quick
 

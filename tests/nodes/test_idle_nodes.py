@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.actions.nodes.node_stats import NodeStats
 from cloudgrpc.errors import NodeUnavailable
+from cloudgrpc.gateway.actions.nodes.node_stats import NodeStats
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 # A launcher script that makes the node print the name of each request it gets from the gateway.
 LOGGING_NODE = """
 import runpy
-from cloudgrpc.api.grpc.services.node_disk import NodeDiskService
+from cloudgrpc.node.service import NodeDiskService
 
 def telling(name, method):
     async def call(self, request, context):

@@ -15,6 +15,14 @@ import grpc
 import pytest
 
 from cloudgrpc import cli
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.trust import private_files
+from cloudgrpc.common.trust.certificate_authority import CertificateAuthority
+from cloudgrpc.common.trust.credentials import CERTS_FOLDER, Credentials
+from cloudgrpc.common.trust.gateway_credentials import certify
+from cloudgrpc.common.trust.identity import GATEWAY_IDENTITY, node_identity
+from cloudgrpc.common.trust.join_record import JoinRecord, write_join_record
+from cloudgrpc.common.trust.secrets import CLUSTER, ensure_shared_secret
 from cloudgrpc.config import Cluster as Settings
 from cloudgrpc.config import Config, Data
 from cloudgrpc.core.nodes.join_code import JoinCode, decode, encode
@@ -29,17 +37,9 @@ from cloudgrpc.errors import (
     SettingsWrong,
     UsageWrong,
 )
-from cloudgrpc.network import rpc
+from cloudgrpc.node import joining
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
-from cloudgrpc.servers.node import joining
-from cloudgrpc.trust import private_files
-from cloudgrpc.trust.certificate_authority import CertificateAuthority
-from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
-from cloudgrpc.trust.gateway_credentials import certify
-from cloudgrpc.trust.identity import GATEWAY_IDENTITY, node_identity
-from cloudgrpc.trust.join_record import JoinRecord, write_join_record
-from cloudgrpc.trust.secrets import CLUSTER, ensure_shared_secret
 from support.clients.admin_cli import admin_key
 from support.clients.every_rpc import call, cluster_secret
 from support.clients.grpc_user import CALL_S, rejected

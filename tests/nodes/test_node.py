@@ -16,9 +16,10 @@ from typing import TYPE_CHECKING, Any
 import grpc
 import pytest
 
-from cloudgrpc.actions.nodes import node_disk
-from cloudgrpc.chunks.base import ChunkData, compute_checksum
-from cloudgrpc.chunks.remote import RemoteStore
+from cloudgrpc.common.chunks.base import ChunkData, compute_checksum
+from cloudgrpc.common.chunks.remote import RemoteStore
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.trust.secrets import SharedSecret
 from cloudgrpc.core.replication.scrub import ExpectedChunk
 from cloudgrpc.errors import (
     ChunkCorrupt,
@@ -33,14 +34,13 @@ from cloudgrpc.errors import (
     NodeUnknown,
     NotOffered,
 )
-from cloudgrpc.network import rpc
+from cloudgrpc.node import node_disk
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import (
     NodeServiceServicer,
     NodeServiceStub,
     add_NodeServiceServicer_to_server,
 )
-from cloudgrpc.trust.secrets import SharedSecret
 from support.processes.environment import clean_environment
 from support.processes.program import PATIENCE_S, ROOT, free_port
 from support.servers.chunk_stores import (

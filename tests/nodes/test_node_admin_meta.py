@@ -9,21 +9,21 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.errors import LastNode, NodeNotEmpty, NodeNotOffline, NodeUnknown, UploadEnded
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.files import changes
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.nodes import node_admin, nodes
-from cloudgrpc.meta.nodes.models import Node, RemovedNode
-from cloudgrpc.meta.replication import copies, orphans, scrubs
-from cloudgrpc.meta.transfers import upload_commit, uploads
-from cloudgrpc.meta.transfers.uploads import PlannedChunk, StoredChunk, UploadResult
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.events.models import Event
+from cloudgrpc.gateway.meta.files import changes
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.nodes import node_admin, nodes
+from cloudgrpc.gateway.meta.nodes.models import Node, RemovedNode
+from cloudgrpc.gateway.meta.replication import copies, orphans, scrubs
+from cloudgrpc.gateway.meta.transfers import upload_commit, uploads
+from cloudgrpc.gateway.meta.transfers.uploads import PlannedChunk, StoredChunk, UploadResult
 from support.metadata import meta_database
 from support.metadata.meta_database import HOUR, INVALID_IDS, KEEP, SECOND, Meta, plan
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.nodes.node_admin import DrainResult, NodeRemovalLoss
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.nodes.node_admin import DrainResult, NodeRemovalLoss
 
 pytestmark = pytest.mark.quick
 

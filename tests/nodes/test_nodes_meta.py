@@ -10,22 +10,22 @@ import pytest
 
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.errors import NodeIdTaken, NodeRemoved, NodeUnknown
-from cloudgrpc.meta.db import locked, now
-from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.files.chunk_lists import ChunkReplica
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.nodes import nodes
-from cloudgrpc.meta.nodes.models import Node, RemovedNode
-from cloudgrpc.meta.replication import copies
-from cloudgrpc.meta.replication.models import Copy, Stray
-from cloudgrpc.meta.transfers.models import Receipt
+from cloudgrpc.gateway.meta.db import locked, now
+from cloudgrpc.gateway.meta.events.models import Event
+from cloudgrpc.gateway.meta.files.chunk_lists import ChunkReplica
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.nodes import nodes
+from cloudgrpc.gateway.meta.nodes.models import Node, RemovedNode
+from cloudgrpc.gateway.meta.replication import copies
+from cloudgrpc.gateway.meta.replication.models import Copy, Stray
+from cloudgrpc.gateway.meta.transfers.models import Receipt
 from support.metadata import meta_database
 from support.metadata.meta_database import GB, HOUR, SECOND, Meta, node_registration
 
 if TYPE_CHECKING:
     from cloudgrpc.core.replication.repair import UnderReplicatedChunk
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.nodes.nodes import NodeState
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.nodes.nodes import NodeState
 
 pytestmark = pytest.mark.quick
 

@@ -10,17 +10,17 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.actions.nodes.node_stats import NodeStats
-from cloudgrpc.actions.nodes.nodes import NodeRegistry
-from cloudgrpc.actions.replication.scrub import MAX_STALLS, ChunkScrubber
-from cloudgrpc.chunks.remote import RemoteStore
+from cloudgrpc.common.chunks.remote import RemoteStore
+from cloudgrpc.common.system.meters import ProcessMetrics
 from cloudgrpc.config import Cluster as Settings
 from cloudgrpc.config import Upkeep
 from cloudgrpc.errors import NodeIdTaken
-from cloudgrpc.meta.accounts import overcommit
-from cloudgrpc.meta.nodes import nodes
-from cloudgrpc.servers.data_folder import UPGRADE_TEST_MARKER
-from cloudgrpc.system.meters import ProcessMetrics
+from cloudgrpc.gateway.actions.nodes.node_stats import NodeStats
+from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+from cloudgrpc.gateway.actions.replication.scrub import MAX_STALLS, ChunkScrubber
+from cloudgrpc.gateway.meta.accounts import overcommit
+from cloudgrpc.gateway.meta.nodes import nodes
+from cloudgrpc.gateway.process.data_folder import UPGRADE_TEST_MARKER
 from support.faults.backdating import execute
 from support.metadata.meta_database import GB, node_registration
 from support.processes.program import HOST, free_port

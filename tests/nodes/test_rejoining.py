@@ -7,14 +7,14 @@ from contextlib import closing
 
 import pytest
 
+from cloudgrpc.common.trust import key_proof
+from cloudgrpc.common.trust.certificate_authority import DAY_S, CertificateAuthority
+from cloudgrpc.common.trust.credentials import CERTS_FOLDER, Credentials
+from cloudgrpc.common.trust.gateway_credentials import LOOPBACK_NAMES, certify
+from cloudgrpc.common.trust.identity import GATEWAY_IDENTITY, node_identity
 from cloudgrpc.errors import Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import JoinServiceStub
-from cloudgrpc.trust import key_proof
-from cloudgrpc.trust.certificate_authority import DAY_S, CertificateAuthority
-from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
-from cloudgrpc.trust.gateway_credentials import LOOPBACK_NAMES, certify
-from cloudgrpc.trust.identity import GATEWAY_IDENTITY, node_identity
 from support.clients.admin_cli import admin_key
 from support.clients.grpc_user import CALL_S, rejected
 from support.clusters.settings import UNHURRIED

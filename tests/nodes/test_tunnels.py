@@ -13,14 +13,14 @@ from typing import TYPE_CHECKING, Any
 import grpc
 import pytest
 
-from cloudgrpc.chunks.remote import RemoteStore
+from cloudgrpc.common.chunks.remote import RemoteStore
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.network.tunnels import MAX_UNUSED_PER_NODE
+from cloudgrpc.common.trust.identity import GATEWAY_IDENTITY, node_identity
 from cloudgrpc.errors import CertificateRevoked, ClusterSecretWrong, IdentityWrong, NodeUnknown
-from cloudgrpc.network import rpc
-from cloudgrpc.network.tunnels import MAX_UNUSED_PER_NODE
+from cloudgrpc.node.tunnel_dialer import TunnelDialer
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceStub
-from cloudgrpc.servers.node.tunnel_dialer import TunnelDialer
-from cloudgrpc.trust.identity import GATEWAY_IDENTITY, node_identity
 from support.clients import direct_client
 from support.clients.admin_cli import admin, admin_json, admin_key
 from support.clients.grpc_user import CALL_S

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from cloudgrpc.core.nodes.upgrades import ALLOWED, FAILED, MANUAL, READY, REFUSED, TRYING, UpgradeReport
-from cloudgrpc.meta.nodes import node_admin, nodes, upgrades
+from cloudgrpc.gateway.meta.nodes import node_admin, nodes, upgrades
 from support.metadata.meta_database import HOUR
 
 pytestmark = pytest.mark.quick

@@ -7,7 +7,7 @@ import re
 import pytest
 from playwright.sync_api import expect
 
-from cloudgrpc.languages.folders import FOLDER
+from cloudgrpc.base.languages.folders import FOLDER
 from support.clients.admin_cli import admin
 from support.clients.browser_tab import SOURCES, load_translations
 from support.clusters.settings import IDLE

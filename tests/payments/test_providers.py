@@ -6,9 +6,9 @@ import pytest
 
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.errors import InvalidField, PaymentUnknown, PriceChanged, SoldOut, TooManyPayments
-from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-from cloudgrpc.meta.payments import claims, payment_numbers, payments
-from cloudgrpc.meta.payments.claims import ClaimConfirmation
+from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
+from cloudgrpc.gateway.meta.payments import claims, payment_numbers, payments
+from cloudgrpc.gateway.meta.payments.claims import ClaimConfirmation
 from support.metadata.meta_database import visitor
 from support.metadata.payments import ADMIN, TIER, TIER_BYTES, PaymentHarness
 from support.metadata.purchases import TILL

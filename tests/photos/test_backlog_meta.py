@@ -10,22 +10,22 @@ from cloudgrpc.core.files.attributes import FileAttributes
 from cloudgrpc.core.jobs import PREVIEW, VIDEO_COPY
 from cloudgrpc.core.photos import dates
 from cloudgrpc.core.photos.takeout import SidecarMetadata
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.encryption.plain_data import EncryptedChunk
-from cloudgrpc.meta.files import changes, copying, files, versions
-from cloudgrpc.meta.files.attributes import set_attributes
-from cloudgrpc.meta.files.changes import MoveTarget
-from cloudgrpc.meta.files.copying import CopyTarget
-from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.migrations import backfills
-from cloudgrpc.meta.models import DATABASE, new_id
-from cloudgrpc.meta.monitoring import cluster_totals
-from cloudgrpc.meta.nodes import node_admin
-from cloudgrpc.meta.photos import backlog, photo_dates, previews, timeline, video_copies
-from cloudgrpc.meta.photos.backlog import DecodedMetadata, StoredRendition
-from cloudgrpc.meta.photos.timeline import PhotoFilter
-from cloudgrpc.meta.replication import consistency
-from cloudgrpc.meta.transfers import upload_commit
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.encryption.plain_data import EncryptedChunk
+from cloudgrpc.gateway.meta.files import changes, copying, files, versions
+from cloudgrpc.gateway.meta.files.attributes import set_attributes
+from cloudgrpc.gateway.meta.files.changes import MoveTarget
+from cloudgrpc.gateway.meta.files.copying import CopyTarget
+from cloudgrpc.gateway.meta.jobs import queue
+from cloudgrpc.gateway.meta.migrations import backfills
+from cloudgrpc.gateway.meta.models import DATABASE, new_id
+from cloudgrpc.gateway.meta.monitoring import cluster_totals
+from cloudgrpc.gateway.meta.nodes import node_admin
+from cloudgrpc.gateway.meta.photos import backlog, photo_dates, previews, timeline, video_copies
+from cloudgrpc.gateway.meta.photos.backlog import DecodedMetadata, StoredRendition
+from cloudgrpc.gateway.meta.photos.timeline import PhotoFilter
+from cloudgrpc.gateway.meta.replication import consistency
+from cloudgrpc.gateway.meta.transfers import upload_commit
 from support.metadata.meta_database import HOUR, KEEP, LIMITS
 from support.metadata.migrations import run_fill
 
@@ -226,7 +226,7 @@ def test_upgrade_rereads_undated_camcorder_videos_and_likely_motion_photos(datab
         claimed = database.run(backlog.claim, version_id)
         database.run(backlog.finish, claimed, DecodedMetadata(640, 480, 0, []), plan_previews(database), HOUR)
         names[version_id] = name
-    migration = importlib.import_module("cloudgrpc.meta.migrations.0023_oidc")
+    migration = importlib.import_module("cloudgrpc.gateway.meta.migrations.0023_oidc")
     database.run(lambda: migration.reread_media(DATABASE.obj))
     database.run(backfills.run)
     assert {names[subject] for (subject,) in database.rows("SELECT subject FROM job")} == set(reread)

@@ -17,9 +17,9 @@ import psutil
 import pytest
 from PIL import ExifTags, Image
 
-from cloudgrpc.decoder import confinement, transcoding
-from cloudgrpc.decoder.messages import Conversion, ScanRequest
-from cloudgrpc.decoder.process import Decoder, iter_pieces
+from cloudgrpc.gateway.decoder import confinement, transcoding
+from cloudgrpc.gateway.decoder.messages import Conversion, ScanRequest
+from cloudgrpc.gateway.decoder.process import Decoder, iter_pieces
 from support.files.media_files import DOUALA, heic, jpeg, video
 from support.processes.installed_programs import installed
 from support.processes.program import ROOT
@@ -88,7 +88,7 @@ def test_sandbox_allows_no_folder_with_settings_keys_or_other_files(folder):
 def test_sandbox_decodes_with_packages_outside_pythons_own_folder(tmp_path):
     """That's where `pip install --user` puts them."""
     script = (
-        "from cloudgrpc import config; from cloudgrpc.doctor import checks_previews;"
+        "from cloudgrpc import config; from cloudgrpc.host.doctor import checks_previews;"
         "print(next(checks_previews.run_checks(config.Config())))"
     )
     environment = {**os.environ, "PYTHONPATH": os.pathsep.join([str(ROOT), sysconfig.get_path("platlib")])}
@@ -128,7 +128,7 @@ def test_confined_process_cannot_use_other_files_sockets_or_much_memory(tmp_path
     (tmp_path / "scratch").mkdir()
     program = """
         import os, socket
-        from cloudgrpc.decoder.confinement import confine
+        from cloudgrpc.gateway.decoder.confinement import confine
         confine([], "scratch")
         open("scratch/out", "w").close()
         for attempt in (

@@ -8,20 +8,20 @@ from unittest.mock import AsyncMock, Mock
 
 import pytest
 
-from cloudgrpc.actions.jobs import Jobs
-from cloudgrpc.actions.photos.decoding_policy import DecodingPolicy
-from cloudgrpc.actions.photos.video_copies import VideoCopies
-from cloudgrpc.actions.search.scan_reading import ScanReader
 from cloudgrpc.config import Config
 from cloudgrpc.core.accounts.site import from_config
 from cloudgrpc.core.search.row_limits import build_rows
-from cloudgrpc.decoder import programs
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.files import files
-from cloudgrpc.meta.files.models import Version
-from cloudgrpc.meta.photos import video_copies
-from cloudgrpc.meta.photos.models import Media
-from cloudgrpc.meta.search import index_rows, indexing_jobs, sweep
+from cloudgrpc.gateway.actions.jobs import Jobs
+from cloudgrpc.gateway.actions.photos.decoding_policy import DecodingPolicy
+from cloudgrpc.gateway.actions.photos.video_copies import VideoCopies
+from cloudgrpc.gateway.actions.search.scan_reading import ScanReader
+from cloudgrpc.gateway.decoder import programs
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.files import files
+from cloudgrpc.gateway.meta.files.models import Version
+from cloudgrpc.gateway.meta.photos import video_copies
+from cloudgrpc.gateway.meta.photos.models import Media
+from cloudgrpc.gateway.meta.search import index_rows, indexing_jobs, sweep
 
 pytestmark = [pytest.mark.quick, pytest.mark.parametrize("is_from_visitor", [True, False])]
 

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from cloudgrpc.decoder import camcorder_dates, motion_photos, tags
+from cloudgrpc.gateway.decoder import camcorder_dates, motion_photos, tags
 from support.files.media_files import empty_video, heic, jpeg, motion_photo, mp4_box
 
 pytestmark = pytest.mark.quick

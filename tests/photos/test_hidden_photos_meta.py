@@ -8,19 +8,19 @@ from datetime import date
 
 import pytest
 
-from cloudgrpc.actions.photos.hidden_photos import HiddenPhotos
 from cloudgrpc.core.photos import dates, takeout
 from cloudgrpc.core.photos.captions import Caption
 from cloudgrpc.core.units import parse_timestamp_us
 from cloudgrpc.errors import InvalidField, OwnerOnly
-from cloudgrpc.meta.accounts import exports
-from cloudgrpc.meta.files import changes, copying, favourites, file_search, files, trash
-from cloudgrpc.meta.files.copying import CopyTarget
-from cloudgrpc.meta.migrations import backfills
-from cloudgrpc.meta.photos import captions, hidden_photos, locations, on_this_day, photo_dates, timeline
-from cloudgrpc.meta.photos.imported_metadata import ImportedMetadata
-from cloudgrpc.meta.photos.timeline import PhotoFilter
-from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.gateway.actions.photos.hidden_photos import HiddenPhotos
+from cloudgrpc.gateway.meta.accounts import exports
+from cloudgrpc.gateway.meta.files import changes, copying, favourites, file_search, files, trash
+from cloudgrpc.gateway.meta.files.copying import CopyTarget
+from cloudgrpc.gateway.meta.migrations import backfills
+from cloudgrpc.gateway.meta.photos import captions, hidden_photos, locations, on_this_day, photo_dates, timeline
+from cloudgrpc.gateway.meta.photos.imported_metadata import ImportedMetadata
+from cloudgrpc.gateway.meta.photos.timeline import PhotoFilter
+from cloudgrpc.gateway.meta.sharing import sharing
 from support.metadata.meta_database import KEEP, LIMITS
 from support.metadata.migrations import run_fill
 

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from cloudgrpc.decoder.messages import Conversion, Request
-from cloudgrpc.decoder.process import Decoder
+from cloudgrpc.gateway.decoder.messages import Conversion, Request
+from cloudgrpc.gateway.decoder.process import Decoder
 from support.files.media_files import is_upright, video
 from support.processes.installed_programs import NEWER_FFMPEGS, installed
 

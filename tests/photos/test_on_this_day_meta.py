@@ -8,10 +8,10 @@ import pytest
 
 from cloudgrpc.core.photos import anniversaries
 from cloudgrpc.errors import TooManyHiddenDays
-from cloudgrpc.meta.accounts import exports
-from cloudgrpc.meta.files import changes
-from cloudgrpc.meta.photos import on_this_day
-from cloudgrpc.meta.photos.on_this_day import OnThisDayPreferencesUpdate
+from cloudgrpc.gateway.meta.accounts import exports
+from cloudgrpc.gateway.meta.files import changes
+from cloudgrpc.gateway.meta.photos import on_this_day
+from cloudgrpc.gateway.meta.photos.on_this_day import OnThisDayPreferencesUpdate
 
 pytestmark = pytest.mark.quick
 

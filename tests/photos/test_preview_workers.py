@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from cloudgrpc.common.system import cores
 from cloudgrpc.config import Previews
 from cloudgrpc.core.photos.preview_workers import choose_count, choose_mib_s
-from cloudgrpc.system import cores
 
 pytestmark = pytest.mark.quick
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from cloudgrpc.meta.files import copying, file_search
-from cloudgrpc.meta.files.copying import CopyTarget
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.photos import hidden_photos, received_photos
+from cloudgrpc.gateway.meta.files import copying, file_search
+from cloudgrpc.gateway.meta.files.copying import CopyTarget
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.photos import hidden_photos, received_photos
 from photos.test_sidecars_meta import send_as_visitor
 from support.metadata.meta_database import KEEP, LIMITS
 from support.metadata.migrations import run_fill

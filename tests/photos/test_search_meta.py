@@ -8,11 +8,11 @@ from cloudgrpc.core.photos import dates, search
 from cloudgrpc.core.photos.captions import MAX_TEXT_BYTES, Caption
 from cloudgrpc.core.photos.search import PhotoSearch
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.meta.accounts import exports
-from cloudgrpc.meta.files import changes, copying, favourites, file_search, tree
-from cloudgrpc.meta.links import albums
-from cloudgrpc.meta.photos import captions, details, hidden_photos, timeline
-from cloudgrpc.meta.photos.timeline import PhotoFilter
+from cloudgrpc.gateway.meta.accounts import exports
+from cloudgrpc.gateway.meta.files import changes, copying, favourites, file_search, tree
+from cloudgrpc.gateway.meta.links import albums
+from cloudgrpc.gateway.meta.photos import captions, details, hidden_photos, timeline
+from cloudgrpc.gateway.meta.photos.timeline import PhotoFilter
 
 pytestmark = pytest.mark.quick
 

@@ -6,12 +6,12 @@ import pytest
 
 from cloudgrpc.core.photos import takeout
 from cloudgrpc.core.photos.takeout import SidecarMetadata
-from cloudgrpc.meta.files import changes, copying, file_search, folder_lists, trash
-from cloudgrpc.meta.files.changes import MoveTarget
-from cloudgrpc.meta.files.copying import CopyTarget
-from cloudgrpc.meta.links import links, visits
-from cloudgrpc.meta.photos import companion_sidecars, photo_dates, sidecar_files, sidecar_matching
-from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.gateway.meta.files import changes, copying, file_search, folder_lists, trash
+from cloudgrpc.gateway.meta.files.changes import MoveTarget
+from cloudgrpc.gateway.meta.files.copying import CopyTarget
+from cloudgrpc.gateway.meta.links import links, visits
+from cloudgrpc.gateway.meta.photos import companion_sidecars, photo_dates, sidecar_files, sidecar_matching
+from cloudgrpc.gateway.meta.sharing import sharing
 from links.test_visits_meta import POLICY
 from photos.test_hidden_photos_meta import IN_2019, read_entry, shown
 from support.metadata.meta_database import KEEP, LIMITS, put_file

@@ -16,8 +16,8 @@ import pytest
 import requests
 from PIL import ExifTags, Image
 
-from cloudgrpc.decoder.messages import Conversion
-from cloudgrpc.decoder.process import Decoder
+from cloudgrpc.gateway.decoder.messages import Conversion
+from cloudgrpc.gateway.decoder.process import Decoder
 from support.clients.admin_cli import admin
 from support.clients.cookie_client import CookieClient
 from support.clients.file_transfers import limit_quota, new_user

@@ -6,10 +6,10 @@ import pytest
 
 from cloudgrpc.core.accounts.backup_allowance import LOCK_RESERVE_BYTES, MAX_FILE_BYTES, MIN_FILE_BYTES, TOTAL_BYTES
 from cloudgrpc.errors import QuotaExceeded, TooManyEntries
-from cloudgrpc.meta.files import auto_free, changes
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.sharing import sharing
-from cloudgrpc.meta.transfers import upload_start
+from cloudgrpc.gateway.meta.files import auto_free, changes
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.sharing import sharing
+from cloudgrpc.gateway.meta.transfers import upload_start
 from support.metadata.backup_keys import add_backup_key
 from support.metadata.meta_database import HOUR, LIMITS, upload_request
 

@@ -15,15 +15,15 @@ from cloudgrpc.core.accounts.quota import QuotaShortage
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.nodes.peers import PeerInfo
 from cloudgrpc.errors import InvalidField, QuotaExceeded
-from cloudgrpc.meta.accounts import access_key_auth, access_keys, backup_reminders, devices, quota
-from cloudgrpc.meta.clock.models import Downtime
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import auto_free, changes
-from cloudgrpc.meta.models import new_id
+from cloudgrpc.gateway.meta.accounts import access_key_auth, access_keys, backup_reminders, devices, quota
+from cloudgrpc.gateway.meta.clock.models import Downtime
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import auto_free, changes
+from cloudgrpc.gateway.meta.models import new_id
 from support.metadata.meta_database import LIMITS, Meta
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 

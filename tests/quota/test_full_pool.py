@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from cloudgrpc.common.network import rpc
 from cloudgrpc.errors import Exit
-from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceStub
 from support.clients.admin_cli import admin, admin_exit_code, admin_json, confirm_lower_settings

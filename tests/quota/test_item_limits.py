@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.actions.events.trimming import RecordTrimmer
 from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.core.webdav.conditions import NO_CONDITIONS
 from cloudgrpc.core.webdav.locks import LockOptions
@@ -21,19 +20,20 @@ from cloudgrpc.errors import (
     TooManyUploads,
     TooManyVersions,
 )
-from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.files import changes, copying, trash, versions
-from cloudgrpc.meta.sharing import sharing
-from cloudgrpc.meta.sharing.sharing import Terms
-from cloudgrpc.meta.transfers import uploads
-from cloudgrpc.meta.transfers.upload_start import StartedUpload
-from cloudgrpc.meta.webdav import write_operations
-from cloudgrpc.meta.webdav.path_lookup import DavRequest
+from cloudgrpc.gateway.actions.events.trimming import RecordTrimmer
+from cloudgrpc.gateway.meta.accounts import quota
+from cloudgrpc.gateway.meta.files import changes, copying, trash, versions
+from cloudgrpc.gateway.meta.sharing import sharing
+from cloudgrpc.gateway.meta.sharing.sharing import Terms
+from cloudgrpc.gateway.meta.transfers import uploads
+from cloudgrpc.gateway.meta.transfers.upload_start import StartedUpload
+from cloudgrpc.gateway.meta.webdav import write_operations
+from cloudgrpc.gateway.meta.webdav.path_lookup import DavRequest
 from support.metadata.meta_database import KEEP, LIMITS, MIME, Meta
 from uploads.test_small_uploads_meta import begin, outcome_types, plan_upload
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 

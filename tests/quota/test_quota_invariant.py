@@ -21,7 +21,7 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, ru
 from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.transfers.content import hash_chunk_ids
-from cloudgrpc.meta.tables import TABLES
+from cloudgrpc.gateway.meta.tables import TABLES
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.cookie_client import CookieClient
 from support.clients.dav_client import LOCK_BODY, DavClient

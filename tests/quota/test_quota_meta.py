@@ -7,13 +7,13 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.errors import QuotaExceeded
-from cloudgrpc.meta.files import changes, copying, versions
-from cloudgrpc.meta.sharing import sharing
-from cloudgrpc.meta.transfers import uploads
+from cloudgrpc.gateway.meta.files import changes, copying, versions
+from cloudgrpc.gateway.meta.sharing import sharing
+from cloudgrpc.gateway.meta.transfers import uploads
 from support.metadata.meta_database import KEEP, LIMITS, Meta
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 

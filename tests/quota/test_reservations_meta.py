@@ -6,12 +6,12 @@ import pytest
 
 from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.errors import QuotaExceeded, TooManySlow, TooManyUploads, UploadEnded
-from cloudgrpc.meta.files import auto_free, changes, copying, storage_use
-from cloudgrpc.meta.files.copying import CopyTarget
-from cloudgrpc.meta.links import links, visits
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.sharing import sharing
-from cloudgrpc.meta.transfers import upload_sessions, upload_tails
+from cloudgrpc.gateway.meta.files import auto_free, changes, copying, storage_use
+from cloudgrpc.gateway.meta.files.copying import CopyTarget
+from cloudgrpc.gateway.meta.links import links, visits
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.sharing import sharing
+from cloudgrpc.gateway.meta.transfers import upload_sessions, upload_tails
 from links.test_visits_meta import POLICY
 from support.metadata.meta_database import HOUR, KEEP, LIMITS, upload_request
 

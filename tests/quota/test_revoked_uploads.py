@@ -10,24 +10,24 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.actions.sharing.sharing import ShareManager
 from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.core.clock import ClockState
 from cloudgrpc.core.files.link_policy import LinkPolicy
 from cloudgrpc.core.webdav.locks import LockOptions
-from cloudgrpc.meta.clock.models import Clock
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import changes
-from cloudgrpc.meta.links import albums, links, visitor_uploads, visits
-from cloudgrpc.meta.sharing import sharing
-from cloudgrpc.meta.sharing.sharing import Terms
-from cloudgrpc.meta.transfers import revoked_uploads
-from cloudgrpc.meta.webdav import locks
-from cloudgrpc.meta.webdav.path_lookup import locate
+from cloudgrpc.gateway.actions.sharing.sharing import ShareManager
+from cloudgrpc.gateway.meta.clock.models import Clock
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import changes
+from cloudgrpc.gateway.meta.links import albums, links, visitor_uploads, visits
+from cloudgrpc.gateway.meta.sharing import sharing
+from cloudgrpc.gateway.meta.sharing.sharing import Terms
+from cloudgrpc.gateway.meta.transfers import revoked_uploads
+from cloudgrpc.gateway.meta.webdav import locks
+from cloudgrpc.gateway.meta.webdav.path_lookup import locate
 from support.metadata.meta_database import HOUR, LIMITS, Meta
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 

@@ -12,11 +12,11 @@ import pytest
 from cloudgrpc.config import GIB, MIB
 from cloudgrpc.core.accounts.shared_quotas import compute_capacity, is_measured_capacity
 from cloudgrpc.core.nodes.node_registration import NodeRegistration
-from cloudgrpc.meta import schema
-from cloudgrpc.meta.accounts import accounts, overcommit, shared_quotas
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-from cloudgrpc.meta.nodes import nodes
+from cloudgrpc.gateway.meta import schema
+from cloudgrpc.gateway.meta.accounts import accounts, overcommit, shared_quotas
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
+from cloudgrpc.gateway.meta.nodes import nodes
 from support.clients.admin_cli import admin, admin_json
 from support.clusters.settings import IDLE
 from support.metadata.migrations import run_fill

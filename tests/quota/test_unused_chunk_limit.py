@@ -8,7 +8,7 @@ import pytest
 
 from cloudgrpc.core.replication.pool import compute_unused_limit_bytes
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
-from cloudgrpc.meta.files import changes
+from cloudgrpc.gateway.meta.files import changes
 from support.metadata.meta_database import HOUR, upload_request
 from support.metadata.transfers import Gateway, reader, split_into_pieces, three_nodes
 

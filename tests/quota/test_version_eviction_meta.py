@@ -13,15 +13,15 @@ import pytest
 
 from cloudgrpc.core.accounts.backup_allowance import MAX_FILE_BYTES
 from cloudgrpc.errors import QuotaExceeded
-from cloudgrpc.meta.files import auto_free, changes, copying, storage_use, trash, versions
-from cloudgrpc.meta.sharing import sharing
-from cloudgrpc.meta.transfers import upload_commit, uploads
-from cloudgrpc.meta.transfers.uploads import StoredUpload
+from cloudgrpc.gateway.meta.files import auto_free, changes, copying, storage_use, trash, versions
+from cloudgrpc.gateway.meta.sharing import sharing
+from cloudgrpc.gateway.meta.transfers import upload_commit, uploads
+from cloudgrpc.gateway.meta.transfers.uploads import StoredUpload
 from support.metadata.backup_keys import add_backup_key, version_sizes
 from support.metadata.meta_database import KEEP, LIMITS, Meta
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 

@@ -12,18 +12,18 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc import config
-from cloudgrpc.actions.replication.audit import ChunkAudit
 from cloudgrpc.core.replication.repair import CopyOrder
 from cloudgrpc.errors import NodeNotOffline
-from cloudgrpc.meta.backups import backup
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import changes, versions
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.monitoring import cluster_totals, overview
-from cloudgrpc.meta.nodes import node_admin, nodes
-from cloudgrpc.meta.prepared import PreparedQuery
-from cloudgrpc.meta.replication import audit, copies, orphans, spread, tallies
-from cloudgrpc.meta.replication.spread import SurplusCopy
+from cloudgrpc.gateway.actions.replication.audit import ChunkAudit
+from cloudgrpc.gateway.meta.backups import backup
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import changes, versions
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.monitoring import cluster_totals, overview
+from cloudgrpc.gateway.meta.nodes import node_admin, nodes
+from cloudgrpc.gateway.meta.prepared import PreparedQuery
+from cloudgrpc.gateway.meta.replication import audit, copies, orphans, spread, tallies
+from cloudgrpc.gateway.meta.replication.spread import SurplusCopy
 from support.metadata import generated
 from support.metadata.meta_database import HOUR, Meta, fresh_meta, shortages
 from support.metadata.query_cost import measure_work
@@ -31,7 +31,7 @@ from support.metadata.query_cost import measure_work
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
     from support.servers.postgres import Postgres
 
 pytestmark = pytest.mark.quick

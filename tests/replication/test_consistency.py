@@ -9,15 +9,15 @@ from typing import TYPE_CHECKING, cast
 import pytest
 
 from cloudgrpc import config
-from cloudgrpc.actions.nodes.node_stats import NodeStats
-from cloudgrpc.actions.nodes.nodes import NodeRegistry
-from cloudgrpc.actions.replication.consistency import ConsistencyCheck
+from cloudgrpc.gateway.actions.nodes.node_stats import NodeStats
+from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+from cloudgrpc.gateway.actions.replication.consistency import ConsistencyCheck
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from cloudgrpc.actions.nodes.nodes import NodeClient
-    from cloudgrpc.actions.replication.consistency import ConsistencyFinding
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeClient
+    from cloudgrpc.gateway.actions.replication.consistency import ConsistencyFinding
     from support.metadata.meta_database import Meta
 
 pytestmark = pytest.mark.quick

@@ -6,17 +6,17 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.meta.files import changes, copying, purging
-from cloudgrpc.meta.files.copying import CopyTarget
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.replication import consistency
-from cloudgrpc.meta.transfers import uploads
-from cloudgrpc.meta.transfers.uploads import PlannedChunk
+from cloudgrpc.gateway.meta.files import changes, copying, purging
+from cloudgrpc.gateway.meta.files.copying import CopyTarget
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.replication import consistency
+from cloudgrpc.gateway.meta.transfers import uploads
+from cloudgrpc.gateway.meta.transfers.uploads import PlannedChunk
 from support.metadata.backups import find_faults
 from support.metadata.meta_database import KEEP, LIMITS, Meta, plan
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 

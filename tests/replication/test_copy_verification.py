@@ -9,18 +9,18 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 import pytest
 
 from cloudgrpc import config
-from cloudgrpc.actions.nodes.node_disk import NodeDisk
-from cloudgrpc.actions.replication.chunk_copier import ChunkCopier, Throttle
-from cloudgrpc.actions.replication.garbage_collection import GarbageCollector
-from cloudgrpc.actions.replication.repair import ChunkRepair
-from cloudgrpc.actions.replication.scrub import ChunkScrubber
-from cloudgrpc.actions.replication.surplus_copies import SurplusCopies
-from cloudgrpc.chunks.base import ChunkData, compute_checksum
+from cloudgrpc.common.chunks.base import ChunkData, compute_checksum
+from cloudgrpc.common.system.meters import ProcessMetrics
 from cloudgrpc.errors import DataLost, NodeUnavailable
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.nodes import node_admin
-from cloudgrpc.meta.replication import copies, scrubs, spread
-from cloudgrpc.system.meters import ProcessMetrics
+from cloudgrpc.gateway.actions.replication.chunk_copier import ChunkCopier, Throttle
+from cloudgrpc.gateway.actions.replication.garbage_collection import GarbageCollector
+from cloudgrpc.gateway.actions.replication.repair import ChunkRepair
+from cloudgrpc.gateway.actions.replication.scrub import ChunkScrubber
+from cloudgrpc.gateway.actions.replication.surplus_copies import SurplusCopies
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.nodes import node_admin
+from cloudgrpc.gateway.meta.replication import copies, scrubs, spread
+from cloudgrpc.node.node_disk import NodeDisk
 from support.metadata.meta_database import HOUR, Meta, upload_request
 from support.metadata.transfers import FakeNode, Gateway, downloaded, reader
 
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Sequence
 
     from cloudgrpc.core.replication.scrub import ExpectedChunk, VerificationResult
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 # These checks are made outside the database, so one engine is enough.
 pytestmark = [pytest.mark.quick, pytest.mark.parametrize("database", ["sqlite"], indirect=True)]

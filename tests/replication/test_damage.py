@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING
 import grpc
 import pytest
 
-from cloudgrpc.chunks.base import compute_checksum
-from cloudgrpc.chunks.disk import HEADER
-from cloudgrpc.chunks.lanes import LAGGED_S
-from cloudgrpc.network import rpc
+from cloudgrpc.common.chunks.base import compute_checksum
+from cloudgrpc.common.chunks.lanes import LAGGED_S
+from cloudgrpc.common.network import rpc
+from cloudgrpc.node.stores.disk import HEADER
 from support.faults.backdating import wait_offline
 from support.processes.program import PATIENCE_S
 

@@ -8,16 +8,16 @@ from dataclasses import replace
 import pytest
 
 from cloudgrpc import config
-from cloudgrpc.actions.replication.consistency import ConsistencyCheck
-from cloudgrpc.actions.replication.garbage_collection import GarbageCollector
-from cloudgrpc.chunks.base import ChunkData
+from cloudgrpc.common.chunks.base import ChunkData
 from cloudgrpc.core.replication.drain import forecast_drain
 from cloudgrpc.core.replication.scrub import VerificationResult
 from cloudgrpc.errors import ChunkCorrupt, NodeNameReused, NodeNotEmpty, NodeRemoved, NodeUnavailable
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.monitoring import overview
-from cloudgrpc.meta.nodes import node_admin, node_processes, nodes
-from cloudgrpc.meta.replication import consistency, inventories, orphans, spread
+from cloudgrpc.gateway.actions.replication.consistency import ConsistencyCheck
+from cloudgrpc.gateway.actions.replication.garbage_collection import GarbageCollector
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.monitoring import overview
+from cloudgrpc.gateway.meta.nodes import node_admin, node_processes, nodes
+from cloudgrpc.gateway.meta.replication import consistency, inventories, orphans, spread
 from support.metadata.meta_database import HOUR, node_registration
 from support.metadata.transfers import FakeNode, Gateway
 

@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING, Any
 import grpc
 import pytest
 
-from cloudgrpc.chunks.base import compute_checksum
+from cloudgrpc.common.chunks.base import compute_checksum
+from cloudgrpc.common.network import rpc
 from cloudgrpc.core.backups.node_backups import DISK_TEST_ID
 from cloudgrpc.errors import Exit
-from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
 from support.clients.grpc_user import rejected

@@ -10,19 +10,19 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc import config
-from cloudgrpc.actions.nodes.node_admin import NodeAdmin
-from cloudgrpc.actions.replication import garbage_collection
-from cloudgrpc.actions.replication.garbage_collection import MIN_PAGES, GarbageCollector
-from cloudgrpc.chunks.base import ChunkData
+from cloudgrpc.common.chunks.base import ChunkData
 from cloudgrpc.core.accounts.admin_roles import AdminIdentity
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.nodes import nodes
+from cloudgrpc.gateway.actions.nodes.node_admin import NodeAdmin
+from cloudgrpc.gateway.actions.replication import garbage_collection
+from cloudgrpc.gateway.actions.replication.garbage_collection import MIN_PAGES, GarbageCollector
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.nodes import nodes
 from support.metadata import generated
 from support.metadata.meta_database import HOUR, SECOND, Meta
 from support.metadata.transfers import FakeNode, Gateway
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 
@@ -106,7 +106,7 @@ def test_inventory_of_old_disk_does_not_count_for_new_disk(
     database.set_offline("node1")
     database.add_node("node1", instance_id="new disk")  # via another gateway, so this gateway's view is stale
     with monkeypatch.context() as patched:
-        patched.setattr("cloudgrpc.actions.nodes.nodes.VIEW_S", 1e12)
+        patched.setattr("cloudgrpc.gateway.actions.nodes.nodes.VIEW_S", 1e12)
         asyncio.run(site.collector.take_inventories())
     assert database.rows("SELECT inventory_at FROM node WHERE node_id = 'node1'") == [(None,)]
     site.run_inventories()

@@ -19,7 +19,7 @@ pytestmark = pytest.mark.slow
 # longer.
 WAITING_GATEWAY = """
 import runpy
-from cloudgrpc.actions.replication import repair_throttle
+from cloudgrpc.gateway.actions.replication import repair_throttle
 
 repair_throttle.PATIENCE_S = 20
 runpy.run_module("cloudgrpc", run_name="__main__")

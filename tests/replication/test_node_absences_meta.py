@@ -13,8 +13,8 @@ from cloudgrpc.core.clock import DAY_US, MINUTE_US, SECOND_US
 from cloudgrpc.core.replication import repair
 from cloudgrpc.core.replication.placement import PlacementCandidate
 from cloudgrpc.core.replication.spread import find_surplus, plan_next_move
-from cloudgrpc.meta.nodes import nodes
-from cloudgrpc.meta.replication import copies, spread
+from cloudgrpc.gateway.meta.nodes import nodes
+from cloudgrpc.gateway.meta.replication import copies, spread
 from support.metadata.meta_database import node_registration
 
 if TYPE_CHECKING:

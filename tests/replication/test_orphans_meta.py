@@ -7,20 +7,20 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import changes
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.nodes import nodes
-from cloudgrpc.meta.replication import copies, orphans
-from cloudgrpc.meta.replication.models import Chunk, Copy, Stray
-from cloudgrpc.meta.replication.orphans import InventoryFindings
-from cloudgrpc.meta.transfers import upload_commit, uploads
-from cloudgrpc.meta.transfers.uploads import PlannedChunk
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import changes
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.nodes import nodes
+from cloudgrpc.gateway.meta.replication import copies, orphans
+from cloudgrpc.gateway.meta.replication.models import Chunk, Copy, Stray
+from cloudgrpc.gateway.meta.replication.orphans import InventoryFindings
+from cloudgrpc.gateway.meta.transfers import upload_commit, uploads
+from cloudgrpc.gateway.meta.transfers.uploads import PlannedChunk
 from support.metadata.meta_database import HOUR, SECOND, Meta, plan
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.replication.orphans import DueStray
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.replication.orphans import DueStray
 
 pytestmark = pytest.mark.quick
 

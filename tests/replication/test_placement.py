@@ -13,15 +13,15 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from cloudgrpc import config
+from cloudgrpc.common.network import rpc
 from cloudgrpc.errors import DiskFailed, NodeRemoved, NodesTooFew, PoolFull
-from cloudgrpc.meta import schema
-from cloudgrpc.meta.nodes.models import Node, RemovedNode
-from cloudgrpc.network import rpc
-from cloudgrpc.servers.gateway.components import GatewayComponents
-from cloudgrpc.servers.gateway.components.shared import GatewayDependencies
-from cloudgrpc.servers.gateway.external_services import ExternalServices
-from cloudgrpc.servers.gateway.grpc_servers import build_client_server, build_services
-from cloudgrpc.servers.node.membership import ClusterMembership, NodeProfile
+from cloudgrpc.gateway.meta import schema
+from cloudgrpc.gateway.meta.nodes.models import Node, RemovedNode
+from cloudgrpc.gateway.process.components import GatewayComponents
+from cloudgrpc.gateway.process.components.shared import GatewayDependencies
+from cloudgrpc.gateway.process.external_services import ExternalServices
+from cloudgrpc.gateway.process.grpc_servers import build_client_server, build_services
+from cloudgrpc.node.membership import ClusterMembership, NodeProfile
 from support.metadata.meta_database import Meta, opened, upload_request
 from support.metadata.transfers import reader, split_into_pieces
 from support.processes.program import PATIENCE_S
@@ -31,9 +31,9 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterator
     from pathlib import Path
 
-    from cloudgrpc.chunks.disk import DiskStore
     from cloudgrpc.core.nodes.health import NodeHealth
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.node.stores.disk import DiskStore
 
 LARGE = 200 << 10  # bytes; a chunk of this size is sent to a node on its own
 SMALL = 100  # bytes; a chunk of this size is batched with others for the same node
@@ -146,7 +146,7 @@ def test_every_chunk_has_copy_in_both_zones(meta: Meta, tmp_path: Path) -> None:
 def test_failing_node_gets_no_new_chunks_until_it_recovers(
     meta: Meta, tmp_path: Path, caplog: pytest.LogCaptureFixture, size: int
 ) -> None:
-    caplog.set_level("INFO", "cloudgrpc.actions.nodes.nodes")
+    caplog.set_level("INFO", "cloudgrpc.gateway.actions.nodes.nodes")
 
     async def main() -> None:
         async with start_cluster(meta, tmp_path) as cluster:

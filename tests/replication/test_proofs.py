@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from cloudgrpc.actions.replication.scrub import MAX_STALLS
+from cloudgrpc.gateway.actions.replication.scrub import MAX_STALLS
 from support.clients.admin_cli import admin, admin_json, confirm_lower_settings
 from support.clients.grpc_user import rejected
 from support.clusters.acknowledged_files import AcknowledgedFiles, read_good_copies, seeded_rng

@@ -11,21 +11,21 @@ from cloudgrpc.core.clock import ClockState
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.replication.pool import MIN_COUNTED_CHUNK_BYTES, PoolUsage, compute_excess_bytes, frees_enough_space
 from cloudgrpc.errors import DriveRestored
-from cloudgrpc.meta.backups import node_backups, recent_backups
-from cloudgrpc.meta.backups.backup import BackupResult
-from cloudgrpc.meta.clock.models import Clock
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import changes, copying
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.monitoring import cluster_totals
-from cloudgrpc.meta.replication import orphans, reclaiming
-from cloudgrpc.meta.replication.models import Chunk
-from cloudgrpc.meta.transfers import uploads
-from cloudgrpc.meta.transfers.uploads import PlannedChunk
+from cloudgrpc.gateway.meta.backups import node_backups, recent_backups
+from cloudgrpc.gateway.meta.backups.backup import BackupResult
+from cloudgrpc.gateway.meta.clock.models import Clock
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import changes, copying
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.monitoring import cluster_totals
+from cloudgrpc.gateway.meta.replication import orphans, reclaiming
+from cloudgrpc.gateway.meta.replication.models import Chunk
+from cloudgrpc.gateway.meta.transfers import uploads
+from cloudgrpc.gateway.meta.transfers.uploads import PlannedChunk
 from support.metadata.meta_database import GB, HOUR, KEEP, LIMITS, Meta, plan
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 

@@ -10,19 +10,19 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc import config
-from cloudgrpc.actions.nodes.node_stats import NodeStats
-from cloudgrpc.actions.nodes.nodes import NodeRegistry
-from cloudgrpc.actions.replication.chunk_copier import BATCH, MAX_CONCURRENT_COPIES, ChunkCopier, Throttle
-from cloudgrpc.actions.replication.repair import ChunkRepair
-from cloudgrpc.actions.replication.repair_throttle import SLOW_COPY_S
+from cloudgrpc.common.system.meters import ProcessMetrics
 from cloudgrpc.core.nodes.maintenance_limits import MaintenanceLimits, is_within_hours
 from cloudgrpc.core.replication import repair
 from cloudgrpc.errors import DiskFailed, NodeUnavailable
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.nodes import nodes
-from cloudgrpc.meta.replication import spread
-from cloudgrpc.meta.replication.models import Chunk, Copy
-from cloudgrpc.system.meters import ProcessMetrics
+from cloudgrpc.gateway.actions.nodes.node_stats import NodeStats
+from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+from cloudgrpc.gateway.actions.replication.chunk_copier import BATCH, MAX_CONCURRENT_COPIES, ChunkCopier, Throttle
+from cloudgrpc.gateway.actions.replication.repair import ChunkRepair
+from cloudgrpc.gateway.actions.replication.repair_throttle import SLOW_COPY_S
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.nodes import nodes
+from cloudgrpc.gateway.meta.replication import spread
+from cloudgrpc.gateway.meta.replication.models import Chunk, Copy
 from support.metadata.meta_database import HOUR, Meta, node_registration
 from support.metadata.transfers import FakeNode, cluster_id
 

@@ -10,13 +10,13 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from cloudgrpc.errors import NodeUnknown
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.nodes.models import Node
-from cloudgrpc.meta.replication import scrubs
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.nodes.models import Node
+from cloudgrpc.gateway.meta.replication import scrubs
 from support.metadata.meta_database import HOUR, Meta
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 

@@ -7,17 +7,17 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.nodes import node_admin
-from cloudgrpc.meta.replication import copies, orphans, spread
-from cloudgrpc.meta.replication.spread import SurplusCopy
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.nodes import node_admin
+from cloudgrpc.gateway.meta.replication import copies, orphans, spread
+from cloudgrpc.gateway.meta.replication.spread import SurplusCopy
 from support.metadata import meta_database
 from support.metadata.meta_database import GB, HOUR, SECOND, Meta
 
 if TYPE_CHECKING:
     from cloudgrpc.core.replication.repair import UnderReplicatedChunk
     from cloudgrpc.core.replication.spread import CopyDistribution
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 NODES = ["node1", "node2", "node3", "node4"]
 

@@ -37,6 +37,6 @@ def test_destruction_table_has_a_test_for_each_row():
 
 
 def test_destruction_table_covers_every_module_that_deletes_content():
-    paths = (ROOT / "cloudgrpc/meta").rglob("*.py")
+    paths = (ROOT / "cloudgrpc/gateway/meta").rglob("*.py")
     deleting = {path.stem for path in paths if DELETING_CALL.search(path.read_text(encoding="utf-8"))}
     assert deleting == {module for modules, _ in WAYS.values() for module in modules.split()}

@@ -1,4 +1,4 @@
-"""Check that only `meta/files/entry_updates.py` changes an entry's folder, name or version.
+"""Check that only `gateway/meta/files/entry_updates.py` changes an entry's folder, name or version.
 
 That module handles the side effects of those changes.
 """
@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-META = Path(__file__).resolve().parents[2] / "cloudgrpc" / "meta"
+META = Path(__file__).resolve().parents[2] / "cloudgrpc" / "gateway" / "meta"
 COLUMNS = {"parent", "parent_id", "name", "name_key", "version_id", "trashed_at", "trashed_from_id", "purged_at"}
 SQL_UPDATE = re.compile(r'\bUPDATE\s+"?entry"?\s+SET\b(.*?)(?:\bWHERE\b|\bFROM\b|$)', re.IGNORECASE | re.DOTALL)
 ALLOWED = (

@@ -17,13 +17,13 @@ from dataclasses import asdict
 from cloudgrpc import errors
 from cloudgrpc.core import event_kinds
 from cloudgrpc.core.monitoring import admin_warnings
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import files, names, trash, tree
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.links.models import Link
-from cloudgrpc.meta.prepared import insert_row, update_row
-from cloudgrpc.meta.sharing.models import Share
-from cloudgrpc.meta.sharing.sharing import Terms
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import files, names, trash, tree
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.links.models import Link
+from cloudgrpc.gateway.meta.prepared import insert_row, update_row
+from cloudgrpc.gateway.meta.sharing.models import Share
+from cloudgrpc.gateway.meta.sharing.sharing import Terms
 """
 # Each case has a correct line, the part to replace, the incorrect replacement, and the expected mypy error code.
 CASES = [

@@ -4,7 +4,7 @@ import re
 
 import requests
 
-from cloudgrpc.api.http.page_requests import PAGE_NAMES
+from cloudgrpc.gateway.api.http.page_requests import PAGE_NAMES
 from support.clients.s3_client import S3Client, sign
 from support.processes.program import ROOT, free_port
 

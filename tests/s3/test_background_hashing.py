@@ -5,7 +5,7 @@ import threading
 
 import pytest
 
-from cloudgrpc.actions.s3.background_hashing import MAX_WAITING_BYTES, BackgroundHasher
+from cloudgrpc.gateway.actions.s3.background_hashing import MAX_WAITING_BYTES, BackgroundHasher
 
 pytestmark = pytest.mark.quick
 

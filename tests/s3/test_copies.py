@@ -7,9 +7,9 @@ import zlib
 import pytest
 
 from cloudgrpc.errors import S3Conflict
-from cloudgrpc.meta.s3 import lookup, write_operations
-from cloudgrpc.meta.s3.lookup import ObjectRequest
-from cloudgrpc.meta.s3.write_operations import ObjectCopy, VersionChecksum
+from cloudgrpc.gateway.meta.s3 import lookup, write_operations
+from cloudgrpc.gateway.meta.s3.lookup import ObjectRequest
+from cloudgrpc.gateway.meta.s3.write_operations import ObjectCopy, VersionChecksum
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.grpc_user import CALL_S
 from support.clients.s3_client import PART, S3Client, rejected

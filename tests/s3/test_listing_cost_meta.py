@@ -5,8 +5,8 @@ from functools import partial
 import pytest
 
 from cloudgrpc.core.s3.listing import ListingQuery
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.s3 import listing
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.s3 import listing
 from support.metadata.large_folder import add_folders_statement, clone_statements
 from support.metadata.query_cost import measure_work
 

@@ -5,8 +5,8 @@ import itertools
 import pytest
 
 from cloudgrpc.core.s3.listing import ListingQuery
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.s3 import listing
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.s3 import listing
 
 pytestmark = pytest.mark.quick
 

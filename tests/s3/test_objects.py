@@ -10,7 +10,7 @@ from http.client import HTTPConnection
 
 import pytest
 
-from cloudgrpc.actions.transfers.path_writer import LOCK_RECHECK_AFTER_S
+from cloudgrpc.gateway.actions.transfers.path_writer import LOCK_RECHECK_AFTER_S
 from support.clients.dav_client import TRICKY_NAMES, DavClient
 from support.clients.grpc_user import CALL_S, small_file
 from support.clients.s3_client import S3Client, encode_frames, rejected

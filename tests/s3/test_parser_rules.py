@@ -12,10 +12,10 @@ from botocore.credentials import Credentials
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cloudgrpc.api.s3 import bodies
 from cloudgrpc.core.s3 import checksums, frames, signature
 from cloudgrpc.core.s3.payload import Payload
 from cloudgrpc.errors import S3Error
+from cloudgrpc.gateway.api.s3 import bodies
 from support.clients.s3_client import encode_frames, sign
 
 pytestmark = pytest.mark.quick

@@ -4,14 +4,14 @@ import asyncio
 
 import pytest
 
-from cloudgrpc.actions.s3 import unused_folders as sweeping
-from cloudgrpc.meta.files import changes, trash, tree
-from cloudgrpc.meta.files.changes import MoveTarget
-from cloudgrpc.meta.files.models import Rewind
-from cloudgrpc.meta.links import albums
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.s3 import lookup, targets, write_operations
-from cloudgrpc.meta.s3.lookup import ObjectRequest
+from cloudgrpc.gateway.actions.s3 import unused_folders as sweeping
+from cloudgrpc.gateway.meta.files import changes, trash, tree
+from cloudgrpc.gateway.meta.files.changes import MoveTarget
+from cloudgrpc.gateway.meta.files.models import Rewind
+from cloudgrpc.gateway.meta.links import albums
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.s3 import lookup, targets, write_operations
+from cloudgrpc.gateway.meta.s3.lookup import ObjectRequest
 from support.metadata.large_folder import add_folders_statement
 from support.metadata.meta_database import HOUR, LIMITS
 from support.metadata.office import Office

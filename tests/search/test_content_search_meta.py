@@ -10,18 +10,18 @@ import pytest
 from cloudgrpc.core.accounts.access_keys import KeyScope
 from cloudgrpc.core.files.search_words import SearchWords
 from cloudgrpc.errors import Missing
-from cloudgrpc.meta.files import changes, copying, trash
-from cloudgrpc.meta.files.file_search import SearchPage
-from cloudgrpc.meta.files.search_scopes import WordQuery
-from cloudgrpc.meta.links.models import Report
-from cloudgrpc.meta.links.visits import VisitorPrincipal
-from cloudgrpc.meta.photos import hidden_filter
-from cloudgrpc.meta.search import content_matching, content_search, index_state
+from cloudgrpc.gateway.meta.files import changes, copying, trash
+from cloudgrpc.gateway.meta.files.file_search import SearchPage
+from cloudgrpc.gateway.meta.files.search_scopes import WordQuery
+from cloudgrpc.gateway.meta.links.models import Report
+from cloudgrpc.gateway.meta.links.visits import VisitorPrincipal
+from cloudgrpc.gateway.meta.photos import hidden_filter
+from cloudgrpc.gateway.meta.search import content_matching, content_search, index_state
 from support.metadata.meta_database import KEEP, LIMITS
 from support.metadata.searched_drive import WEB_APP_FILTER, Documents
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
     from support.metadata.meta_database import Meta
 
 pytestmark = pytest.mark.quick

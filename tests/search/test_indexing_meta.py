@@ -9,9 +9,9 @@ import pytest
 from cloudgrpc.core.encryption.rotation import MasterKeys
 from cloudgrpc.core.jobs import INDEXING
 from cloudgrpc.core.search.row_limits import MAX_SIZE_RATIO, build_rows
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.search import index_rows, index_state, indexing_jobs, sweep
-from cloudgrpc.meta.search.models import TEXT, WORDS
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.search import index_rows, index_state, indexing_jobs, sweep
+from cloudgrpc.gateway.meta.search.models import TEXT, WORDS
 from support.metadata import large_folder
 from support.metadata.backups import another_database, back_up, restore
 from support.metadata.meta_database import sealing_with

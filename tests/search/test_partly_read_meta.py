@@ -7,7 +7,7 @@ import pytest
 from cloudgrpc.core.search.rereading import is_affected, keep_earlier_text
 from cloudgrpc.core.search.row_limits import build_rows
 from cloudgrpc.core.search.word_lists import StoredText, pack_text
-from cloudgrpc.meta.search import index_state, index_upgrade, sweep
+from cloudgrpc.gateway.meta.search import index_state, index_upgrade, sweep
 from support.metadata.searched_drive import Documents
 
 pytestmark = pytest.mark.quick

@@ -11,7 +11,7 @@ from PIL.TiffImagePlugin import IFDRational
 from cloudgrpc.core.files.search_words import SearchWords
 from cloudgrpc.core.search.content_words import ContentWords
 from cloudgrpc.core.search.places import match_place, pack_place
-from cloudgrpc.decoder import locations, towns
+from cloudgrpc.gateway.decoder import locations, towns
 from support.files.media_files import DOUALA, encode_image, scene
 
 pytestmark = pytest.mark.quick

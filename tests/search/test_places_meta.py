@@ -9,13 +9,13 @@ import pytest
 from cloudgrpc.core.files.search_words import SearchWords
 from cloudgrpc.core.photos.captions import Caption
 from cloudgrpc.core.photos.search import PhotoSearch
-from cloudgrpc.meta.files import changes
-from cloudgrpc.meta.files.file_search import SearchPage
-from cloudgrpc.meta.files.search_scopes import WordQuery
-from cloudgrpc.meta.links.visits import VisitorPrincipal
-from cloudgrpc.meta.photos import captions
-from cloudgrpc.meta.photos.timeline import PhotoFilter
-from cloudgrpc.meta.search import content_search, photo_search
+from cloudgrpc.gateway.meta.files import changes
+from cloudgrpc.gateway.meta.files.file_search import SearchPage
+from cloudgrpc.gateway.meta.files.search_scopes import WordQuery
+from cloudgrpc.gateway.meta.links.visits import VisitorPrincipal
+from cloudgrpc.gateway.meta.photos import captions
+from cloudgrpc.gateway.meta.photos.timeline import PhotoFilter
+from cloudgrpc.gateway.meta.search import content_search, photo_search
 from support.files.media_files import DOUALA
 from support.metadata.searched_drive import WEB_APP_FILTER, Documents
 

@@ -8,11 +8,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from cloudgrpc.base.text.collation import fold, sort_key
 from cloudgrpc.core.files.search_words import SearchWords
 from cloudgrpc.core.search import snippets
 from cloudgrpc.core.search.content_words import ContentWords
 from cloudgrpc.core.search.word_lists import build_word_list, pack_text, unpack_text
-from cloudgrpc.text.collation import fold, sort_key
 
 pytestmark = pytest.mark.quick
 

@@ -12,9 +12,9 @@ from pathlib import Path
 import pytest
 
 from cloudgrpc.core.search.readable_files import MAX_LETTERS
-from cloudgrpc.decoder import searchable_text, zipped_xml
-from cloudgrpc.decoder.messages import DocumentText, TextRequest
-from cloudgrpc.decoder.process import Decoder, iter_pieces
+from cloudgrpc.gateway.decoder import searchable_text, zipped_xml
+from cloudgrpc.gateway.decoder.messages import DocumentText, TextRequest
+from cloudgrpc.gateway.decoder.process import Decoder, iter_pieces
 from support.files.word_files import build_doc
 from support.payments.statement_files import build_pdf, build_workbook, sheet_xml
 

@@ -9,8 +9,8 @@ from PIL import Image
 
 from cloudgrpc.core.photos.media import PREVIEW_BYTES, THUMBNAIL_BYTES
 from cloudgrpc.core.search.readable_files import MAX_LETTERS, MAX_SCANNED_PAGES
-from cloudgrpc.decoder import rendering, searchable_text, sources
-from cloudgrpc.decoder.messages import TextRequest
+from cloudgrpc.gateway.decoder import rendering, searchable_text, sources
+from cloudgrpc.gateway.decoder.messages import TextRequest
 from support.files.printed_pages import RECEIPT, build_pdf, photograph
 from support.processes.program import ROOT
 

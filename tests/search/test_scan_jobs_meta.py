@@ -15,9 +15,9 @@ from cloudgrpc.core.jobs import OCR
 from cloudgrpc.core.search.readable_files import SCANNED_PAGES_PER_DAY
 from cloudgrpc.core.search.row_limits import add_page, build_rows
 from cloudgrpc.core.search.word_lists import unpack_text
-from cloudgrpc.meta.backups import change_log
-from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.search import index_rows, index_state, indexing_jobs, scan_jobs, sweep
+from cloudgrpc.gateway.meta.backups import change_log
+from cloudgrpc.gateway.meta.jobs import queue
+from cloudgrpc.gateway.meta.search import index_rows, index_state, indexing_jobs, scan_jobs, sweep
 from support.metadata.backups import back_up
 
 pytestmark = pytest.mark.quick

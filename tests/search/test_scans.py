@@ -8,8 +8,8 @@ import shutil
 import pytest
 
 from cloudgrpc.core.search.readable_files import MAX_LETTERS
-from cloudgrpc.decoder import ocr
-from cloudgrpc.decoder.messages import ScanRequest
+from cloudgrpc.gateway.decoder import ocr
+from cloudgrpc.gateway.decoder.messages import ScanRequest
 from support.clients.admin_cli import admin
 from support.clients.file_transfers import new_user
 from support.clusters.search_index import index_everything, read_scans, search_contents

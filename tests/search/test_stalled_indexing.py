@@ -7,13 +7,13 @@ from types import SimpleNamespace
 
 import pytest
 
-from cloudgrpc.actions.search import indexing
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.search.readable_files import MAX_LETTERS
-from cloudgrpc.decoder import process
-from cloudgrpc.decoder.messages import TextRequest
-from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.search import index_rows, indexing_jobs, sweep
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.actions.search import indexing
+from cloudgrpc.gateway.decoder import process
+from cloudgrpc.gateway.decoder.messages import TextRequest
+from cloudgrpc.gateway.meta.jobs import queue
+from cloudgrpc.gateway.meta.search import index_rows, indexing_jobs, sweep
 
 HOUR_S = 3600
 HOUR_US = HOUR_S * 1_000_000

@@ -16,8 +16,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.actions.export import schedule
 from cloudgrpc.errors import Exit
+from cloudgrpc.gateway.actions.export import schedule
 from support.runs.waiting import wait_until
 from support.servers.served import ASKS_FOR_CODE, OWNER, PATIENCE_S, RUNNING, served_server
 

@@ -13,9 +13,9 @@ from pathlib import Path
 
 import pytest
 
+from cloudgrpc.common.trust.sealed_recovery_kit import parse_label
 from cloudgrpc.core.backups.node_backups import BACKUP_PREFIX
 from cloudgrpc.errors import Exit
-from cloudgrpc.trust.sealed_recovery_kit import parse_label
 from support.clusters.node_backups import flip_last_bit
 from support.processes.dialogue import CTRL_C
 from support.runs.waiting import wait_until

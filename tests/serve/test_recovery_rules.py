@@ -5,14 +5,14 @@ import json
 
 import pytest
 
+from cloudgrpc.common.trust.secrets import generate_master_key, generate_secret
+from cloudgrpc.common.trust.secrets_backup import ListedDisk
 from cloudgrpc.errors import ServeFailed, SettingsWrong, SetupFailed
-from cloudgrpc.serve import clone_folder, disks, lost_data
-from cloudgrpc.serve.state import KnownDisk, ServerState, create_state, read_state
-from cloudgrpc.setup import recovery_address, recovery_damage
-from cloudgrpc.setup.recovery_settings import merge_settings
-from cloudgrpc.setup.settings_file import SettingsFile
-from cloudgrpc.trust.secrets import generate_master_key, generate_secret
-from cloudgrpc.trust.secrets_backup import ListedDisk
+from cloudgrpc.host.serve import clone_folder, disks, lost_data
+from cloudgrpc.host.serve.state import KnownDisk, ServerState, create_state, read_state
+from cloudgrpc.host.setup import recovery_address, recovery_damage
+from cloudgrpc.host.setup.recovery_settings import merge_settings
+from cloudgrpc.host.setup.settings_file import SettingsFile
 
 pytestmark = pytest.mark.quick
 

@@ -13,18 +13,19 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc import __version__, cli, deployment, errors
-from cloudgrpc.actions.encryption.first_recovery_code import FirstRecoveryCode
-from cloudgrpc.actions.nodes.recovery_kit_delivery import RecoveryKitDelivery
+from cloudgrpc import __version__, cli, errors
+from cloudgrpc.base import deployment
+from cloudgrpc.client.terminal import recovery_sheet
+from cloudgrpc.common.trust.sealing_keys import SealingKeys
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
-from cloudgrpc.serve import container_user, disks, lost_data, nightly_export, settings
-from cloudgrpc.serve.options import ServeOptions, check_persistent, parse_url
-from cloudgrpc.serve.state import KnownDisk, ServerState
-from cloudgrpc.servers.gateway import offered_release
-from cloudgrpc.setup.disks import ROOT
-from cloudgrpc.terminal import recovery_sheet
-from cloudgrpc.trust.sealing_keys import SealingKeys
+from cloudgrpc.gateway.actions.encryption.first_recovery_code import FirstRecoveryCode
+from cloudgrpc.gateway.actions.nodes.recovery_kit_delivery import RecoveryKitDelivery
+from cloudgrpc.gateway.process import offered_release
+from cloudgrpc.host.serve import container_user, disks, lost_data, nightly_export, settings
+from cloudgrpc.host.serve.options import ServeOptions, check_persistent, parse_url
+from cloudgrpc.host.serve.state import KnownDisk, ServerState
+from cloudgrpc.host.setup.disks import ROOT
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from cloudgrpc.serve import last_folder, lost_data
+from cloudgrpc.host.serve import last_folder, lost_data
 from support.processes.environment import clean_environment
 
 

@@ -7,8 +7,8 @@ import logging
 import grpc
 import pytest
 
-from cloudgrpc.servers.interceptors import ErrorInterceptor
-from cloudgrpc.servers.process import run_async
+from cloudgrpc.common.servers.interceptors import ErrorInterceptor
+from cloudgrpc.common.servers.process import run_async
 from support.processes.program import HOST, PATIENCE_S
 
 pytestmark = pytest.mark.quick
@@ -43,7 +43,7 @@ async def cancel_after_first_response(call, has_written):
 
 @pytest.mark.parametrize("rounds", range(5))
 def test_server_shutdown_during_cancelled_call_logs_nothing(rounds, caplog, monkeypatch):
-    monkeypatch.setattr("cloudgrpc.servers.process.LAST_CALLS_S", PATIENCE_S)
+    monkeypatch.setattr("cloudgrpc.common.servers.process.LAST_CALLS_S", PATIENCE_S)
 
     async def main():
         has_written = asyncio.Event()

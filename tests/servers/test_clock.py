@@ -13,33 +13,33 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc import config
-from cloudgrpc.actions.accounts.self_service import AccountSelfService
-from cloudgrpc.actions.clock_monitor import ClockMonitor
-from cloudgrpc.actions.files.trash import Trash
-from cloudgrpc.actions.sharing.sharing import ShareManager
+from cloudgrpc.common.system.machine_clocks import MachineClocks, read_clock_id
+from cloudgrpc.common.trust.certificate_authority import CertificateAuthority
+from cloudgrpc.common.trust.credentials import Credentials
+from cloudgrpc.common.trust.gateway_credentials import CERTS_FOLDER, certify, open_gateway_credentials
+from cloudgrpc.common.trust.identity import GATEWAY_IDENTITY
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.accounts.rate_limit import RateLimit
 from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.errors import ClockDiffers
-from cloudgrpc.meta import schema
-from cloudgrpc.meta.accounts import closed_accounts, rate_limits
-from cloudgrpc.meta.backups.backup import get_column_names
-from cloudgrpc.meta.clock import confirmed_time, timestamp_repair
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import changes
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.nodes import nodes
-from cloudgrpc.meta.replication import orphans
-from cloudgrpc.meta.sharing.models import Share
-from cloudgrpc.meta.tables import TABLES
-from cloudgrpc.meta.transfers import uploads
-from cloudgrpc.system.machine_clocks import MachineClocks, read_clock_id
-from cloudgrpc.trust.certificate_authority import CertificateAuthority
-from cloudgrpc.trust.credentials import Credentials
-from cloudgrpc.trust.gateway_credentials import CERTS_FOLDER, certify, open_gateway_credentials
-from cloudgrpc.trust.identity import GATEWAY_IDENTITY
+from cloudgrpc.gateway.actions.accounts.self_service import AccountSelfService
+from cloudgrpc.gateway.actions.clock_monitor import ClockMonitor
+from cloudgrpc.gateway.actions.files.trash import Trash
+from cloudgrpc.gateway.actions.sharing.sharing import ShareManager
+from cloudgrpc.gateway.meta import schema
+from cloudgrpc.gateway.meta.accounts import closed_accounts, rate_limits
+from cloudgrpc.gateway.meta.backups.backup import get_column_names
+from cloudgrpc.gateway.meta.clock import confirmed_time, timestamp_repair
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import changes
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.nodes import nodes
+from cloudgrpc.gateway.meta.replication import orphans
+from cloudgrpc.gateway.meta.sharing.models import Share
+from cloudgrpc.gateway.meta.tables import TABLES
+from cloudgrpc.gateway.meta.transfers import uploads
 from support.faults.backdating import postgres_clock_sql
 from support.metadata.meta_database import HOUR, SECOND, Meta, opened, shortages, visitor
 from support.metadata.payments import ADMIN, TIER, PaymentHarness

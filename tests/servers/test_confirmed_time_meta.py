@@ -7,10 +7,10 @@ from dataclasses import asdict
 import pytest
 
 from cloudgrpc.core.clock import DAY_US, MINUTE_US, ClockReading, ClockState, evaluate_reading
-from cloudgrpc.meta.clock import confirmed_time
-from cloudgrpc.meta.clock.models import Clock
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import changes, holds, trash, undo_log
+from cloudgrpc.gateway.meta.clock import confirmed_time
+from cloudgrpc.gateway.meta.clock.models import Clock
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import changes, holds, trash, undo_log
 
 pytestmark = pytest.mark.quick
 

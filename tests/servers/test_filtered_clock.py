@@ -16,7 +16,7 @@ SYSCALL_NUMBERS = {"x86_64": (159, 305), "aarch64": (171, 266)}
 ALLOW, REJECT, KILL = 0x7FFF0000, 0x00050001, 0x80000000
 FILTERED_SCRIPT = """
 import ctypes, struct, sys
-from cloudgrpc.system.machine_clocks import kernel_clock
+from cloudgrpc.common.system.machine_clocks import kernel_clock
 
 first, second, action = map(int, sys.argv[1:])
 steps = [(0x20, 0, 0, 0), (0x15, 2, 0, first), (0x15, 1, 0, second), (0x06, 0, 0, 0x7FFF0000), (0x06, 0, 0, action)]

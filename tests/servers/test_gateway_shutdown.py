@@ -19,11 +19,11 @@ import pytest
 import requests
 
 from cloudgrpc.client.session import Gateway
+from cloudgrpc.common.network import rpc
 from cloudgrpc.errors import DatabaseUnavailable, Overloaded, SchemaNewer
-from cloudgrpc.meta.postgres_slots import MAX_CONNECTIONS
-from cloudgrpc.network import rpc
+from cloudgrpc.gateway.meta.postgres_slots import MAX_CONNECTIONS
+from cloudgrpc.gateway.process.proxy_readiness import DRAIN_TIMEOUT_S
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.servers.gateway.proxy_readiness import DRAIN_TIMEOUT_S
 from support.clients.dav_client import DavClient
 from support.clients.file_transfers import new_user
 from support.clients.grpc_user import CALL_S, upload_messages

@@ -13,9 +13,9 @@ import grpc
 import psutil
 import pytest
 
-from cloudgrpc.network import rpc
-from cloudgrpc.servers.process import raise_open_file_limit
-from cloudgrpc.trust.identity import GATEWAY_IDENTITY, node_identity
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.servers.process import raise_open_file_limit
+from cloudgrpc.common.trust.identity import GATEWAY_IDENTITY, node_identity
 from support.clients.file_transfers import new_user
 from support.clients.grpc_user import CALL_S, upload_messages
 from support.clusters.cluster import LocalCluster

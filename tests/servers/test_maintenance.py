@@ -9,14 +9,19 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.actions.activity import ActivityMonitor
-from cloudgrpc.actions.leases import MAINTENANCE_LEASE, Leases
-from cloudgrpc.actions.maintenance import SLEEP_INTERVALS, MaintenanceScheduler, MaintenanceTask, make_periodic_task
-from cloudgrpc.actions.monitoring.task_errors import TaskErrorRecorder
 from cloudgrpc.core import jobs
 from cloudgrpc.errors import DatabaseUnavailable
-from cloudgrpc.meta.clock import liveness
-from cloudgrpc.meta.jobs import queue
+from cloudgrpc.gateway.actions.activity import ActivityMonitor
+from cloudgrpc.gateway.actions.leases import MAINTENANCE_LEASE, Leases
+from cloudgrpc.gateway.actions.maintenance import (
+    SLEEP_INTERVALS,
+    MaintenanceScheduler,
+    MaintenanceTask,
+    make_periodic_task,
+)
+from cloudgrpc.gateway.actions.monitoring.task_errors import TaskErrorRecorder
+from cloudgrpc.gateway.meta.clock import liveness
+from cloudgrpc.gateway.meta.jobs import queue
 from support.runs.waiting import async_wait_until
 
 if TYPE_CHECKING:

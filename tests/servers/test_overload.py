@@ -15,7 +15,11 @@ from typing import TYPE_CHECKING
 import pytest
 import requests
 
-from cloudgrpc.actions.monitoring.overload import (
+from cloudgrpc.client.outages import OutageWaiter
+from cloudgrpc.client.patient_session import RetryingSession
+from cloudgrpc.client.session import Gateway
+from cloudgrpc.errors import Overloaded
+from cloudgrpc.gateway.actions.monitoring.overload import (
     MAX_DB_QUEUE_LENGTH,
     MAX_WAIT_S,
     REJECTION_RESET_S,
@@ -23,12 +27,8 @@ from cloudgrpc.actions.monitoring.overload import (
     WARN_AFTER_REJECTIONS,
     AdmissionControl,
 )
-from cloudgrpc.client.outages import OutageWaiter
-from cloudgrpc.client.patient_session import RetryingSession
-from cloudgrpc.client.session import Gateway
-from cloudgrpc.errors import Overloaded
-from cloudgrpc.meta.monitoring import overload_warnings
-from cloudgrpc.meta.transfers.models import Upload
+from cloudgrpc.gateway.meta.monitoring import overload_warnings
+from cloudgrpc.gateway.meta.transfers.models import Upload
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.dav_client import DavClient
 from support.clients.every_rpc import admin_key
@@ -42,7 +42,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from typing import Any
 
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
     from support.clusters.cluster import LocalCluster
     from support.metadata.meta_database import Meta
 

@@ -14,8 +14,8 @@ import pytest
 import requests
 
 from cloudgrpc import Drive, cli
-from cloudgrpc.doctor.checks_recovery import check_spare_space, check_standbys
-from cloudgrpc.doctor.checks_status import assess_warnings
+from cloudgrpc.host.doctor.checks_recovery import check_spare_space, check_standbys
+from cloudgrpc.host.doctor.checks_status import assess_warnings
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clusters.settings import IDLE
 from support.clusters.tls_cluster import TlsCluster

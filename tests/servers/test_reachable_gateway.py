@@ -9,8 +9,8 @@ from cloudgrpc import config
 from cloudgrpc.config import GIB
 from cloudgrpc.core.accounts.site import from_config
 from cloudgrpc.core.payments.offers import is_test_mode_hidden
-from cloudgrpc.meta import schema
-from cloudgrpc.meta.accounts import site
+from cloudgrpc.gateway.meta import schema
+from cloudgrpc.gateway.meta.accounts import site
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin
 from support.clients.grpc_user import CALL_S, rejected

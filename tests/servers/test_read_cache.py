@@ -10,11 +10,11 @@ from contextlib import contextmanager
 import pytest
 
 from backups.test_restore_mode import mark_restored
-from cloudgrpc.actions.accounts.site import SiteAdmin
-from cloudgrpc.actions.backups.restore_mode import RestoreMode
 from cloudgrpc.config import Config, Upkeep
 from cloudgrpc.core.accounts.admin_roles import AdminIdentity, AdminRole
 from cloudgrpc.errors import DriveRestored
+from cloudgrpc.gateway.actions.accounts.site import SiteAdmin
+from cloudgrpc.gateway.actions.backups.restore_mode import RestoreMode
 from nodes.test_certificates_meta import NodeJoinHarness, invite, join
 from support.runs.waiting import wait_until
 

@@ -12,8 +12,8 @@ import pytest
 import requests
 
 from cloudgrpc import Drive, config
-from cloudgrpc.doctor import checks_proxy
 from cloudgrpc.errors import GrpcNotForwarded
+from cloudgrpc.host.doctor import checks_proxy
 from support.clients.file_transfers import new_user
 from support.clients.s3_client import S3Client, sign
 from support.clusters.settings import IDLE

@@ -16,10 +16,10 @@ import requests
 from cloudgrpc import Drive, cli, config
 from cloudgrpc.client.session import Gateway
 from cloudgrpc.client.trusted_gateways import connect
+from cloudgrpc.common.network import rpc
 from cloudgrpc.errors import Exit, GatewayUnreachable, PlaintextCall, TlsExpected
-from cloudgrpc.network import rpc
+from cloudgrpc.gateway.process.proxy_readiness import DRAIN_TIMEOUT_S
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.servers.gateway.proxy_readiness import DRAIN_TIMEOUT_S
 from support.clients import direct_client
 from support.clients.admin_cli import admin, admin_key
 from support.clients.grpc_user import CALL_S, rejected

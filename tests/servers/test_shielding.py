@@ -5,8 +5,8 @@ import gc
 
 import pytest
 
+from cloudgrpc.common.system.shielding import run_shielded
 from cloudgrpc.errors import DatabaseUnavailable
-from cloudgrpc.system.shielding import run_shielded
 
 pytestmark = pytest.mark.quick
 

@@ -10,12 +10,12 @@ from contextlib import ExitStack, asynccontextmanager, closing
 
 import pytest
 
-from cloudgrpc.chunks.disk import DiskStore
+from cloudgrpc.common.network.tunnels import Tunnels
+from cloudgrpc.common.servers.http_listener import HttpListener
+from cloudgrpc.common.system.meters import ProcessMetrics
 from cloudgrpc.config import Node
-from cloudgrpc.network.tunnels import Tunnels
-from cloudgrpc.servers.http_listener import HttpListener
-from cloudgrpc.servers.node.direct_server import DirectServer
-from cloudgrpc.system.meters import ProcessMetrics
+from cloudgrpc.node.direct_server import DirectServer
+from cloudgrpc.node.stores.disk import DiskStore
 from support.processes.program import HOST
 
 pytestmark = pytest.mark.quick
@@ -77,9 +77,7 @@ def test_connection_burst_does_not_block_other_node_tasks(tmp_path, monkeypatch)
     """The node's heartbeats run in the same event loop."""
     client_count = 5
     accepted = []
-    monkeypatch.setattr(
-        "cloudgrpc.servers.node.direct_server.tune", lambda connection, **_: accepted.append(connection)
-    )
+    monkeypatch.setattr("cloudgrpc.node.direct_server.tune", lambda connection, **_: accepted.append(connection))
 
     async def counts_seen_by_another_task():
         counts = set()

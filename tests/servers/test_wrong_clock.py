@@ -10,8 +10,8 @@ import pytest
 
 from cloudgrpc import cli, config
 from cloudgrpc.client.session import SessionStore, SignIn, config_folder
-from cloudgrpc.doctor import checks_database
 from cloudgrpc.errors import ClockDiffers
+from cloudgrpc.host.doctor import checks_database
 from support.clients.admin_cli import admin, admin_json
 from support.faults.backdating import move_postgres_clock
 from support.faults.wrong_clock import AHEAD, wait_for_clock_checks

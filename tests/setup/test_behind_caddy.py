@@ -18,7 +18,7 @@ import pytest
 import requests
 from requests.adapters import HTTPAdapter
 
-from cloudgrpc.actions.events.event_feed import MAX_FOLLOWERS
+from cloudgrpc.gateway.actions.events.event_feed import MAX_FOLLOWERS
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
 from support.clients.admin_cli import admin_key

@@ -7,10 +7,10 @@ from pathlib import Path
 import pytest
 
 from cloudgrpc.config import GIB
-from cloudgrpc.setup import disks, node
-from cloudgrpc.setup.disks import CandidateDisk, MountedFileSystem
-from cloudgrpc.setup.proxy import without_welcome_page
-from cloudgrpc.setup.service_user import HOME
+from cloudgrpc.host.setup import disks, node
+from cloudgrpc.host.setup.disks import CandidateDisk, MountedFileSystem
+from cloudgrpc.host.setup.proxy import without_welcome_page
+from cloudgrpc.host.setup.service_user import HOME
 
 pytestmark = pytest.mark.quick
 

@@ -9,7 +9,7 @@ from subprocess import CompletedProcess
 import pytest
 
 from cloudgrpc.config import Config
-from cloudgrpc.setup import final_summary, local_nodes, machine
+from cloudgrpc.host.setup import final_summary, local_nodes, machine
 
 pytestmark = pytest.mark.quick
 

@@ -9,7 +9,7 @@ from contextlib import closing
 import pexpect
 import pytest
 
-from cloudgrpc.setup import gateways
+from cloudgrpc.host.setup import gateways
 from support.docs.manual import code_blocks, section
 from support.processes import recovery_sheet
 from support.processes.installed_programs import installed

@@ -7,8 +7,8 @@ from contextlib import closing
 
 import pytest
 
-from cloudgrpc.network import home_address
-from cloudgrpc.setup.settings_file import SettingsFile
+from cloudgrpc.common.network import home_address
+from cloudgrpc.host.setup.settings_file import SettingsFile
 from support.faults.namespaces import HOME_ADDRESS, Internet
 from support.processes.installed_programs import installed
 from support.runs.waiting import wait_until

@@ -9,10 +9,10 @@ from argparse import Namespace
 import pytest
 
 from cloudgrpc.errors import SetupFailed
-from cloudgrpc.setup import address, shop_setup
-from cloudgrpc.setup.address import AddressQuestions, ServerAccessMode
-from cloudgrpc.setup.answers import SetupAnswers
-from cloudgrpc.setup.settings_file import SettingsFile
+from cloudgrpc.host.setup import address, shop_setup
+from cloudgrpc.host.setup.address import AddressQuestions, ServerAccessMode
+from cloudgrpc.host.setup.answers import SetupAnswers
+from cloudgrpc.host.setup.settings_file import SettingsFile
 from support.processes.program import free_port
 
 pytestmark = pytest.mark.quick

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from cloudgrpc.setup import hotplug
+from cloudgrpc.host.setup import hotplug
 from support.processes.installed_programs import installed
 
 STORE = Path("/mnt/usb-1/node_storage_local1")

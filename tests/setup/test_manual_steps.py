@@ -7,7 +7,7 @@ from contextlib import ExitStack
 
 import pytest
 
-from cloudgrpc.terminal.qr_code import BLACK_ON_WHITE
+from cloudgrpc.client.terminal.qr_code import BLACK_ON_WHITE
 from support.docs.manual import PAGES, code_blocks, code_spans
 from support.processes import recovery_sheet
 from support.servers import debian

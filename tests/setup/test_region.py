@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from cloudgrpc.errors import SetupFailed
-from cloudgrpc.setup import region
-from cloudgrpc.setup.settings_file import SettingsFile
+from cloudgrpc.host.setup import region
+from cloudgrpc.host.setup.settings_file import SettingsFile
 
 pytestmark = pytest.mark.quick
 

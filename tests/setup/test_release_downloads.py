@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import pytest
 
-from cloudgrpc.setup.releases import Releases
+from cloudgrpc.host.setup.releases import Releases
 
 pytestmark = pytest.mark.quick
 
 
 def test_rerun_copies_archive_that_was_missing_at_install(tmp_path, monkeypatch):
-    machine = pytest.importorskip("cloudgrpc.setup.machine")
+    machine = pytest.importorskip("cloudgrpc.host.setup.machine")
     source = tmp_path / "cloudgrpc-9.0-linux-x86_64"
     source.mkdir()
     (source / "cloudgrpc").write_text("program")

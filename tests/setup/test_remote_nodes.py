@@ -11,7 +11,7 @@ import pytest
 
 from cloudgrpc import __version__
 from cloudgrpc.core.nodes import join_code
-from cloudgrpc.setup.releases import LOCK_FILE
+from cloudgrpc.host.setup.releases import LOCK_FILE
 from support.processes.installed_programs import installed
 from support.servers.drive import Drive, confirm_first_code
 from support.servers.machines import ROOT

@@ -11,10 +11,10 @@ from pathlib import Path
 import pytest
 
 from cloudgrpc.errors import SetupFailed
-from cloudgrpc.setup import interview, local_nodes, machine, nightly_export, topics
-from cloudgrpc.setup.recovery import MissingNodes
-from cloudgrpc.setup.settings_file import SettingsFile
-from cloudgrpc.setup.topics import SetupTopic
+from cloudgrpc.host.setup import interview, local_nodes, machine, nightly_export, topics
+from cloudgrpc.host.setup.recovery import MissingNodes
+from cloudgrpc.host.setup.settings_file import SettingsFile
+from cloudgrpc.host.setup.topics import SetupTopic
 
 pytestmark = pytest.mark.quick
 

@@ -9,8 +9,8 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 
 from cloudgrpc.errors import SettingsWrong
-from cloudgrpc.setup.proxy import with_options
-from cloudgrpc.setup.settings_file import SettingsFile
+from cloudgrpc.host.setup.proxy import with_options
+from cloudgrpc.host.setup.settings_file import SettingsFile
 from support.processes.installed_programs import installed
 
 pytestmark = pytest.mark.quick

@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from cloudgrpc.doctor import checks_setup
-from cloudgrpc.old_formats import fstab_lines
-from cloudgrpc.setup import fstab, machine, system_files
-from cloudgrpc.setup.disks import MountedFileSystem
+from cloudgrpc.base.old_formats import fstab_lines
+from cloudgrpc.host.doctor import checks_setup
+from cloudgrpc.host.setup import fstab, machine, system_files
+from cloudgrpc.host.setup.disks import MountedFileSystem
 from support.processes.installed_programs import installed
 
 pytestmark = pytest.mark.quick

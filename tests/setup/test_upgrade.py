@@ -8,7 +8,7 @@ import re
 import pytest
 
 from cloudgrpc import __version__
-from cloudgrpc.meta import schema_steps
+from cloudgrpc.gateway.meta import schema_steps
 from support.processes.installed_programs import installed
 from support.releases.executable import RELEASE_0_4_0, RELEASE_0_6_0, RELEASE_0_10_0
 from support.servers.drive import EMAIL, RELEASED, Drive
@@ -23,7 +23,7 @@ RELEASED_STATE, NEW_STATE = ("0.3.0", "0017_office_and_scale"), (__version__, sc
 LAST_RELEASE_STATE = ("0.10.0", "0034_s3")
 BREAK_UPLOADS = """
 if sys.argv[1:] == ["gateway"]:
-    from cloudgrpc.actions.webdav.path_uploads import PathUploads
+    from cloudgrpc.gateway.actions.webdav.path_uploads import PathUploads
     del PathUploads.put
 """
 RUN_SQL_SCRIPT = f"""

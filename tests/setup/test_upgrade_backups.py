@@ -6,7 +6,7 @@ import pytest
 
 from cloudgrpc.config import Config
 from cloudgrpc.errors import PoolPromised, SetupFailed
-from cloudgrpc.setup import smoke_test
+from cloudgrpc.host.setup import smoke_test
 from support.clients.admin_cli import admin, admin_json
 from support.clients.file_transfers import new_user
 from support.clusters.settings import IDLE

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.errors import SetupFailed
-from cloudgrpc.setup.releases import LOCK_FILE, Releases
+from cloudgrpc.host.setup.releases import LOCK_FILE, Releases
 from support.processes.program import ROOT, run_to_end
 
 if TYPE_CHECKING:
@@ -97,7 +97,7 @@ def test_wheel_install_names_missing_python_and_changes_nothing(tmp_path: Path) 
 def test_join_command_rejects_32_bit_system_on_64_bit_kernel(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     put_on_path(tmp_path, "uname", "echo aarch64", monkeypatch)
     put_on_path(tmp_path, "getconf", "echo 32", monkeypatch)
-    result = run_to_end(["sh", str(ROOT / "cloudgrpc/setup/files/box.sh"), "--fetch"], cwd=tmp_path, text=True)
+    result = run_to_end(["sh", str(ROOT / "cloudgrpc/host/setup/files/box.sh"), "--fetch"], cwd=tmp_path, text=True)
     assert result.returncode == 1
     assert result.stderr.startswith("error: CloudGrpc needs a 64-bit system, but this one is 32-bit.")
     assert not (tmp_path / "unpacked").exists()

@@ -8,16 +8,16 @@ from itertools import batched
 
 import pytest
 
-from cloudgrpc.actions.sharing.sharing import ShareManager
 from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.core.accounts.email_priority import YOUNG, EmailPriority
 from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.errors import InvalidField, Missing, OwnerBlocked, ShareUnknown, TooManyShares
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import changes
-from cloudgrpc.meta.links import albums, invitation_links, links
-from cloudgrpc.meta.sharing import access_reports, contacts, sharing
-from cloudgrpc.meta.sharing.sharing import Terms
+from cloudgrpc.gateway.actions.sharing.sharing import ShareManager
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import changes
+from cloudgrpc.gateway.meta.links import albums, invitation_links, links
+from cloudgrpc.gateway.meta.sharing import access_reports, contacts, sharing
+from cloudgrpc.gateway.meta.sharing.sharing import Terms
 from photos.test_sidecars_meta import send_as_visitor
 from support.metadata.meta_database import HOUR, LIMITS
 from support.metadata.office import Office

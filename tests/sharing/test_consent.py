@@ -9,19 +9,19 @@ import pytest
 
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.errors import ShareEnded, ShareUnknown
-from cloudgrpc.meta.accounts.models import AccessKey
-from cloudgrpc.meta.files import change_tokens, changes
-from cloudgrpc.meta.models import DATABASE
-from cloudgrpc.meta.sharing import contacts, share_tombstones, sharing
-from cloudgrpc.meta.sharing.sharing import Terms
-from cloudgrpc.meta.webdav import read_operations
-from cloudgrpc.meta.webdav.path_lookup import DavRequest
+from cloudgrpc.gateway.meta.accounts.models import AccessKey
+from cloudgrpc.gateway.meta.files import change_tokens, changes
+from cloudgrpc.gateway.meta.models import DATABASE
+from cloudgrpc.gateway.meta.sharing import contacts, share_tombstones, sharing
+from cloudgrpc.gateway.meta.sharing.sharing import Terms
+from cloudgrpc.gateway.meta.webdav import read_operations
+from cloudgrpc.gateway.meta.webdav.path_lookup import DavRequest
 from sharing.test_share_names import advance_half_year, change_email
 from sharing.test_sharing_meta import READ, expire, expiring_terms, received_shares, share
 from support.metadata.meta_database import LIMITS, Meta
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 

@@ -16,17 +16,17 @@ import pytest
 
 from cloudgrpc.core.accounts.access_keys import AccessKeyOptions
 from cloudgrpc.errors import Missing, NameTaken, ShareUnknown, VersionNewest, VersionUnknown
-from cloudgrpc.meta.accounts import access_key_auth, access_keys
-from cloudgrpc.meta.files import changes, files, trash, tree, versions
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.sharing import sharing
-from cloudgrpc.meta.webdav import write_operations
-from cloudgrpc.meta.webdav.path_lookup import DavRequest
+from cloudgrpc.gateway.meta.accounts import access_key_auth, access_keys
+from cloudgrpc.gateway.meta.files import changes, files, trash, tree, versions
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.sharing import sharing
+from cloudgrpc.gateway.meta.webdav import write_operations
+from cloudgrpc.gateway.meta.webdav.path_lookup import DavRequest
 from sharing.test_sharing_meta import WRITE, share
 from support.metadata.meta_database import KEEP, LIMITS, Meta, put_file
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 

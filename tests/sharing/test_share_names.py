@@ -9,17 +9,17 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.errors import Missing
-from cloudgrpc.meta.accounts import account_admin
-from cloudgrpc.meta.files import changes, tree
-from cloudgrpc.meta.migrations import backfills
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.sharing import share_names, sharing
-from cloudgrpc.meta.sharing.share_names import RESERVED_US
+from cloudgrpc.gateway.meta.accounts import account_admin
+from cloudgrpc.gateway.meta.files import changes, tree
+from cloudgrpc.gateway.meta.migrations import backfills
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.sharing import share_names, sharing
+from cloudgrpc.gateway.meta.sharing.share_names import RESERVED_US
 from sharing.test_sharing_meta import READ, WRITE, expire, expiring_terms, received_shares, share
 from support.metadata.meta_database import HOUR, LIMITS, Meta, visitor
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 

@@ -10,22 +10,22 @@ import pytest
 
 from cloudgrpc.core import paging
 from cloudgrpc.errors import InvalidField, Missing, OwnerOnly, ReadOnlyShare, UploadEnded
-from cloudgrpc.meta.accounts import accounts, closed_accounts
-from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.files import changes, files, folder_lists, tree
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.sharing import sharing
-from cloudgrpc.meta.sharing.models import Share
-from cloudgrpc.meta.sharing.sharing import IncomingShare, OutgoingShare, Terms
+from cloudgrpc.gateway.meta.accounts import accounts, closed_accounts
+from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.events.models import Event
+from cloudgrpc.gateway.meta.files import changes, files, folder_lists, tree
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.sharing import sharing
+from cloudgrpc.gateway.meta.sharing.models import Share
+from cloudgrpc.gateway.meta.sharing.sharing import IncomingShare, OutgoingShare, Terms
 from support.metadata.meta_database import GB, HOUR, LIMITS, Meta, session, visitor
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 

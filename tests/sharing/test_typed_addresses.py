@@ -7,15 +7,15 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.actions.sharing.sharing import ShareManager
 from cloudgrpc.core.accounts.site import SiteSettings
-from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.events import folder_history
-from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.files import changes, trash, tree, versions
-from cloudgrpc.meta.links import invitation_limits
-from cloudgrpc.meta.models import get_fields, new_id
-from cloudgrpc.meta.sharing import (
+from cloudgrpc.gateway.actions.sharing.sharing import ShareManager
+from cloudgrpc.gateway.meta.db import rows
+from cloudgrpc.gateway.meta.events import folder_history
+from cloudgrpc.gateway.meta.events.models import Event
+from cloudgrpc.gateway.meta.files import changes, trash, tree, versions
+from cloudgrpc.gateway.meta.links import invitation_limits
+from cloudgrpc.gateway.meta.models import get_fields, new_id
+from cloudgrpc.gateway.meta.sharing import (
     access_reports,
     contacts,
     editor_restores,
@@ -24,14 +24,14 @@ from cloudgrpc.meta.sharing import (
     past_transfers,
     sharing,
 )
-from cloudgrpc.meta.sharing.sharing import Terms
+from cloudgrpc.gateway.meta.sharing.sharing import Terms
 from sharing.test_consent import pending_by_name, share_new_folder
 from sharing.test_share_names import change_email
 from sharing.test_sharing_meta import READ, received_shares
 from support.metadata.office import Office
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
     from support.metadata.meta_database import Meta
 
 pytestmark = pytest.mark.quick

@@ -12,9 +12,9 @@ import pytest
 
 from cloudgrpc.client.places import Places, WorkingFolder
 from cloudgrpc.client.session import Gateway, Session
+from cloudgrpc.client.shell.files.listing import FolderLister, ListOptions
 from cloudgrpc.errors import Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.shell.files.listing import FolderLister, ListOptions
 from support.clients.grpc_user import CALL_S, upload_messages
 from support.clients.shell_user import ShellUser
 from support.clients.terminal_screen import TerminalScreen

@@ -11,14 +11,14 @@ import pytest
 
 from cloudgrpc import cli
 from cloudgrpc.client.session import Gateway, SessionStore
+from cloudgrpc.client.shell.shell import Shell
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.shell.shell import Shell
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-    from cloudgrpc.terminal.parser import Command
+    from cloudgrpc.client.terminal.parser import Command
 
 pytestmark = pytest.mark.quick
 

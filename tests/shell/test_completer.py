@@ -7,11 +7,19 @@ from typing import TYPE_CHECKING, NoReturn
 
 import pytest
 
+from cloudgrpc.client.shell.prompt.completer import MAX_COMPLETIONS, TOO_MANY, Completer
+from cloudgrpc.client.terminal.completion_hints import (
+    COMMAND,
+    LOCAL,
+    LOCAL_FOLDER,
+    LOCAL_TO_REMOTE,
+    REMOTE,
+    SIDE,
+    suggest,
+)
+from cloudgrpc.client.terminal.parser import Command, CommandParser
+from cloudgrpc.client.terminal.subcommands import SubcommandSet, run_action
 from cloudgrpc.errors import SessionEnded
-from cloudgrpc.shell.prompt.completer import MAX_COMPLETIONS, TOO_MANY, Completer
-from cloudgrpc.terminal.completion_hints import COMMAND, LOCAL, LOCAL_FOLDER, LOCAL_TO_REMOTE, REMOTE, SIDE, suggest
-from cloudgrpc.terminal.parser import Command, CommandParser
-from cloudgrpc.terminal.subcommands import SubcommandSet, run_action
 
 if TYPE_CHECKING:
     import argparse

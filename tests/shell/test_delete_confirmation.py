@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from cloudgrpc.shell.files.confirmation import confirm_delete, needs_confirmation
+from cloudgrpc.client.shell.files.confirmation import confirm_delete, needs_confirmation
 
 pytestmark = pytest.mark.quick
 

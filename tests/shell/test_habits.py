@@ -13,9 +13,9 @@ import pytest
 
 from cloudgrpc import cli
 from cloudgrpc.client.session import Gateway, SignIn
+from cloudgrpc.client.shell.shell import Shell
 from cloudgrpc.client.trusted_gateways import KnownGateways
 from cloudgrpc.errors import Exit
-from cloudgrpc.shell.shell import Shell
 from support.clients.admin_cli import admin, admin_args, admin_json
 from support.clients.shell_user import ShellUser
 from support.processes import forked

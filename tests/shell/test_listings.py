@@ -13,16 +13,16 @@ from hypothesis import strategies as st
 
 from cloudgrpc.client.places import RemotePlace
 from cloudgrpc.client.search import path_from
+from cloudgrpc.client.shell.commands.find import build_request, split_arguments
+from cloudgrpc.client.shell.files import storage_bar
+from cloudgrpc.client.shell.files.folder_tree import mark_last
+from cloudgrpc.client.shell.files.printing import ensure_plain_text
+from cloudgrpc.client.shell.files.usage import FolderSizeTotals
+from cloudgrpc.client.terminal.sizes import parse_size
+from cloudgrpc.client.terminal.stream_table import StreamTable
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.shell.commands.find import build_request, split_arguments
-from cloudgrpc.shell.files import storage_bar
-from cloudgrpc.shell.files.folder_tree import mark_last
-from cloudgrpc.shell.files.printing import ensure_plain_text
-from cloudgrpc.shell.files.usage import FolderSizeTotals
-from cloudgrpc.terminal.sizes import parse_size
-from cloudgrpc.terminal.stream_table import StreamTable
 
 pytestmark = pytest.mark.quick
 

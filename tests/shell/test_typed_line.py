@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cloudgrpc.shell.line_parser import split_redirection
-from cloudgrpc.shell.prompt.completer import TypedInput, escape_completion, parse_partial_line
+from cloudgrpc.client.shell.line_parser import split_redirection
+from cloudgrpc.client.shell.prompt.completer import TypedInput, escape_completion, parse_partial_line
 
 pytestmark = pytest.mark.quick
 

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from cloudgrpc.client.terminal.dates import parse_expiry, parse_period_end
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.terminal.dates import parse_expiry, parse_period_end
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from cloudgrpc.terminal.progress_bar import MIN_WINDOW_S, WINDOW_S, SpeedMeter, show_progress
+from cloudgrpc.client.terminal.progress_bar import MIN_WINDOW_S, WINDOW_S, SpeedMeter, show_progress
 
 pytestmark = pytest.mark.quick
 

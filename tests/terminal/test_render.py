@@ -8,9 +8,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from cloudgrpc.base.text.invisible_characters import DIRECTION_MARKS, JOINERS
+from cloudgrpc.client.terminal import render
 from cloudgrpc.errors import CATALOGUE, AccountUnknown, CloudError, QuotaExceeded
-from cloudgrpc.terminal import render
-from cloudgrpc.text.invisible_characters import DIRECTION_MARKS, JOINERS
 
 pytestmark = pytest.mark.quick
 

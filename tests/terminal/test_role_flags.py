@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from cloudgrpc import cli
-from cloudgrpc.about.command_tree import build_tree
-from cloudgrpc.terminal.flags import ALONE, VALUED, flags_among
+from cloudgrpc.cli.about.command_tree import build_tree
+from cloudgrpc.client.terminal.flags import ALONE, VALUED, flags_among
 
 pytestmark = pytest.mark.quick
 

@@ -6,9 +6,9 @@ import argparse
 
 import pytest
 
-from cloudgrpc.admin.commands.accounts import parse_quota_change
-from cloudgrpc.terminal.parser import CommandParser
-from cloudgrpc.terminal.sizes import parse_size
+from cloudgrpc.client.admin.commands.accounts import parse_quota_change
+from cloudgrpc.client.terminal.parser import CommandParser
+from cloudgrpc.client.terminal.sizes import parse_size
 
 pytestmark = pytest.mark.quick
 

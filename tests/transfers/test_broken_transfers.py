@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 import grpc
 import pytest
 
-from cloudgrpc.network import rpc
+from cloudgrpc.common.network import rpc
 from support.clients.file_transfers import (
     CHUNK,
     PartialUpload,

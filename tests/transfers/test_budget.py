@@ -11,12 +11,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cloudgrpc.actions.transfers.budget import MAX_SPOOLED_PER_SENDER, MemoryBudget
+from cloudgrpc.common.system.fair_semaphore import ACCOUNT, FairSemaphore
+from cloudgrpc.common.system.memory import read_usable_bytes
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import TooManySlow
-from cloudgrpc.meta.db import MAX_READS_PER_ACCOUNT
-from cloudgrpc.system.fair_semaphore import ACCOUNT, FairSemaphore
-from cloudgrpc.system.memory import read_usable_bytes
+from cloudgrpc.gateway.actions.transfers.budget import MAX_SPOOLED_PER_SENDER, MemoryBudget
+from cloudgrpc.gateway.meta.db import MAX_READS_PER_ACCOUNT
 from support.metadata.transfers import (
     FILM,
     Gateway,
@@ -32,8 +32,8 @@ from support.runs.waiting import async_wait_until, wait_until
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.transfers.uploads import UploadResult
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.transfers.uploads import UploadResult
     from support.metadata.meta_database import Meta
 
 pytestmark = pytest.mark.quick

@@ -11,13 +11,13 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.actions.transfers.downloads import FileChunks
-from cloudgrpc.chunks.base import ChunkData
-from cloudgrpc.chunks.cache import MIN_COUNTED_BYTES, CachePriority, ChunkCache
+from cloudgrpc.common.chunks.base import ChunkData
+from cloudgrpc.common.system.fair_semaphore import ACCOUNT
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import DataLost
-from cloudgrpc.meta.files import chunk_lists
-from cloudgrpc.system.fair_semaphore import ACCOUNT
+from cloudgrpc.gateway.actions.transfers.downloads import FileChunks
+from cloudgrpc.gateway.chunks.cache import MIN_COUNTED_BYTES, CachePriority, ChunkCache
+from cloudgrpc.gateway.meta.files import chunk_lists
 from support.metadata.transfers import (
     FILM,
     Gateway,
@@ -32,7 +32,7 @@ from support.metadata.transfers import (
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
     from support.metadata.meta_database import Meta
 
 pytestmark = pytest.mark.quick

@@ -19,8 +19,8 @@ import pytest
 import requests
 
 from cloudgrpc.client.session import Gateway, Session
-from cloudgrpc.client.transfers.direct.connections import SKIP_S
 from cloudgrpc.client.transfers.transfer import Transfers
+from cloudgrpc.common.network.node_connections import SKIP_S
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.core.transfers.tickets import order_nodes_for_read
 from cloudgrpc.errors import Unavailable

@@ -16,9 +16,10 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from cloudgrpc.chunks.base import compute_checksum
-from cloudgrpc.chunks.disk import DiskStore
-from cloudgrpc.client.transfers.direct import connections
+from cloudgrpc.common.chunks.base import compute_checksum
+from cloudgrpc.common.network import node_connections as connections
+from cloudgrpc.common.network.chunk_http import tune
+from cloudgrpc.common.system.meters import ProcessMetrics
 from cloudgrpc.config import Node
 from cloudgrpc.core.transfers.tickets import (
     KEY_ROTATION_MS,
@@ -28,12 +29,11 @@ from cloudgrpc.core.transfers.tickets import (
     ForwardingHop,
     derive_current_keys,
 )
-from cloudgrpc.network.chunk_http import tune
+from cloudgrpc.node.chunk_forwarding import ChunkForwarder
+from cloudgrpc.node.direct_requests import DirectLimits
+from cloudgrpc.node.direct_server import DirectServer
+from cloudgrpc.node.stores.disk import DiskStore
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.servers.node.chunk_forwarding import ChunkForwarder
-from cloudgrpc.servers.node.direct_requests import DirectLimits
-from cloudgrpc.servers.node.direct_server import DirectServer
-from cloudgrpc.system.meters import ProcessMetrics
 from support.clients.direct_client import request_chunk, write
 from support.processes.program import HOST, PATIENCE_S
 

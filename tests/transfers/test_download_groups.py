@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from cloudgrpc.actions.transfers.download_groups import DownloadGroups
+from cloudgrpc.gateway.actions.transfers.download_groups import DownloadGroups
 from support.runs.waiting import async_wait_until
 
 pytestmark = pytest.mark.quick

@@ -13,14 +13,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from cloudgrpc import config
-from cloudgrpc.actions.accounts.self_service import AccountSelfService
-from cloudgrpc.actions.nodes.node_stats import NodeStats
-from cloudgrpc.actions.nodes.nodes import NodeRegistry
-from cloudgrpc.actions.transfers import upload_receiver
-from cloudgrpc.actions.transfers.access_recheck import RECHECK_BYTES
-from cloudgrpc.actions.transfers.budget import MAX_CHUNKS_PER_ACCOUNT
-from cloudgrpc.actions.transfers.small_uploads import SmallFile
-from cloudgrpc.actions.transfers.upload_receiver import IDS_AHEAD
+from cloudgrpc.common.system.shielding import run_shielded
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import (
@@ -36,14 +29,21 @@ from cloudgrpc.errors import (
     QuorumMissed,
     SessionEnded,
 )
-from cloudgrpc.meta.accounts import account_admin, sessions
-from cloudgrpc.meta.files import changes
-from cloudgrpc.meta.nodes import nodes
-from cloudgrpc.meta.replication import copies
-from cloudgrpc.meta.transfers import upload_start, uploads
-from cloudgrpc.meta.transfers.upload_sessions import ChunkSpan
-from cloudgrpc.meta.transfers.uploads import UploadRequest, UploadResult
-from cloudgrpc.system.shielding import run_shielded
+from cloudgrpc.gateway.actions.accounts.self_service import AccountSelfService
+from cloudgrpc.gateway.actions.nodes.node_stats import NodeStats
+from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+from cloudgrpc.gateway.actions.transfers import upload_receiver
+from cloudgrpc.gateway.actions.transfers.access_recheck import RECHECK_BYTES
+from cloudgrpc.gateway.actions.transfers.budget import MAX_CHUNKS_PER_ACCOUNT
+from cloudgrpc.gateway.actions.transfers.small_uploads import SmallFile
+from cloudgrpc.gateway.actions.transfers.upload_receiver import IDS_AHEAD
+from cloudgrpc.gateway.meta.accounts import account_admin, sessions
+from cloudgrpc.gateway.meta.files import changes
+from cloudgrpc.gateway.meta.nodes import nodes
+from cloudgrpc.gateway.meta.replication import copies
+from cloudgrpc.gateway.meta.transfers import upload_start, uploads
+from cloudgrpc.gateway.meta.transfers.upload_sessions import ChunkSpan
+from cloudgrpc.gateway.meta.transfers.uploads import UploadRequest, UploadResult
 from support.metadata.meta_database import GB, Meta, node_registration, upload_request, visitor
 from support.metadata.transfers import (
     DIGEST,
@@ -65,9 +65,9 @@ from support.runs.waiting import async_wait_until
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from cloudgrpc.chunks.base import ChunkData
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.common.chunks.base import ChunkData
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.db import Database
 
 pytestmark = pytest.mark.quick
 

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 import grpc
 import pytest
 
-from cloudgrpc.network import rpc
+from cloudgrpc.common.network import rpc
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

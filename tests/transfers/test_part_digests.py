@@ -5,10 +5,10 @@ import asyncio
 import pytest
 from blake3 import blake3
 
-from cloudgrpc.actions.transfers import part_digests
-from cloudgrpc.actions.transfers.budget import MemoryBudget
-from cloudgrpc.actions.transfers.part_digests import MAX_EARLY_CHUNKS, PartDigests
-from cloudgrpc.actions.transfers.upload_digests import UploadDigests
+from cloudgrpc.gateway.actions.transfers import part_digests
+from cloudgrpc.gateway.actions.transfers.budget import MemoryBudget
+from cloudgrpc.gateway.actions.transfers.part_digests import MAX_EARLY_CHUNKS, PartDigests
+from cloudgrpc.gateway.actions.transfers.upload_digests import UploadDigests
 from support.runs.waiting import async_wait_until
 
 pytestmark = pytest.mark.quick

@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.actions.transfers.download_buffer import MAX_IN_MEMORY_S
-from cloudgrpc.chunks.lanes import MIN_MEASURED_BYTES, TransferLane
+from cloudgrpc.common.chunks.lanes import MIN_MEASURED_BYTES, TransferLane
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import NodeUnavailable
+from cloudgrpc.gateway.actions.transfers.download_buffer import MAX_IN_MEMORY_S
 from support.metadata.transfers import (
     FILM,
     Gateway,
@@ -24,7 +24,7 @@ from support.metadata.transfers import (
 from support.runs.waiting import async_wait_until
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
     from support.metadata.meta_database import Meta
 
 pytestmark = pytest.mark.quick

@@ -21,7 +21,7 @@ from support.processes.program import ROOT, free_port
 def drive(make_shared_cluster, tmp_path_factory):
     copy = tmp_path_factory.mktemp("checkout")
     shutil.copytree(ROOT / "cloudgrpc", copy / "cloudgrpc")
-    folder = copy / "cloudgrpc" / "languages" / "pt_BR"
+    folder = copy / "cloudgrpc" / "base" / "languages" / "pt_BR"
     folder.mkdir(exist_ok=True)
     (folder / "customers.po").write_text('msgid "This folder is empty"\nmsgstr "<b>Pasta vazia"\n')
     cluster = make_shared_cluster(nodes=1, capacity_gb=100, start=False, as_deployed=True, web_port=free_port(), **IDLE)

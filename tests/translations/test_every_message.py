@@ -13,14 +13,14 @@ from pathlib import Path
 
 import pytest
 
-from cloudgrpc.catalogue import Entry
+from cloudgrpc.base.catalogue import Entry
 from cloudgrpc.config import Mail
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.accounts.notifications import NOTIFICATION_TYPES, from_stored
 from cloudgrpc.core.event_kinds import ClusterEvent
 from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
 from cloudgrpc.core.nodes.problems import DrainInProgress
-from cloudgrpc.integrations import email_sender
+from cloudgrpc.gateway.integrations import email_sender
 from support.clients.admin_cli import admin
 from support.releases.earlier_releases import ARCHIVED_STEPS, unpack_database
 

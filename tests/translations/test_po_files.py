@@ -10,7 +10,7 @@ import pytest
 
 import messages
 import page_messages
-from cloudgrpc.languages.translations import Translations
+from cloudgrpc.base.languages.translations import Translations
 from messages import ADMINS, CUSTOMERS, MessageOccurrence
 from po_files import LanguageCatalogue
 
@@ -189,10 +189,10 @@ def test_message_for_both_audiences_is_only_in_customers_file(folder):
 
 def test_extraction_finds_context_plural_and_comment():
     code = '# Translators: A button.\ntr("Open", context="verb")\nlocale.trn("a", "b", 2)\ntr(name)\n'
-    extracted = messages.extract_from_python(code, messages.PACKAGE / "setup" / "a.py")
+    extracted = messages.extract_from_python(code, messages.PACKAGE / "host" / "setup" / "a.py")
     assert list(extracted) == [
-        MessageOccurrence("Open", "cloudgrpc/setup/a.py", ADMINS, context="verb", comment="A button."),
-        MessageOccurrence("a", "cloudgrpc/setup/a.py", ADMINS, plural="b"),
+        MessageOccurrence("Open", "cloudgrpc/host/setup/a.py", ADMINS, context="verb", comment="A button."),
+        MessageOccurrence("a", "cloudgrpc/host/setup/a.py", ADMINS, plural="b"),
     ]
 
 

@@ -8,7 +8,7 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from cloudgrpc import languages
+from cloudgrpc.base import languages
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.accounts.notification_texts import build_sms
 from cloudgrpc.core.accounts.notifications import NOTIFICATION_TYPES

@@ -8,9 +8,9 @@ import re
 import pytest
 
 import messages
+from cloudgrpc.base.languages import placeholders
+from cloudgrpc.base.remedies import REMEDIES
 from cloudgrpc.errors import CloudError
-from cloudgrpc.languages import placeholders
-from cloudgrpc.remedies import REMEDIES
 
 pytestmark = pytest.mark.quick
 

@@ -12,7 +12,7 @@ from cloudgrpc.core.monitoring import admin_warnings, alerts
 from cloudgrpc.core.nodes import problems
 from cloudgrpc.core.units import SizeFact
 from cloudgrpc.errors import QuotaExceeded
-from cloudgrpc.integrations import email_sender
+from cloudgrpc.gateway.integrations import email_sender
 
 pytestmark = pytest.mark.quick
 

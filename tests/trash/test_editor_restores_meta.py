@@ -8,14 +8,14 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.core.sharing.audience import ReaderCounts
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import changes, trash, tree, versions
-from cloudgrpc.meta.sharing import access_reports, sharing
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import changes, trash, tree, versions
+from cloudgrpc.gateway.meta.sharing import access_reports, sharing
 from support.metadata.meta_database import KEEP, LIMITS, Meta
 from trash.test_rewind_audiences_meta import ANYWHERE, publish
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 

@@ -9,10 +9,10 @@ from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.errors import AccessKeyConfined, Missing, NotInTrash, PlacePublished, PreconditionFailed, QuotaExceeded
-from cloudgrpc.meta.accounts import closed_accounts, exports
-from cloudgrpc.meta.backups import restore_mode
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import (
+from cloudgrpc.gateway.meta.accounts import closed_accounts, exports
+from cloudgrpc.gateway.meta.backups import restore_mode
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import (
     auto_free,
     changes,
     copying,
@@ -26,11 +26,11 @@ from cloudgrpc.meta.files import (
     tree,
     versions,
 )
-from cloudgrpc.meta.files.changes import DeleteConditions, MoveTarget
-from cloudgrpc.meta.files.trash import RestoreTarget
-from cloudgrpc.meta.links import links
-from cloudgrpc.meta.replication import consistency
-from cloudgrpc.meta.sharing import members, sharing
+from cloudgrpc.gateway.meta.files.changes import DeleteConditions, MoveTarget
+from cloudgrpc.gateway.meta.files.trash import RestoreTarget
+from cloudgrpc.gateway.meta.links import links
+from cloudgrpc.gateway.meta.replication import consistency
+from cloudgrpc.gateway.meta.sharing import members, sharing
 from support.metadata import large_folder
 from support.metadata.backup_keys import (
     add_backup_key,

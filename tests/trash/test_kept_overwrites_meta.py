@@ -6,11 +6,11 @@ import pytest
 
 from backups.test_revocations_meta import make_link
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import changes, copying, holds, kept_items, kept_restores, saves, tree, versions
-from cloudgrpc.meta.files.trash import RestoreTarget
-from cloudgrpc.meta.links import links
-from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import changes, copying, holds, kept_items, kept_restores, saves, tree, versions
+from cloudgrpc.gateway.meta.files.trash import RestoreTarget
+from cloudgrpc.gateway.meta.links import links
+from cloudgrpc.gateway.meta.sharing import sharing
 from support.metadata.backup_keys import add_backup_key, list_kept, restore_kept_since, version_sizes
 from support.metadata.meta_database import KEEP, LIMITS
 

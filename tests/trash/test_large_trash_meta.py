@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.errors import QuotaExceeded
-from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.files import auto_free, changes, trash
-from cloudgrpc.meta.files.trash import RestoreTarget
+from cloudgrpc.gateway.meta.accounts import quota
+from cloudgrpc.gateway.meta.files import auto_free, changes, trash
+from cloudgrpc.gateway.meta.files.trash import RestoreTarget
 from support.metadata.meta_database import LIMITS
 
 if TYPE_CHECKING:

@@ -11,21 +11,21 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc import config
-from cloudgrpc.actions.files.rewinds import Rewinds
-from cloudgrpc.actions.jobs import Jobs
 from cloudgrpc.core.accounts.access_keys import KeyScope
 from cloudgrpc.core.event_kinds import EntryRestored, EntryTrashed
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import changes, holds, rewinding, trash
-from cloudgrpc.meta.s3 import write_operations
-from cloudgrpc.meta.s3.lookup import ObjectRequest
-from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.gateway.actions.files.rewinds import Rewinds
+from cloudgrpc.gateway.actions.jobs import Jobs
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import changes, holds, rewinding, trash
+from cloudgrpc.gateway.meta.s3 import write_operations
+from cloudgrpc.gateway.meta.s3.lookup import ObjectRequest
+from cloudgrpc.gateway.meta.sharing import sharing
 from support.metadata.large_folder import clone_statements
 from support.metadata.meta_database import LIMITS
 from trash.test_rewind_meta import rewind
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
     from support.metadata.meta_database import Meta
 
 pytestmark = pytest.mark.quick

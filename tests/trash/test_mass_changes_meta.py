@@ -14,19 +14,19 @@ import pytest
 from cloudgrpc.core import jobs
 from cloudgrpc.core.accounts.access_keys import KeyScope
 from cloudgrpc.errors import QuotaExceeded
-from cloudgrpc.meta.db import is_postgres, now
-from cloudgrpc.meta.files import auto_free, changes, mass_changes, saves, trash
-from cloudgrpc.meta.files.copying import CopyTarget
-from cloudgrpc.meta.files.mass_changes import DEBOUNCE_US, MAX_WAIT_US
-from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.gateway.meta.db import is_postgres, now
+from cloudgrpc.gateway.meta.files import auto_free, changes, mass_changes, saves, trash
+from cloudgrpc.gateway.meta.files.copying import CopyTarget
+from cloudgrpc.gateway.meta.files.mass_changes import DEBOUNCE_US, MAX_WAIT_US
+from cloudgrpc.gateway.meta.jobs import queue
+from cloudgrpc.gateway.meta.sharing import sharing
 from support.metadata import large_folder
 from support.metadata.meta_database import LIMITS, Meta
 from support.metadata.query_cost import measure_work
 from trash.test_rewind_meta import make_rewinds
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 

@@ -9,21 +9,21 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc import config
-from cloudgrpc.actions.files.rewinds import Rewinds
-from cloudgrpc.actions.files.trash import Trash
-from cloudgrpc.actions.files.versions import FileVersions
-from cloudgrpc.actions.jobs import Jobs
 from cloudgrpc.errors import PreconditionFailed, UserUnknown
-from cloudgrpc.meta.accounts import account_admin, users
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import changes, losses, rewinding, trash, tree, versions
-from cloudgrpc.meta.files.changes import DeleteConditions
-from cloudgrpc.meta.files.trash import RestoreTarget
-from cloudgrpc.meta.links import albums, links
+from cloudgrpc.gateway.actions.files.rewinds import Rewinds
+from cloudgrpc.gateway.actions.files.trash import Trash
+from cloudgrpc.gateway.actions.files.versions import FileVersions
+from cloudgrpc.gateway.actions.jobs import Jobs
+from cloudgrpc.gateway.meta.accounts import account_admin, users
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import changes, losses, rewinding, trash, tree, versions
+from cloudgrpc.gateway.meta.files.changes import DeleteConditions
+from cloudgrpc.gateway.meta.files.trash import RestoreTarget
+from cloudgrpc.gateway.meta.links import albums, links
 from support.metadata.meta_database import LIMITS, Meta, visitor
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 

@@ -7,15 +7,15 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.meta.files import changes, copying, folder_lists, purging, versions
-from cloudgrpc.meta.files.copying import CopyTarget
-from cloudgrpc.meta.files.models import Entry, Extent, Version
-from cloudgrpc.meta.replication.models import Chunk
-from cloudgrpc.meta.transfers import upload_commit
+from cloudgrpc.gateway.meta.files import changes, copying, folder_lists, purging, versions
+from cloudgrpc.gateway.meta.files.copying import CopyTarget
+from cloudgrpc.gateway.meta.files.models import Entry, Extent, Version
+from cloudgrpc.gateway.meta.replication.models import Chunk
+from cloudgrpc.gateway.meta.transfers import upload_commit
 from support.metadata.meta_database import KEEP, LIMITS, Meta
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 

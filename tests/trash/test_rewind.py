@@ -7,10 +7,10 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from cloudgrpc.actions.files.rewinds import STEPS_PER_CALL
 from cloudgrpc.client import history
 from cloudgrpc.client.session import Gateway, Session, client_words
 from cloudgrpc.errors import Exit
+from cloudgrpc.gateway.actions.files.rewinds import STEPS_PER_CALL
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.dav_client import DavClient
 from support.clients.file_transfers import count_versions, limit_quota, new_user

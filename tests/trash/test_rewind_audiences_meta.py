@@ -9,16 +9,16 @@ import pytest
 
 from cloudgrpc.core.files.link_policy import LinkPolicy
 from cloudgrpc.errors import PlaceGone
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import changes, rewinding, trash, versions
-from cloudgrpc.meta.links import albums, links
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import changes, rewinding, trash, versions
+from cloudgrpc.gateway.meta.links import albums, links
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.sharing import sharing
 from support.metadata.meta_database import LIMITS, Meta
 from trash.test_rewind_meta import check_preview, make_random_change, read_tree, rewind
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 

@@ -9,9 +9,9 @@ import pytest
 
 from access.test_credentials_meta import add_key
 from cloudgrpc.core.accounts.access_keys import AccessKeyOptions
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import changes
-from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import changes
+from cloudgrpc.gateway.meta.sharing import sharing
 from support.metadata.backup_keys import version_sizes
 from support.metadata.meta_database import LIMITS
 from trash.test_rewind_meta import make_random_change, make_rewinds, preview_and_rewind, read_tree, rewind

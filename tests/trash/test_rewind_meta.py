@@ -11,8 +11,6 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc import config
-from cloudgrpc.actions.files.rewinds import STEPS_PER_TRANSACTION, RewindPreview, Rewinds
-from cloudgrpc.actions.jobs import Jobs
 from cloudgrpc.core import jobs
 from cloudgrpc.core.accounts.access_keys import KeyScope
 from cloudgrpc.core.files.rewind_changes import RewindAmount, RewindChange
@@ -27,14 +25,16 @@ from cloudgrpc.errors import (
     QuotaExceeded,
     RewindSuperseded,
 )
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import auto_free, changes, mass_changes, rewinding, trash, versions
-from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.gateway.actions.files.rewinds import STEPS_PER_TRANSACTION, RewindPreview, Rewinds
+from cloudgrpc.gateway.actions.jobs import Jobs
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import auto_free, changes, mass_changes, rewinding, trash, versions
+from cloudgrpc.gateway.meta.jobs import queue
+from cloudgrpc.gateway.meta.sharing import sharing
 from support.metadata.meta_database import HOUR, LIMITS, Meta
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 
@@ -302,7 +302,7 @@ def test_maintenance_drops_rewind_that_is_undone_concurrently(database, alice):
 
 
 def test_rewind_can_be_resumed_by_id_until_finished(database, alice, monkeypatch):
-    monkeypatch.setattr("cloudgrpc.actions.files.rewinds.STEPS_PER_CALL", STEPS_PER_TRANSACTION)
+    monkeypatch.setattr("cloudgrpc.gateway.actions.files.rewinds.STEPS_PER_CALL", STEPS_PER_TRANSACTION)
     rewinds = make_rewinds(database)
     restore_point = database.run(now)
     for number in range(STEPS_PER_TRANSACTION + 1):

@@ -8,16 +8,16 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.core.accounts.access_keys import AccessKeyOptions
-from cloudgrpc.meta.accounts import access_key_auth, access_keys
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import changes, files, saves, storage_use, tree
+from cloudgrpc.gateway.meta.accounts import access_key_auth, access_keys
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import changes, files, saves, storage_use, tree
 from support.metadata.meta_database import LIMITS, Meta
 from trash.test_rewind_meta import read_tree, rewind
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 

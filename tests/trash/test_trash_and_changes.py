@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from cloudgrpc.actions.page_tokens import write_token
+from cloudgrpc.gateway.actions.page_tokens import write_token
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import confirm_lower_settings
 from support.clients.file_transfers import digest

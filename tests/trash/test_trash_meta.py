@@ -18,19 +18,19 @@ from cloudgrpc.errors import (
     PlaceGone,
     TooDeep,
 )
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.files import changes, copying, files, trash, tree
-from cloudgrpc.meta.files.changes import MoveTarget
-from cloudgrpc.meta.files.copying import CopyTarget
-from cloudgrpc.meta.files.trash import RestoreTarget, TrashRecord
-from cloudgrpc.meta.files.tree import DriveLimits
-from cloudgrpc.meta.sharing import sharing
-from cloudgrpc.meta.sharing.sharing import Terms
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.events.models import Event
+from cloudgrpc.gateway.meta.files import changes, copying, files, trash, tree
+from cloudgrpc.gateway.meta.files.changes import MoveTarget
+from cloudgrpc.gateway.meta.files.copying import CopyTarget
+from cloudgrpc.gateway.meta.files.trash import RestoreTarget, TrashRecord
+from cloudgrpc.gateway.meta.files.tree import DriveLimits
+from cloudgrpc.gateway.meta.sharing import sharing
+from cloudgrpc.gateway.meta.sharing.sharing import Terms
 from support.metadata.meta_database import HOUR, KEEP, LIMITS, Meta
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 

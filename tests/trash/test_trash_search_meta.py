@@ -10,12 +10,12 @@ import pytest
 from cloudgrpc.core.accounts.access_keys import KeyScope
 from cloudgrpc.core.files.search_words import SearchWords
 from cloudgrpc.errors import AccessKeyConfined
-from cloudgrpc.meta.files import changes, losses, trash, trash_search
-from cloudgrpc.meta.sharing import access_reports, sharing
-from cloudgrpc.meta.sharing.sharing import Terms
+from cloudgrpc.gateway.meta.files import changes, losses, trash, trash_search
+from cloudgrpc.gateway.meta.sharing import access_reports, sharing
+from cloudgrpc.gateway.meta.sharing.sharing import Terms
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
     from support.metadata.meta_database import Meta
 
 pytestmark = pytest.mark.quick

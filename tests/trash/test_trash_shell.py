@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.client.session import Gateway
+from cloudgrpc.client.shell.prompt.completer import Completer
+from cloudgrpc.client.shell.shell import Shell
 from cloudgrpc.errors import Exit
-from cloudgrpc.shell.prompt.completer import Completer
-from cloudgrpc.shell.shell import Shell
 from support.clients.shell_user import ShellUser
 from support.clusters.settings import IDLE
 

@@ -10,20 +10,20 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc import config
-from cloudgrpc.actions.files.versions import FileVersions
 from cloudgrpc.errors import Missing, OwnerOnly, ReadOnlyShare, VersionMoved, VersionNewest
-from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.files import changes, chunk_lists, copying, files, versions
-from cloudgrpc.meta.files.changes import MoveTarget
-from cloudgrpc.meta.files.copying import CopyTarget
-from cloudgrpc.meta.sharing import sharing
-from cloudgrpc.meta.sharing.sharing import Terms
-from cloudgrpc.meta.transfers import upload_commit
+from cloudgrpc.gateway.actions.files.versions import FileVersions
+from cloudgrpc.gateway.meta.events.models import Event
+from cloudgrpc.gateway.meta.files import changes, chunk_lists, copying, files, versions
+from cloudgrpc.gateway.meta.files.changes import MoveTarget
+from cloudgrpc.gateway.meta.files.copying import CopyTarget
+from cloudgrpc.gateway.meta.sharing import sharing
+from cloudgrpc.gateway.meta.sharing.sharing import Terms
+from cloudgrpc.gateway.meta.transfers import upload_commit
 from support.metadata.meta_database import KEEP, LIMITS, Meta
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.files.versions import ListedVersion
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.files.versions import ListedVersion
 
 pytestmark = pytest.mark.quick
 
@@ -277,7 +277,7 @@ def test_lowering_version_limit_prunes_previous_versions(database: Meta, alice: 
 def test_lower_version_limit_reaches_all_files_over_several_runs(
     database: Meta, alice: Caller, monkeypatch: pytest.MonkeyPatch, at_once: int
 ) -> None:
-    monkeypatch.setattr("cloudgrpc.actions.files.versions.EXAMINED_AT_ONCE", at_once)
+    monkeypatch.setattr("cloudgrpc.gateway.actions.files.versions.EXAMINED_AT_ONCE", at_once)
     file_ids = sorted(put(database, alice, name, 1, 2, 3, 4) for name in "abc")
     maintenance = FileVersions(database.database, config.Drive(keep_versions=2))
     asyncio.run(maintenance.prune_excess())

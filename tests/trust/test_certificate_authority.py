@@ -26,6 +26,20 @@ from cryptography.hazmat.primitives.serialization import (
 )
 from cryptography.x509.verification import PolicyBuilder, Store, VerificationError
 
+from cloudgrpc.common.network.tls_contexts import create_server_context
+from cloudgrpc.common.servers.renewal import keep_renewed, make_gateway_renewer
+from cloudgrpc.common.trust import private_files
+from cloudgrpc.common.trust.ca_bundle import compute_bundle_digest, parse_bundle
+from cloudgrpc.common.trust.certificate_authority import CA_DAYS, CertificateAuthority
+from cloudgrpc.common.trust.credentials import CERTS_FOLDER, Credentials
+from cloudgrpc.common.trust.gateway_credentials import (
+    certify,
+    guess_gateway_host,
+    load_public_certificate,
+    open_gateway_credentials,
+)
+from cloudgrpc.common.trust.identity import GATEWAY_IDENTITY, CertificateIdentity, node_identity
+from cloudgrpc.common.trust.join_record import JoinCodeUse, JoinRecord, read_join_record, write_join_record
 from cloudgrpc.config import Config, Data, Gateway, Tls
 from cloudgrpc.errors import (
     AuthorityInUse,
@@ -35,20 +49,6 @@ from cloudgrpc.errors import (
     PapersRefused,
     SettingsWrong,
 )
-from cloudgrpc.network.tls_contexts import create_server_context
-from cloudgrpc.servers.renewal import keep_renewed, make_gateway_renewer
-from cloudgrpc.trust import private_files
-from cloudgrpc.trust.ca_bundle import compute_bundle_digest, parse_bundle
-from cloudgrpc.trust.certificate_authority import CA_DAYS, CertificateAuthority
-from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
-from cloudgrpc.trust.gateway_credentials import (
-    certify,
-    guess_gateway_host,
-    load_public_certificate,
-    open_gateway_credentials,
-)
-from cloudgrpc.trust.identity import GATEWAY_IDENTITY, CertificateIdentity, node_identity
-from cloudgrpc.trust.join_record import JoinCodeUse, JoinRecord, read_join_record, write_join_record
 from support.clusters.certificates import identity_from_pem, serial_from_pem
 from support.runs.waiting import async_wait_until
 

@@ -12,10 +12,10 @@ from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.serialization import Encoding
 from cryptography.x509.oid import NameOID
 
+from cloudgrpc.common.trust.certificate_authority import to_general_name
+from cloudgrpc.common.trust.identity import GATEWAY, GATEWAY_IDENTITY, NODE, CertificateIdentity, node_identity
 from cloudgrpc.core.nodes.node_registration import NODE_ID
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.trust.certificate_authority import to_general_name
-from cloudgrpc.trust.identity import GATEWAY, GATEWAY_IDENTITY, NODE, CertificateIdentity, node_identity
 from support.clusters.certificates import identity_from_pem, serial_from_pem
 
 pytestmark = pytest.mark.quick

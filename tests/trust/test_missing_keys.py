@@ -6,9 +6,9 @@ import os
 import pytest
 from grpc_health.v1 import health_pb2, health_pb2_grpc
 
+from cloudgrpc.common.trust.secrets import generate_master_key
+from cloudgrpc.common.trust.secrets_backup import build_archive
 from cloudgrpc.errors import Exit
-from cloudgrpc.trust.secrets import generate_master_key
-from cloudgrpc.trust.secrets_backup import build_archive
 from support.clients.admin_cli import admin, warning_codes
 from support.servers.remote_nodes import read_node_kit, run_secrets, set_up_recovery_code
 

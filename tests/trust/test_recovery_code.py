@@ -11,15 +11,15 @@ import msgspec
 import pexpect
 import pytest
 
-from cloudgrpc.actions.nodes.recovery_kit_delivery import RecoveryKitDelivery
+from cloudgrpc.common.trust import kit_secrets, recovery_kit_sealing, sealed_recovery_kit, secrets_backup
+from cloudgrpc.common.trust.newer_codes import CodeReport, NewerCodes
+from cloudgrpc.common.trust.sealing_keys import SealingKeys
+from cloudgrpc.common.trust.secret_files import list_statuses
+from cloudgrpc.common.trust.secrets import ADMIN, CLUSTER, DIGEST, ensure_shared_secret
 from cloudgrpc.core.encryption import recovery_code
 from cloudgrpc.errors import Exit, LocalFile
-from cloudgrpc.serve import settings
-from cloudgrpc.trust import kit_secrets, recovery_kit_sealing, sealed_recovery_kit, secrets_backup
-from cloudgrpc.trust.newer_codes import CodeReport, NewerCodes
-from cloudgrpc.trust.sealing_keys import SealingKeys
-from cloudgrpc.trust.secret_files import list_statuses
-from cloudgrpc.trust.secrets import ADMIN, CLUSTER, DIGEST, ensure_shared_secret
+from cloudgrpc.gateway.actions.nodes.recovery_kit_delivery import RecoveryKitDelivery
+from cloudgrpc.host.serve import settings
 from support.clients.admin_cli import admin_json, warning_codes
 from support.clients.dav_client import DavClient
 from support.clients.file_transfers import CHUNK, content, new_user

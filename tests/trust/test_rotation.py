@@ -15,8 +15,8 @@ import grpc
 import pytest
 
 from cloudgrpc import cli
+from cloudgrpc.common.network import rpc
 from cloudgrpc.errors import Exit
-from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceStub
 from support.clients.grpc_user import CALL_S

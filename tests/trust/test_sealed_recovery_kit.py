@@ -10,10 +10,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 from msgspec.structs import replace
 
+from cloudgrpc.client.terminal.recovery_kit import open_kit
+from cloudgrpc.common.trust import recovery_kit_sealing, sealed_recovery_kit
 from cloudgrpc.core.encryption import recovery_code
 from cloudgrpc.errors import RecoveryCodeIncomplete, RecoveryCodeMistyped, RecoveryCodeWrong, SealedKitMissing
-from cloudgrpc.terminal.recovery_kit import open_kit
-from cloudgrpc.trust import recovery_kit_sealing, sealed_recovery_kit
 
 pytestmark = pytest.mark.quick
 

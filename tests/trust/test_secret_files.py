@@ -11,6 +11,19 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from cloudgrpc.common.trust import private_files, secrets_backup
+from cloudgrpc.common.trust.secret_files import SETTLED_S, SecretFile, list_statuses
+from cloudgrpc.common.trust.secrets import (
+    ADMIN,
+    DIGEST,
+    ensure_cluster_secret,
+    ensure_master_keys,
+    ensure_shared_secret,
+    generate_master_key,
+    secrets_folder,
+)
+from cloudgrpc.common.trust.secrets_backup import back_up, read_last_backup, watch_unsaved
+from cloudgrpc.common.trust.watched_file import CHECK_INTERVAL_S
 from cloudgrpc.config import Cluster, Config, Data, Encryption, load
 from cloudgrpc.errors import (
     LocalFile,
@@ -22,19 +35,6 @@ from cloudgrpc.errors import (
     SecretUnknown,
     SettingsWrong,
 )
-from cloudgrpc.trust import private_files, secrets_backup
-from cloudgrpc.trust.secret_files import SETTLED_S, SecretFile, list_statuses
-from cloudgrpc.trust.secrets import (
-    ADMIN,
-    DIGEST,
-    ensure_cluster_secret,
-    ensure_master_keys,
-    ensure_shared_secret,
-    generate_master_key,
-    secrets_folder,
-)
-from cloudgrpc.trust.secrets_backup import back_up, read_last_backup, watch_unsaved
-from cloudgrpc.trust.watched_file import CHECK_INTERVAL_S
 
 if TYPE_CHECKING:
     from pathlib import Path

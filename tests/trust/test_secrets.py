@@ -11,9 +11,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.config import Cluster, Config, Data, Encryption
-from cloudgrpc.errors import LocalFile, SettingsWrong
-from cloudgrpc.trust.secrets import (
+from cloudgrpc.common.trust.secrets import (
     CLUSTER,
     DIGEST,
     MASTER,
@@ -24,7 +22,9 @@ from cloudgrpc.trust.secrets import (
     secrets_folder,
     watch_master_keys,
 )
-from cloudgrpc.trust.watched_file import CHECK_INTERVAL_S
+from cloudgrpc.common.trust.watched_file import CHECK_INTERVAL_S
+from cloudgrpc.config import Cluster, Config, Data, Encryption
+from cloudgrpc.errors import LocalFile, SettingsWrong
 
 if TYPE_CHECKING:
     from pathlib import Path

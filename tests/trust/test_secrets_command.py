@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc import cli
+from cloudgrpc.common.trust import secret_files
 from cloudgrpc.errors import Exit
-from cloudgrpc.trust import secret_files
 from support.clients.admin_cli import admin_json
 from support.processes.program import HOST, free_port
 

@@ -18,11 +18,19 @@ import grpc
 import pytest
 
 from cloudgrpc import cli
-from cloudgrpc.chunks.base import ChunkData, compute_checksum
-from cloudgrpc.chunks.remote import MAX_AGE_ERROR, MAX_ATTEMPTS, RemoteStore
 from cloudgrpc.client.session import Gateway, Session
 from cloudgrpc.client.transfers.transfer import Transfers
 from cloudgrpc.client.trusted_gateways import connect
+from cloudgrpc.common.chunks.base import ChunkData, compute_checksum
+from cloudgrpc.common.chunks.remote import MAX_AGE_ERROR, MAX_ATTEMPTS, RemoteStore
+from cloudgrpc.common.network import rpc, tls_diagnosis
+from cloudgrpc.common.network.cluster_channel import ClusterChannel
+from cloudgrpc.common.trust import private_files
+from cloudgrpc.common.trust.certificate_authority import CertificateAuthority
+from cloudgrpc.common.trust.credentials import Credentials
+from cloudgrpc.common.trust.gateway_credentials import certify
+from cloudgrpc.common.trust.identity import GATEWAY_IDENTITY, CertificateIdentity, node_identity
+from cloudgrpc.common.trust.secrets import SharedSecret
 from cloudgrpc.config import Cluster, Config, Data
 from cloudgrpc.errors import (
     CertificateOver,
@@ -36,17 +44,9 @@ from cloudgrpc.errors import (
     PlaintextCall,
     TlsExpected,
 )
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.network import rpc, tls_diagnosis
-from cloudgrpc.network.cluster_channel import ClusterChannel
+from cloudgrpc.gateway.meta.models import new_id
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceStub
-from cloudgrpc.trust import private_files
-from cloudgrpc.trust.certificate_authority import CertificateAuthority
-from cloudgrpc.trust.credentials import Credentials
-from cloudgrpc.trust.gateway_credentials import certify
-from cloudgrpc.trust.identity import GATEWAY_IDENTITY, CertificateIdentity, node_identity
-from cloudgrpc.trust.secrets import SharedSecret
 from support.clients.admin_cli import admin, admin_key
 from support.clients.grpc_user import CALL_S
 from support.clusters.settings import UNHURRIED

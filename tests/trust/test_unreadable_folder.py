@@ -6,12 +6,12 @@ from contextlib import contextmanager
 import pytest
 
 from cloudgrpc import config
-from cloudgrpc.serve import lost_data
-from cloudgrpc.setup import machine, recovery_damage
-from cloudgrpc.trust import secrets, secrets_backup
-from cloudgrpc.trust.certificate_authority import CertificateAuthority
-from cloudgrpc.trust.credentials import Credentials
-from cloudgrpc.trust.identity import node_identity
+from cloudgrpc.common.trust import secrets, secrets_backup
+from cloudgrpc.common.trust.certificate_authority import CertificateAuthority
+from cloudgrpc.common.trust.credentials import Credentials
+from cloudgrpc.common.trust.identity import node_identity
+from cloudgrpc.host.serve import lost_data
+from cloudgrpc.host.setup import machine, recovery_damage
 
 pytestmark = [pytest.mark.quick, pytest.mark.linux]
 

@@ -102,8 +102,8 @@ gateway = importlib.import_module(cli.MODULES["gateway"])  # each version has it
 gateway._check_campay = lambda config: None
 if hasattr(gateway, "payment_sandbox"):
     gateway.payment_sandbox.check = lambda *_, **__: None
-if direct_uploads := sys.modules.get("cloudgrpc.actions.transfers.direct_uploads"):
-    direct_uploads.DIRECT_THRESHOLD_BYTES = 0
+for name in [name for name in sys.modules if name.endswith(".actions.transfers.direct_uploads")]:
+    sys.modules[name].DIRECT_THRESHOLD_BYTES = 0
 cli.main()
 """
 
@@ -124,7 +124,7 @@ class OldCluster(LocalCluster):
 
 
 def make_archive(checkout: Path, database: Database | None, name: str) -> None:
-    step = max((checkout / "cloudgrpc" / "meta" / "migrations").glob("[0-9]*.py")).stem
+    step = max(checkout.glob("cloudgrpc/**/meta/migrations/[0-9]*.py")).stem
     number = int(step[:4])
     with (
         tempfile.TemporaryDirectory() as folder,

@@ -8,7 +8,7 @@ import sys
 import pytest
 
 from cloudgrpc.errors import SchemaNewer, UpgradeBackupFailed
-from cloudgrpc.meta import schema_steps
+from cloudgrpc.gateway.meta import schema_steps
 from support.clients.admin_cli import admin, admin_json
 from support.clusters.node_backups import SETTINGS, reopen
 from support.processes.environment import clean_environment

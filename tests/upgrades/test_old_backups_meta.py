@@ -11,11 +11,11 @@ import pytest
 from cloudgrpc.core.backups import backup_format
 from cloudgrpc.core.backups.backup_format import BackupHeader, BackupTableHeading, TableRows
 from cloudgrpc.errors import BackupUnreadable
-from cloudgrpc.meta import schema_steps
-from cloudgrpc.meta.backups import journal, restoring
-from cloudgrpc.meta.backups.models import Revocation
-from cloudgrpc.meta.export import snapshot
-from cloudgrpc.meta.links.models import Link
+from cloudgrpc.gateway.meta import schema_steps
+from cloudgrpc.gateway.meta.backups import journal, restoring
+from cloudgrpc.gateway.meta.backups.models import Revocation
+from cloudgrpc.gateway.meta.export import snapshot
+from cloudgrpc.gateway.meta.links.models import Link
 from upgrades.saved_archives import BACKUP_FILE, LAST_RELEASE, archive_path
 
 pytestmark = [pytest.mark.quick, pytest.mark.lengthy]

@@ -7,16 +7,16 @@ from types import SimpleNamespace
 
 import pytest
 
-from cloudgrpc.api.grpc.services.payment_serializers import serialize_admin_record
+from cloudgrpc.base.old_formats import message_templates
 from cloudgrpc.config import Config, Site
 from cloudgrpc.core import event_kinds
 from cloudgrpc.core.accounts.site import from_config
 from cloudgrpc.core.payments import reasons
-from cloudgrpc.meta import schema
-from cloudgrpc.meta.accounts import site
-from cloudgrpc.meta.events import history
-from cloudgrpc.meta.payments.models import Payment
-from cloudgrpc.old_formats import message_templates
+from cloudgrpc.gateway.api.grpc.services.payment_serializers import serialize_admin_record
+from cloudgrpc.gateway.meta import schema
+from cloudgrpc.gateway.meta.accounts import site
+from cloudgrpc.gateway.meta.events import history
+from cloudgrpc.gateway.meta.payments.models import Payment
 from support.metadata.meta_database import opened
 
 pytestmark = [pytest.mark.quick, pytest.mark.usefixtures("keyring")]

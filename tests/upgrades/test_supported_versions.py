@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.client.session import Gateway, SessionStore, SignIn
+from cloudgrpc.common.network import rpc
 from cloudgrpc.core import version_check
 from cloudgrpc.errors import Exit, NotOffered
-from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_args, admin_json, warning_codes
 from support.clients.file_transfers import CHUNK, content

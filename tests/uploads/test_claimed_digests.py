@@ -188,7 +188,7 @@ def test_migration_marks_digests_of_old_large_files_as_claimed(shared: SharedFil
     copied = copy(owner, forged, shared.folder, "copied")
     small = guest.upload("small", b"small", folder=shared.folder).file_id
     condition = f"entry_id IN {(shared.file_id, forged, copied, small)}"
-    statements = importlib.import_module("cloudgrpc.meta.migrations.0015_fair_use").FILLS
+    statements = importlib.import_module("cloudgrpc.gateway.meta.migrations.0015_fair_use").FILLS
     (marking,) = (item for item in statements if item.startswith("UPDATE version SET claimed_by"))
     with owner.cluster.transaction("rw") as cursor:
         cursor.execute(f"UPDATE version SET claimed_by = '' WHERE {condition}")  # as earlier releases left them

@@ -7,11 +7,11 @@ from dataclasses import replace
 import pytest
 
 from cloudgrpc.core.accounts.access_keys import KeyScope
-from cloudgrpc.meta.files import changes, checksums, copying, files, tree, versions
-from cloudgrpc.meta.files.digests import uploader_id
-from cloudgrpc.meta.links.visits import VisitorPrincipal
-from cloudgrpc.meta.sharing import sharing
-from cloudgrpc.meta.transfers import deduplication, upload_commit
+from cloudgrpc.gateway.meta.files import changes, checksums, copying, files, tree, versions
+from cloudgrpc.gateway.meta.files.digests import uploader_id
+from cloudgrpc.gateway.meta.links.visits import VisitorPrincipal
+from cloudgrpc.gateway.meta.sharing import sharing
+from cloudgrpc.gateway.meta.transfers import deduplication, upload_commit
 from support.metadata.meta_database import HOUR, KEEP, LIMITS, upload_request
 
 pytestmark = pytest.mark.quick

@@ -8,18 +8,18 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc import config
-from cloudgrpc.actions.transfers.deduplication import Deduplication
-from cloudgrpc.meta.backups import node_backups, recent_backups
-from cloudgrpc.meta.backups.backup import BackupResult
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import changes
-from cloudgrpc.meta.transfers import originals
-from cloudgrpc.meta.transfers.originals import DeviceFile, FileBackupState
+from cloudgrpc.gateway.actions.transfers.deduplication import Deduplication
+from cloudgrpc.gateway.meta.backups import node_backups, recent_backups
+from cloudgrpc.gateway.meta.backups.backup import BackupResult
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import changes
+from cloudgrpc.gateway.meta.transfers import originals
+from cloudgrpc.gateway.meta.transfers.originals import DeviceFile, FileBackupState
 from support.metadata.meta_database import HOUR, SECOND, Meta
 from support.metadata.transfers import Gateway
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Any
 import pytest
 import requests
 
-from cloudgrpc.api.http.tus import IDLE_TIMEOUT_S
-from cloudgrpc.meta.transfers.upload_tails import MAX_TAILS
+from cloudgrpc.gateway.api.http.tus import IDLE_TIMEOUT_S
+from cloudgrpc.gateway.meta.transfers.upload_tails import MAX_TAILS
 from support.clients.cookie_client import CookieClient
 from support.clients.file_transfers import (
     CHUNK,

@@ -4,7 +4,7 @@ import tracemalloc
 
 import pytest
 
-from cloudgrpc.meta.transfers import multipart
+from cloudgrpc.gateway.meta.transfers import multipart
 from support.metadata.meta_database import HOUR, KEEP, LIMITS, upload_request
 
 pytestmark = pytest.mark.quick

@@ -8,15 +8,15 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc import config
-from cloudgrpc.actions.nodes.direct_nodes import DirectNodes
-from cloudgrpc.actions.transfers.direct_downloads import encrypted_chunk_bytes
-from cloudgrpc.actions.transfers.direct_uploads import DeliveredChunk, DirectUploads
-from cloudgrpc.actions.transfers.multipart import MultipartUploads
-from cloudgrpc.chunks.base import compute_checksum
+from cloudgrpc.common.chunks.base import compute_checksum
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.core.transfers.tickets import DirectAccess, sign_acknowledgement
 from cloudgrpc.errors import NodeUnavailable, UploadBusy
-from cloudgrpc.meta.transfers.models import Receipt
+from cloudgrpc.gateway.actions.nodes.direct_nodes import DirectNodes
+from cloudgrpc.gateway.actions.transfers.direct_downloads import encrypted_chunk_bytes
+from cloudgrpc.gateway.actions.transfers.direct_uploads import DeliveredChunk, DirectUploads
+from cloudgrpc.gateway.actions.transfers.multipart import MultipartUploads
+from cloudgrpc.gateway.meta.transfers.models import Receipt
 from support.metadata.meta_database import upload_request
 from support.metadata.transfers import (
     FILM,
@@ -30,7 +30,7 @@ from support.metadata.transfers import (
 )
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
     from support.metadata.meta_database import Meta
 
 pytestmark = pytest.mark.quick

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 import grpc
 import pytest
 
-from cloudgrpc.actions.transfers.small_uploads import MAX_CONCURRENT_BATCHES_PER_ACCOUNT
-from cloudgrpc.network import rpc
+from cloudgrpc.common.network import rpc
+from cloudgrpc.gateway.actions.transfers.small_uploads import MAX_CONCURRENT_BATCHES_PER_ACCOUNT
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import FileServiceStub
 from support.clients.file_transfers import (

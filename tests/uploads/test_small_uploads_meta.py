@@ -11,19 +11,25 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from cloudgrpc.errors import Missing, NameTaken, QuotaExceeded, ReadOnlyShare, UploadEnded, VersionMoved
-from cloudgrpc.meta.files import changes, folder_lists
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.sharing import sharing
-from cloudgrpc.meta.sharing.sharing import Terms
-from cloudgrpc.meta.transfers import upload_commit, upload_start, uploads
-from cloudgrpc.meta.transfers.models import Receipt, Upload, UploadChunk
-from cloudgrpc.meta.transfers.upload_start import PlannedUpload, StartedUpload
-from cloudgrpc.meta.transfers.uploads import PlannedChunk, StoredChunk, StoredUpload, UploadRequest, UploadResult
+from cloudgrpc.gateway.meta.files import changes, folder_lists
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.sharing import sharing
+from cloudgrpc.gateway.meta.sharing.sharing import Terms
+from cloudgrpc.gateway.meta.transfers import upload_commit, upload_start, uploads
+from cloudgrpc.gateway.meta.transfers.models import Receipt, Upload, UploadChunk
+from cloudgrpc.gateway.meta.transfers.upload_start import PlannedUpload, StartedUpload
+from cloudgrpc.gateway.meta.transfers.uploads import (
+    PlannedChunk,
+    StoredChunk,
+    StoredUpload,
+    UploadRequest,
+    UploadResult,
+)
 from support.metadata.meta_database import HOUR, KEEP, LIMITS, MIME, Meta
 
 if TYPE_CHECKING:
     from cloudgrpc.errors import CloudError
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = [pytest.mark.quick, pytest.mark.usefixtures("keyring")]
 

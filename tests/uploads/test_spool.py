@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from cloudgrpc.actions.transfers.budget import MemoryBudget
-from cloudgrpc.actions.transfers.spool import MEMORY_BYTES, PIECE_BYTES, SpoolFile, open_spool
-from cloudgrpc.actions.transfers.upload_buffer import UploadBuffer
 from cloudgrpc.errors import ServerFull
+from cloudgrpc.gateway.actions.transfers.budget import MemoryBudget
+from cloudgrpc.gateway.actions.transfers.spool import MEMORY_BYTES, PIECE_BYTES, SpoolFile, open_spool
+from cloudgrpc.gateway.actions.transfers.upload_buffer import UploadBuffer
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator

@@ -18,7 +18,7 @@ from cloudgrpc.errors import (
     UploadEnded,
     UploadUnfinished,
 )
-from cloudgrpc.meta.transfers.upload_sessions import ChunkSpan
+from cloudgrpc.gateway.meta.transfers.upload_sessions import ChunkSpan
 from support.metadata.transfers import (
     DIGEST,
     FILM,
@@ -32,7 +32,7 @@ from support.metadata.transfers import (
 from support.runs.waiting import async_wait_until
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
     from support.metadata.meta_database import Meta
 
 pytestmark = pytest.mark.quick

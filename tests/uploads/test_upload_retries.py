@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import grpc
 
-from cloudgrpc.network import rpc
+from cloudgrpc.common.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import FileServiceStub
 from support.clients.file_transfers import (

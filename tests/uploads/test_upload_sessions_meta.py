@@ -22,21 +22,21 @@ from cloudgrpc.errors import (
     UploadUnfinished,
     VersionMoved,
 )
-from cloudgrpc.meta.files import changes, chunk_lists, files
-from cloudgrpc.meta.files.models import Version
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.replication import copies
-from cloudgrpc.meta.sharing import sharing
-from cloudgrpc.meta.sharing.sharing import Terms
-from cloudgrpc.meta.transfers import upload_sessions as sessions
-from cloudgrpc.meta.transfers import upload_start, uploads
-from cloudgrpc.meta.transfers.models import Upload, UploadChunk
-from cloudgrpc.meta.transfers.upload_sessions import ChunkSpan, Session
-from cloudgrpc.meta.transfers.uploads import PlannedChunk, StoredChunk, UploadResult
+from cloudgrpc.gateway.meta.files import changes, chunk_lists, files
+from cloudgrpc.gateway.meta.files.models import Version
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.replication import copies
+from cloudgrpc.gateway.meta.sharing import sharing
+from cloudgrpc.gateway.meta.sharing.sharing import Terms
+from cloudgrpc.gateway.meta.transfers import upload_sessions as sessions
+from cloudgrpc.gateway.meta.transfers import upload_start, uploads
+from cloudgrpc.gateway.meta.transfers.models import Upload, UploadChunk
+from cloudgrpc.gateway.meta.transfers.upload_sessions import ChunkSpan, Session
+from cloudgrpc.gateway.meta.transfers.uploads import PlannedChunk, StoredChunk, UploadResult
 from support.metadata.meta_database import HOUR, INVALID_IDS, KEEP, LIMITS, Meta, upload_request
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = pytest.mark.quick
 

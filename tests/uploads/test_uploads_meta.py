@@ -14,23 +14,23 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from cloudgrpc.errors import Missing, NameTaken, QuotaExceeded, RequestIdReused, UploadEnded, VersionMoved
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.files import changes, chunk_lists, files
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.nodes import nodes
-from cloudgrpc.meta.replication import copies
-from cloudgrpc.meta.sharing import sharing
-from cloudgrpc.meta.transfers import upload_commit, upload_start, uploads
-from cloudgrpc.meta.transfers.models import Receipt, Upload, UploadChunk
-from cloudgrpc.meta.transfers.upload_start import StartedUpload
-from cloudgrpc.meta.transfers.uploads import PlannedChunk, StoredChunk, UploadResult
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.files import changes, chunk_lists, files
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.nodes import nodes
+from cloudgrpc.gateway.meta.replication import copies
+from cloudgrpc.gateway.meta.sharing import sharing
+from cloudgrpc.gateway.meta.transfers import upload_commit, upload_start, uploads
+from cloudgrpc.gateway.meta.transfers.models import Receipt, Upload, UploadChunk
+from cloudgrpc.gateway.meta.transfers.upload_start import StartedUpload
+from cloudgrpc.gateway.meta.transfers.uploads import PlannedChunk, StoredChunk, UploadResult
 from support.metadata.meta_database import HOUR, INVALID_IDS, KEEP, LIMITS, Meta, plan, upload_request
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 pytestmark = [pytest.mark.quick, pytest.mark.usefixtures("keyring")]
 

@@ -4,10 +4,10 @@ import asyncio
 
 import pytest
 
-from cloudgrpc.api.webdav import bodies
-from cloudgrpc.api.webdav.methods import DavMethods
-from cloudgrpc.meta.webdav.path_lookup import DavRequest
-from cloudgrpc.meta.webdav.read_operations import DavResource
+from cloudgrpc.gateway.api.webdav import bodies
+from cloudgrpc.gateway.api.webdav.methods import DavMethods
+from cloudgrpc.gateway.meta.webdav.path_lookup import DavRequest
+from cloudgrpc.gateway.meta.webdav.read_operations import DavResource
 
 pytestmark = pytest.mark.quick
 

@@ -8,12 +8,12 @@ from types import SimpleNamespace
 import pytest
 
 from cloudgrpc import config
-from cloudgrpc.actions.transfers.budget import MemoryBudget
-from cloudgrpc.actions.transfers.path_writer import IncomingFile, PathWriter
-from cloudgrpc.actions.webdav.path_uploads import PathUploads
 from cloudgrpc.core.files.attributes import FileAttributes
-from cloudgrpc.meta.transfers.path_writes import FileDetails
-from cloudgrpc.meta.webdav.path_lookup import DavRequest
+from cloudgrpc.gateway.actions.transfers.budget import MemoryBudget
+from cloudgrpc.gateway.actions.transfers.path_writer import IncomingFile, PathWriter
+from cloudgrpc.gateway.actions.webdav.path_uploads import PathUploads
+from cloudgrpc.gateway.meta.transfers.path_writes import FileDetails
+from cloudgrpc.gateway.meta.webdav.path_lookup import DavRequest
 from support.metadata.transfers import reader
 
 pytestmark = pytest.mark.quick

@@ -8,8 +8,8 @@ from typing import Any, cast
 
 import pytest
 
-from cloudgrpc.actions.transfers.small_uploads import SmallFile
-from cloudgrpc.actions.transfers.upload_groups import MAX_OVERLAPPING_GROUPS, OVERLAP_AFTER_S, UploadGroups
+from cloudgrpc.gateway.actions.transfers.small_uploads import SmallFile
+from cloudgrpc.gateway.actions.transfers.upload_groups import MAX_OVERLAPPING_GROUPS, OVERLAP_AFTER_S, UploadGroups
 from support.processes.program import PATIENCE_S
 
 pytestmark = pytest.mark.quick

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.actions.transfers.path_writer import LOCK_RECHECK_AFTER_S
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.webdav.read_operations import ENTRIES_PER_PAGE
+from cloudgrpc.gateway.actions.transfers.path_writer import LOCK_RECHECK_AFTER_S
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.webdav.read_operations import ENTRIES_PER_PAGE
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.cookie_client import CookieClient
 from support.clients.dav_client import DavClient

@@ -314,10 +314,10 @@ def test_completed_local_paths_are_parsed_back_correctly(anna: WindowsUser) -> N
     anna.write("in/N'Di & co/é t.txt", b"x")
     anna.program(r"""
         from cloudgrpc.client.session import Gateway, SessionStore, config_folder
-        from cloudgrpc.shell.line_parser import split_line
-        from cloudgrpc.shell.prompt.completer import Completer
-        from cloudgrpc.shell.shell import Shell
-        import cloudgrpc.shell.prompt.prompt, cloudgrpc.admin.dashboard.app
+        from cloudgrpc.client.shell.line_parser import split_line
+        from cloudgrpc.client.shell.prompt.completer import Completer
+        from cloudgrpc.client.shell.shell import Shell
+        import cloudgrpc.client.shell.prompt.prompt, cloudgrpc.client.admin.dashboard.app
 
         store = SessionStore(config_folder())
         with Gateway(store.last_address()) as gateway:

@@ -5,7 +5,7 @@ The source code only contains English text, which also serves as each message's 
 scripts/languages.py keeps the files up to date.
 """
 
-from cloudgrpc.languages.deferred_translation import Phrase, TranslatableText
-from cloudgrpc.languages.folders import ENGLISH, best_match, list_available, load, native_name, to_tag
+from cloudgrpc.base.languages.deferred_translation import Phrase, TranslatableText
+from cloudgrpc.base.languages.folders import ENGLISH, best_match, list_available, load, native_name, to_tag
 
 __all__ = ["ENGLISH", "Phrase", "TranslatableText", "best_match", "list_available", "load", "native_name", "to_tag"]

@@ -2,7 +2,7 @@
 
 from typing import Self
 
-from cloudgrpc.languages import placeholders
+from cloudgrpc.base.languages import placeholders
 
 
 class TranslatableText(str):

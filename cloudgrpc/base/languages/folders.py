@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
     import babel
 
-    from cloudgrpc.languages.translations import Translations
+    from cloudgrpc.base.languages.translations import Translations
 
 FOLDER = Path(__file__).parent
 ENGLISH = "en"
@@ -84,7 +84,7 @@ def get_babel_locale(code: str) -> babel.Locale:
 
 @functools.cache
 def _load_translations(code: str) -> Translations:
-    from cloudgrpc.languages.translations import Translations
+    from cloudgrpc.base.languages.translations import Translations
 
     # Load customers.po last so that its plural rule wins: a translator may never have opened the other file.
     return Translations(sorted((FOLDER / code).glob("*.po"), reverse=True))

@@ -7,8 +7,8 @@ import re
 import shlex
 lazy from collections.abc import Callable, Mapping
 
-from cloudgrpc.deployment import Installation, detect_installation
-from cloudgrpc.remedies import REMEDIES
+from cloudgrpc.base.deployment import Installation, detect_installation
+from cloudgrpc.base.remedies import REMEDIES
 
 # A placeholder is `{name}` or `{name:format}`. The two groups are the name and the format.
 PLACEHOLDER = re.compile(r"\{(\w+)(?::([^{}]+))?\}")
@@ -20,7 +20,7 @@ COMMAND_FACT = re.compile(r"\$(\w+)")
 # A word such as FILE, which the reader replaces. It's the only part of a command that may be translated.
 METAVARIABLE = re.compile(r"\b[A-ZÀ-ÝŒ_]+\b")
 
-# `{remedy:NAME}` includes this installation's advice from `remedies.py`.
+# `{remedy:NAME}` includes this installation's advice from `base/remedies.py`.
 REMEDY = re.compile(r"\{remedy:(\w+)\}")
 
 # An optional part is enclosed in square brackets and contains at least one placeholder.

@@ -6,7 +6,7 @@ import gettext
 import logging
 from typing import TYPE_CHECKING
 
-from cloudgrpc.languages import placeholders
+from cloudgrpc.base.languages import placeholders
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

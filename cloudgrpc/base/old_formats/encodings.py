@@ -10,7 +10,7 @@ import codecs
 import re
 from contextlib import suppress
 
-from cloudgrpc.text import text_files
+from cloudgrpc.base.text import text_files
 
 # Detected by a byte-order mark, or by the null bytes in an initial ASCII character. UTF-32 is checked first, because it
 # starts like UTF-16.

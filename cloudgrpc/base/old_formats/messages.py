@@ -12,7 +12,7 @@ import re
 from typing import Any, NamedTuple
 lazy from collections.abc import Mapping
 
-from cloudgrpc.old_formats import message_templates
+from cloudgrpc.base.old_formats import message_templates
 
 _REJECTION_PREFIX = "refused."
 _PLACEHOLDER = re.compile(r"\{(\w+)(?::([^{}]+))?\}")

@@ -6,7 +6,7 @@ import errno
 import os
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.languages import Phrase, TranslatableText
+from cloudgrpc.base.languages import Phrase, TranslatableText
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

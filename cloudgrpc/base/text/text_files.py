@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Literal, TextIO
 lazy import webencodings  # type: ignore[import-untyped]
 lazy from bs4.dammit import EncodingDetector, UnicodeDammit
 
-from cloudgrpc.languages import Phrase, TranslatableText
+from cloudgrpc.base.languages import Phrase, TranslatableText
 
 if TYPE_CHECKING:
     from pathlib import Path

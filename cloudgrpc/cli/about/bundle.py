@@ -1,9 +1,9 @@
 """Provide the commit and licences for this build.
 
 An executable can't work these out itself, because it contains neither git nor the package metadata. Instead, the build
-runs this module and includes its output in the executable as cloudgrpc/about/bundle.json:
+runs this module and includes its output in the executable as cloudgrpc/cli/about/bundle.json:
 
-    python -m cloudgrpc.about.bundle [--without-x265] > FILE
+    python -m cloudgrpc.cli.about.bundle [--without-x265] > FILE
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from pathlib import Path
 import msgspec
 from msgspec import Struct
 
-from cloudgrpc.about.licences import CHECKOUT, Licence, find_runtime_packages, gather, without_x265
+from cloudgrpc.cli.about.licences import CHECKOUT, Licence, find_runtime_packages, gather, without_x265
 
 FILE = Path(__file__).with_name("bundle.json")
 GIT_TIMEOUT_S = 5.0

@@ -10,8 +10,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.about.subcommands import Subcommand, first_sentence, iter_role_subcommands, iter_subcommands
-from cloudgrpc.terminal.completion_hints import CompletionKind, get_completion_hint
+from cloudgrpc.cli.about.subcommands import Subcommand, first_sentence, iter_role_subcommands, iter_subcommands
+from cloudgrpc.client.terminal.completion_hints import CompletionKind, get_completion_hint
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping

@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING
 
 import shtab
 
-from cloudgrpc.about.command_tree import FILE, FOLDER, build_tree
+from cloudgrpc.cli.about.command_tree import FILE, FOLDER, build_tree
 
 if TYPE_CHECKING:
-    from cloudgrpc.about.command_tree import CommandNode, CompletionValues
+    from cloudgrpc.cli.about.command_tree import CommandNode, CompletionValues
 
 _LOCAL_NAMES = {FILE: shtab.FILE, FOLDER: shtab.DIRECTORY}
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from msgspec import Struct, structs
 
 import cloudgrpc
-from cloudgrpc.about.crates import choose_licences, describe_crate, find_crates
+from cloudgrpc.cli.about.crates import choose_licences, describe_crate, find_crates
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator

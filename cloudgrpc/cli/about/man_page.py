@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import cloudgrpc
-from cloudgrpc.about.command_tree import build_tree
-from cloudgrpc.about.man_text import render_page
+from cloudgrpc.cli.about.command_tree import build_tree
+from cloudgrpc.cli.about.man_text import render_page
 
 if TYPE_CHECKING:
     import argparse

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
     from datetime import date
 
-    from cloudgrpc.about.command_tree import CommandNode
+    from cloudgrpc.cli.about.command_tree import CommandNode
 
 ENVIRONMENT = {
     "CLOUDGRPC_CONFIG": "Path to the settings file. Same as --config.",

@@ -11,11 +11,11 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.certs import role as certs_role
-from cloudgrpc.admin.flags import SUBCOMMANDS
-from cloudgrpc.admin.secrets import role as secrets_role
+from cloudgrpc.client.admin.certs import role as certs_role
+from cloudgrpc.client.admin.flags import SUBCOMMANDS
+from cloudgrpc.client.admin.secrets import role as secrets_role
 from cloudgrpc.client.session import Gateway, SessionStore
-from cloudgrpc.shell.shell import Shell
+from cloudgrpc.client.shell.shell import Shell
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -11,17 +11,17 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc import __version__
-from cloudgrpc.about.bundle import BuildInfo, load_build_info
+from cloudgrpc.cli.about.bundle import BuildInfo, load_build_info
+from cloudgrpc.client.terminal.render import print_json
 from cloudgrpc.errors import CloudError
-from cloudgrpc.meta import db, schema_steps
-from cloudgrpc.meta.backups import inspection
-from cloudgrpc.terminal.render import print_json
+from cloudgrpc.gateway.meta import db, schema_steps
+from cloudgrpc.gateway.meta.backups import inspection
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Callable
 
-    from cloudgrpc.about.licences import Licence
+    from cloudgrpc.cli.about.licences import Licence
     from cloudgrpc.config import Config
 
 # Packages whose versions are useful in bug reports.
@@ -65,7 +65,7 @@ def _collect_versions(build: BuildInfo) -> dict[str, object]:
         "version": __version__,
         "commit": build.commit or None,
         "form": "executable" if is_frozen else "source",
-        "place": sys.executable if is_frozen else str(Path(__file__).parents[1]),
+        "place": sys.executable if is_frozen else str(Path(__file__).parents[2]),
         "python": platform.python_version(),
         "platform": platform.platform(),
         "engines": inspection.get_engine_versions()

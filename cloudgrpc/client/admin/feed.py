@@ -5,13 +5,13 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.client import EventStreamStart
+from cloudgrpc.client.admin.client import EventStreamStart
 from cloudgrpc.errors import GatewayUnreachable, Internal, TooSlow, Unavailable
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from cloudgrpc.admin.client import AdminClient, EventSelection
+    from cloudgrpc.client.admin.client import AdminClient, EventSelection
     from cloudgrpc.errors import CloudError
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 

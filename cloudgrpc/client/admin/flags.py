@@ -8,9 +8,9 @@ from __future__ import annotations
 import argparse
 from functools import partial
 
-from cloudgrpc.terminal.flags import add_ask_nothing, add_trust_flags, add_yes
-from cloudgrpc.terminal.language import tr
-from cloudgrpc.terminal.overview import OverviewHelp, format_groups
+from cloudgrpc.client.terminal.flags import add_ask_nothing, add_trust_flags, add_yes
+from cloudgrpc.client.terminal.overview import OverviewHelp, format_groups
+from cloudgrpc.common.language import tr
 
 # The reports ("views") that take no argument. Each is also a subcommand, so `admin status` means `admin --status`.
 VIEWS = {
@@ -76,12 +76,14 @@ _GROUPS = {
 _MODULES = {name: module for group in _GROUPS.values() for name, module, _ in group}
 # Subcommands that open the database directly, without a gateway. Their modules are in servers/database.
 DATABASE_SUBCOMMANDS = {
-    name: f"cloudgrpc.servers.database.{module}"
+    name: f"cloudgrpc.host.database.{module}"
     for name, module in _MODULES.items()
     if module in {"migrate", "reverted", "reset"}
 }
 SUBCOMMANDS = {
-    name: f"cloudgrpc.admin.commands.{module}" for name, module in _MODULES.items() if name not in DATABASE_SUBCOMMANDS
+    name: f"cloudgrpc.client.admin.commands.{module}"
+    for name, module in _MODULES.items()
+    if name not in DATABASE_SUBCOMMANDS
 }
 
 

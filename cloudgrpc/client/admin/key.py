@@ -6,9 +6,9 @@ import getpass
 import sys
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.trust import private_files
+from cloudgrpc.common.trust.secrets import ADMIN, decode_secret, secrets_folder
 from cloudgrpc.errors import AdminKeyMissing
-from cloudgrpc.trust import private_files
-from cloudgrpc.trust.secrets import ADMIN, decode_secret, secrets_folder
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config

@@ -6,14 +6,14 @@ import importlib
 import sys
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.client import AdminClient
-from cloudgrpc.admin.flags import SUBCOMMANDS
-from cloudgrpc.admin.key import load_admin_key
-from cloudgrpc.admin.views import selection
+from cloudgrpc.client.admin.client import AdminClient
+from cloudgrpc.client.admin.flags import SUBCOMMANDS
+from cloudgrpc.client.admin.key import load_admin_key
+from cloudgrpc.client.admin.views import selection
 from cloudgrpc.client.gateway_choice import validate_address
+from cloudgrpc.client.terminal import render
 from cloudgrpc.client.trusted_gateways import connect
 from cloudgrpc.errors import CloudError, Exit, UsageWrong
-from cloudgrpc.terminal import render
 
 if TYPE_CHECKING:
     import argparse
@@ -36,7 +36,7 @@ def run(config: Config, args: argparse.Namespace) -> int:
 
 def _show_view(config: Config, args: argparse.Namespace) -> int:
     name = selection.choose_view(args)
-    view = importlib.import_module(f"cloudgrpc.admin.views.{selection.VIEWS[name].module}")
+    view = importlib.import_module(f"cloudgrpc.client.admin.views.{selection.VIEWS[name].module}")
     options = view.parse_options(args)
     with connect_to_gateway(config, args) as gateway:
         client = AdminClient(gateway, load_admin_key(config))
@@ -55,7 +55,7 @@ def _run_dashboard(config: Config, args: argparse.Namespace) -> int:
         client = AdminClient(gateway, load_admin_key(config))
         # Make a request first, so that errors such as a wrong key appear before the dashboard takes over the screen.
         client.status()
-        from cloudgrpc.admin.dashboard import app
+        from cloudgrpc.client.admin.dashboard import app
 
         app.run(client)
     return Exit.OK

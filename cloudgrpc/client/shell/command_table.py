@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
 
-    from cloudgrpc.terminal.parser import Command
+    from cloudgrpc.client.terminal.parser import Command
 
 # Command names, grouped by what's loaded together. They're listed here so that `cloudgrpc ls` can be recognised without
 # loading the shell.

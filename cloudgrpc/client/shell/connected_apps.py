@@ -6,8 +6,8 @@ import sys
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client import account
+from cloudgrpc.client.terminal import render
 from cloudgrpc.errors import CloudError
-from cloudgrpc.terminal import render
 
 if TYPE_CHECKING:
     from cloudgrpc.client.session import Session

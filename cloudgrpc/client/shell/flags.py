@@ -5,8 +5,8 @@ from __future__ import annotations
 import argparse
 import textwrap
 
-from cloudgrpc.shell import command_table
-from cloudgrpc.terminal.flags import add_trust_flags
+from cloudgrpc.client.shell import command_table
+from cloudgrpc.client.terminal.flags import add_trust_flags
 
 GATEWAY_HELP = (
     "gateway to connect to, or a comma-separated list (default: the one in your settings, then the one you last signed "

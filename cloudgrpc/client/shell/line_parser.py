@@ -7,9 +7,9 @@ import re
 import shlex
 from typing import NamedTuple
 
+from cloudgrpc.client.terminal.home_paths import expand_flag_value, expand_home
+from cloudgrpc.common.system.console import ESCAPE_CHAR
 from cloudgrpc.errors import OperatorUnsupported, UsageWrong
-from cloudgrpc.system.console import ESCAPE_CHAR
-from cloudgrpc.terminal.home_paths import expand_flag_value, expand_home
 
 # The prefix that passes the rest of the line to the system shell.
 LOCAL_PREFIX = "!"

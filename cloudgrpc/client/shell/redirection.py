@@ -10,9 +10,9 @@ from contextlib import contextmanager, redirect_stdout, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.shell.commands.local import start_local, wait_at_prompt
+from cloudgrpc.client.terminal.streams import GuardedStdout
 from cloudgrpc.errors import LocalFile
-from cloudgrpc.shell.commands.local import start_local, wait_at_prompt
-from cloudgrpc.terminal.streams import GuardedStdout
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
     from _typeshed import ReadableBuffer
 
-    from cloudgrpc.shell.line_parser import Redirection
+    from cloudgrpc.client.shell.line_parser import Redirection
 
 
 class OutputFile(GuardedStdout):

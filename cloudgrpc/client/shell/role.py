@@ -6,17 +6,17 @@ import signal
 import sys
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text import text_files
 from cloudgrpc.client.access_key import load_key
 from cloudgrpc.client.gateway_choice import choose_address, validate_address
 from cloudgrpc.client.session import Gateway, SessionStore, config_folder
+from cloudgrpc.client.shell.shell import Shell
 from cloudgrpc.client.trusted_gateways import connect
+from cloudgrpc.common.system import console
+from cloudgrpc.common.system.executable import debounce_signal
 from cloudgrpc.errors import (
     Exit,
 )
-from cloudgrpc.shell.shell import Shell
-from cloudgrpc.system import console
-from cloudgrpc.system.executable import debounce_signal
-from cloudgrpc.text import text_files
 
 if TYPE_CHECKING:
     import argparse
@@ -48,8 +48,8 @@ def run(config: Config, args: argparse.Namespace) -> int:
         if not sys.stdin.isatty():
             return shell.run_script(text_files.configure_stream(sys.stdin))
         # Import the prompt lazily, because cmd2 takes 0.2 s to load.
-        from cloudgrpc.shell.prompt.line_history import CommandHistory
-        from cloudgrpc.shell.prompt.prompt import ShellPrompt
+        from cloudgrpc.client.shell.prompt.line_history import CommandHistory
+        from cloudgrpc.client.shell.prompt.prompt import ShellPrompt
 
         shell.is_prompting = True
         ShellPrompt(shell, CommandHistory(config_folder())).cmdloop()

@@ -16,6 +16,22 @@ from typing import TYPE_CHECKING
 from cloudgrpc.client.outages import DEFAULT_RETRY_S, OutageWaiter, resolve_retry_s
 from cloudgrpc.client.patient_session import RetryingSession
 from cloudgrpc.client.session import Gateway, Session, SessionStore, SignIn
+from cloudgrpc.client.shell.command_table import (
+    HEADINGS,
+    NAMES,
+    PAY_HEADING,
+    CommandGroup,
+    CommandTable,
+    suggest_command,
+)
+from cloudgrpc.client.shell.line_parser import LOCAL_PREFIX, split_line, split_redirection
+from cloudgrpc.client.terminal import render
+from cloudgrpc.client.terminal.completion_hints import COMMAND
+from cloudgrpc.client.terminal.overview import format_groups
+from cloudgrpc.client.terminal.parser import Command, CommandParser
+from cloudgrpc.client.terminal.sign_in import SignInFlow
+from cloudgrpc.client.terminal.terminal import StdinPrompts, can_ask
+from cloudgrpc.common.network import rpc
 from cloudgrpc.errors import (
     CallTooSlow,
     CloudError,
@@ -30,15 +46,6 @@ from cloudgrpc.errors import (
     Unexpected,
     UsageWrong,
 )
-from cloudgrpc.network import rpc
-from cloudgrpc.shell.command_table import HEADINGS, NAMES, PAY_HEADING, CommandGroup, CommandTable, suggest_command
-from cloudgrpc.shell.line_parser import LOCAL_PREFIX, split_line, split_redirection
-from cloudgrpc.terminal import render
-from cloudgrpc.terminal.completion_hints import COMMAND
-from cloudgrpc.terminal.overview import format_groups
-from cloudgrpc.terminal.parser import Command, CommandParser
-from cloudgrpc.terminal.sign_in import SignInFlow
-from cloudgrpc.terminal.terminal import StdinPrompts, can_ask
 
 if TYPE_CHECKING:
     import argparse
@@ -145,7 +152,7 @@ class Shell:
         if "\0" in line:
             raise UsageWrong(reason="the line contains a NUL character; save scripts as UTF-8")
         if line.lstrip().startswith(LOCAL_PREFIX):
-            from cloudgrpc.shell.commands.local import run_local
+            from cloudgrpc.client.shell.commands.local import run_local
 
             run_local(line.strip().removeprefix(LOCAL_PREFIX), is_prompting=self.is_prompting)
             return
@@ -153,7 +160,7 @@ class Shell:
         command, redirection = split_redirection(line) if self.is_prompting else (line, None)
         words = split_line(command)
         if redirection:
-            from cloudgrpc.shell.redirection import redirect_output
+            from cloudgrpc.client.shell.redirection import redirect_output
 
             with redirect_output(redirection):
                 self._run_signed_in(words)
@@ -294,74 +301,74 @@ class Shell:
         return [CommandGroup(heading, NAMES[key], loaders[key]) for heading, keys in HEADINGS.items() for key in keys]
 
     def _load_session_commands(self) -> list[Command]:
-        from cloudgrpc.shell.commands.sessions import SessionCommands
+        from cloudgrpc.client.shell.commands.sessions import SessionCommands
 
         return SessionCommands(self.gateway, self._store, self._sign_in, self._prompts).commands()
 
     def _load_account_commands(self) -> list[Command]:
-        from cloudgrpc.shell.commands.account import AccountCommands
+        from cloudgrpc.client.shell.commands.account import AccountCommands
 
         return AccountCommands(self._session, self._sign_in, self._prompts).commands()
 
     def _load_key_commands(self) -> list[Command]:
-        from cloudgrpc.shell.commands.keys import KeyCommands
+        from cloudgrpc.client.shell.commands.keys import KeyCommands
 
         return KeyCommands(self._session).build_commands()
 
     def _load_browse_commands(self) -> list[Command]:
-        from cloudgrpc.shell.commands.browse import BrowseCommands
+        from cloudgrpc.client.shell.commands.browse import BrowseCommands
 
         return BrowseCommands(self._session, self.places).build_commands()
 
     def _load_find_commands(self) -> list[Command]:
-        from cloudgrpc.shell.commands.find import FindCommands
+        from cloudgrpc.client.shell.commands.find import FindCommands
 
         return FindCommands(self._session, self.places).commands()
 
     def _load_overview_commands(self) -> list[Command]:
-        from cloudgrpc.shell.commands.overview import OverviewCommands
+        from cloudgrpc.client.shell.commands.overview import OverviewCommands
 
         return OverviewCommands(self._session, self.places).build_commands()
 
     def _load_transfer_commands(self) -> list[Command]:
-        from cloudgrpc.shell.commands.transfer import TransferCommands
+        from cloudgrpc.client.shell.commands.transfer import TransferCommands
 
         return TransferCommands(
             self._session, self.places, lambda: self.is_prompting or bool(self._line)
         ).build_commands()
 
     def _load_change_commands(self) -> list[Command]:
-        from cloudgrpc.shell.commands.change import ChangeCommands
+        from cloudgrpc.client.shell.commands.change import ChangeCommands
 
         return ChangeCommands(self._session, self.places).build_commands()
 
     def _load_history_commands(self) -> list[Command]:
-        from cloudgrpc.shell.commands.history import HistoryCommands
+        from cloudgrpc.client.shell.commands.history import HistoryCommands
 
         return HistoryCommands(self._session, self.places).build_commands()
 
     def _load_sharing_commands(self) -> list[Command]:
-        from cloudgrpc.shell.commands.sharing import SharingCommands
+        from cloudgrpc.client.shell.commands.sharing import SharingCommands
 
         return SharingCommands(self._session, self.places, lambda: bool(self._line)).build_commands()
 
     def _load_link_commands(self) -> list[Command]:
-        from cloudgrpc.shell.commands.links import LinkCommands
+        from cloudgrpc.client.shell.commands.links import LinkCommands
 
         return LinkCommands(self._session, self.places).build_commands()
 
     def _load_pay_commands(self) -> list[Command]:
-        from cloudgrpc.shell.commands.pay import PayCommands
+        from cloudgrpc.client.shell.commands.pay import PayCommands
 
         return PayCommands(self.gateway, self._store, self._sign_in, self._prompts).build_commands()
 
     def _load_local_commands(self) -> list[Command]:
-        from cloudgrpc.shell.commands.local import LocalCommands
+        from cloudgrpc.client.shell.commands.local import LocalCommands
 
         return LocalCommands().build_commands()
 
     def _load_gateway_commands(self) -> list[Command]:
-        from cloudgrpc.shell.commands.gateways import GatewayCommands
+        from cloudgrpc.client.shell.commands.gateways import GatewayCommands
 
         return GatewayCommands(self._store, self.gateway.address).build_commands()
 

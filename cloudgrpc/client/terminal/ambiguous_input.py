@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.terminal import terminal
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.terminal import terminal
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from cloudgrpc.terminal.render import printable
+from cloudgrpc.client.terminal.render import printable
 
 # Most browsers also list the browsers they're compatible with, so the first match wins.
 BROWSERS = {

@@ -8,7 +8,7 @@ import time
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
-from cloudgrpc.terminal.stream_table import terminal_width
+from cloudgrpc.client.terminal.stream_table import terminal_width
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -11,13 +11,13 @@ import unicodedata
 from contextlib import suppress
 from datetime import UTC, date, datetime, time, timedelta
 
-from cloudgrpc import languages
+from cloudgrpc.base import languages
+from cloudgrpc.base.languages import TranslatableText
+from cloudgrpc.base.languages.folders import get_babel_locale
+from cloudgrpc.base.text.invisible_characters import clean_number
+from cloudgrpc.client.terminal.ambiguous_input import disambiguate
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.languages import TranslatableText
-from cloudgrpc.languages.folders import get_babel_locale
-from cloudgrpc.terminal.ambiguous_input import disambiguate
-from cloudgrpc.text.invisible_characters import clean_number
 
 DURATION = re.compile(r"([0-9]{1,6}) ?(m|min|minutes?|h|hours?|d|days?|w|weeks?)")
 UNITS = {"m": timedelta(minutes=1), "h": timedelta(hours=1), "d": timedelta(days=1), "w": timedelta(weeks=1)}

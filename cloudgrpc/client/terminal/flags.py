@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.common.language import tr
 
 if TYPE_CHECKING:
     import argparse

@@ -5,10 +5,10 @@ from __future__ import annotations
 import sys
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.terminal import dates, render
+from cloudgrpc.client.terminal.completion_hints import REMOTE
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.terminal import dates, render
-from cloudgrpc.terminal.completion_hints import REMOTE
 
 if TYPE_CHECKING:
     import argparse

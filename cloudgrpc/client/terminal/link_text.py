@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.terminal import render
 from cloudgrpc.core.files.link_policy import ACCESS, INVITATION_PERMISSIONS
 from cloudgrpc.core.units import format_size
-from cloudgrpc.terminal import render
 
 if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb

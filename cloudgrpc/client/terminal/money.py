@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.terminal import render
 from cloudgrpc.core.payments.money import DEFAULT_CURRENCY, format_money
 from cloudgrpc.core.payments.phone import NETWORKS
-from cloudgrpc.terminal import render
 
 if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb

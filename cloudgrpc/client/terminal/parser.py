@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING, Any, NoReturn
 
 from msgspec import Struct
 
+from cloudgrpc.client.terminal import sizes
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.terminal import sizes
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence

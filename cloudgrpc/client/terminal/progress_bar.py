@@ -13,8 +13,8 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.progress import Unwatched
-from cloudgrpc.terminal.language import current_locale, size_words, tr
-from cloudgrpc.terminal.render import duration_text, printable
+from cloudgrpc.client.terminal.render import duration_text, printable
+from cloudgrpc.common.language import current_locale, size_words, tr
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

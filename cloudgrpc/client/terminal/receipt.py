@@ -5,13 +5,13 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.payments import short
+from cloudgrpc.client.terminal import render
+from cloudgrpc.client.terminal.money import TEST_MODE_LABELS, network_name
 from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.core.payments.offers import TRANSFER, VOUCHER
 from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
 from cloudgrpc.core.payments.phone import USSD
 from cloudgrpc.core.units import format_size
-from cloudgrpc.terminal import render
-from cloudgrpc.terminal.money import TEST_MODE_LABELS, network_name
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

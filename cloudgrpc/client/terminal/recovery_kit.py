@@ -10,6 +10,10 @@ import tarfile
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text.reasons import describe_os_error
+from cloudgrpc.client.terminal import render, terminal
+from cloudgrpc.common.language import tr, translate
+from cloudgrpc.common.trust import recovery_kit_sealing, sealed_recovery_kit, secrets_backup
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.core.encryption import recovery_code
 from cloudgrpc.errors import (
@@ -19,10 +23,6 @@ from cloudgrpc.errors import (
     RecoveryCodeWrong,
     SealedKitMissing,
 )
-from cloudgrpc.terminal import render, terminal
-from cloudgrpc.terminal.language import tr, translate
-from cloudgrpc.text.reasons import describe_os_error
-from cloudgrpc.trust import recovery_kit_sealing, sealed_recovery_kit, secrets_backup
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence

@@ -6,10 +6,10 @@ import secrets
 import sys
 import time
 
-from cloudgrpc import deployment
+from cloudgrpc.base import deployment
+from cloudgrpc.client.terminal import render, terminal
+from cloudgrpc.common.language import tr
 from cloudgrpc.core.encryption import recovery_code
-from cloudgrpc.terminal import render, terminal
-from cloudgrpc.terminal.language import tr
 
 # The alternate screen has no scrollback, so the code does not stay in the terminal.
 ENTER_ALT_SCREEN = "\x1b[?1049h\x1b[H\x1b[2J"

@@ -12,9 +12,9 @@ import textwrap
 from datetime import datetime
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text.invisible_characters import is_displayable, normalise_invisible
+from cloudgrpc.common.language import translate, translate_advice
 from cloudgrpc.core.units import format_size
-from cloudgrpc.terminal.language import translate, translate_advice
-from cloudgrpc.text.invisible_characters import is_displayable, normalise_invisible
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence

@@ -8,6 +8,8 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Protocol
 
 from cloudgrpc.client.session import MAIL_TIMEOUT_S, SignIn
+from cloudgrpc.client.terminal import yes_no
+from cloudgrpc.common.language import detect_system_language
 from cloudgrpc.errors import (
     AccountUnknown,
     AlreadyEnrolled,
@@ -24,8 +26,6 @@ from cloudgrpc.errors import (
     TooManyTries,
 )
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.terminal import yes_no
-from cloudgrpc.terminal.language import detect_system_language
 
 if TYPE_CHECKING:
     from cloudgrpc.client.session import Gateway, SessionStore

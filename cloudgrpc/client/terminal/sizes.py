@@ -6,9 +6,9 @@ import argparse
 import re
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text.invisible_characters import clean_number
+from cloudgrpc.client.terminal.ambiguous_input import disambiguate
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.terminal.ambiguous_input import disambiguate
-from cloudgrpc.text.invisible_characters import clean_number
 
 if TYPE_CHECKING:
     from collections.abc import Container, Sequence

@@ -10,7 +10,7 @@ import sys
 from itertools import repeat
 from typing import TYPE_CHECKING
 
-from cloudgrpc.terminal.render import BOLD, styled
+from cloudgrpc.client.terminal.render import BOLD, styled
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence

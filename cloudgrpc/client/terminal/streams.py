@@ -10,8 +10,8 @@ import os
 import sys
 from typing import Any
 
+from cloudgrpc.common.system import console
 from cloudgrpc.errors import OutputFailed
-from cloudgrpc.system import console
 
 ESCAPE_HANDLER = "cloudgrpc-escape"
 

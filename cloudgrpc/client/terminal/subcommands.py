@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.terminal.parser import CommandParser
+from cloudgrpc.client.terminal.parser import CommandParser
 
 if TYPE_CHECKING:
     import argparse

@@ -10,10 +10,10 @@ import time
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.terminal import render, yes_no
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.system import console
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.system import console
-from cloudgrpc.terminal import render, yes_no
-from cloudgrpc.terminal.language import tr
 
 if TYPE_CHECKING:
     import argparse

@@ -7,9 +7,9 @@ import os
 import sys
 from pathlib import Path
 
+from cloudgrpc.base.text import text_files
+from cloudgrpc.base.text.reasons import describe_os_error
 from cloudgrpc.errors import InvalidField, LocalFile
-from cloudgrpc.text import text_files
-from cloudgrpc.text.reasons import describe_os_error
 
 MAX_BYTES = 2 << 20
 

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from cloudgrpc import languages
+from cloudgrpc.base import languages
+from cloudgrpc.common.language import current_locale
 from cloudgrpc.core.accounts.locales import Locale
-from cloudgrpc.terminal.language import current_locale
 
 
 def get_answer_word(*, is_yes: bool) -> str:

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers.local_files import has_content
+from cloudgrpc.common.system import disk_features, files
 from cloudgrpc.core.files.attributes import (
     MODE_BITS,
     TIME_RANGE_NS,
@@ -20,7 +21,6 @@ from cloudgrpc.core.files.attributes import (
     stays_inside,
 )
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.system import disk_features, files
 
 if TYPE_CHECKING:
     from collections.abc import Callable

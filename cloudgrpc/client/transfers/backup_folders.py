@@ -28,9 +28,9 @@ from blake3 import blake3
 
 from cloudgrpc.client.transfers.excludes import ExcludePatterns
 from cloudgrpc.client.transfers.partial_file import aside
+from cloudgrpc.common.system import disk_features, files, locks
 from cloudgrpc.core.files.sync import path_key
 from cloudgrpc.errors import LocalFile
-from cloudgrpc.system import disk_features, files, locks
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -18,10 +18,10 @@ from cloudgrpc.client.transfers.file_download import Downloaded
 from cloudgrpc.client.transfers.local_files import destination
 from cloudgrpc.client.transfers.partial_file import part_of
 from cloudgrpc.client.transfers.retries import AWAY, HOPELESS
+from cloudgrpc.common.system.flushing import flush_folder
+from cloudgrpc.common.system.shared_flush import flush_all
 from cloudgrpc.errors import CallTooSlow, CloudError, LocalFile
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.system.flushing import flush_folder
-from cloudgrpc.system.shared_flush import flush_all
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -10,8 +10,8 @@ import grpc
 from cloudgrpc.client.transfers.local_files import local_fault
 from cloudgrpc.client.transfers.retries import AWAY
 from cloudgrpc.client.transfers.sending import Uploaded
+from cloudgrpc.common.network import rpc
 from cloudgrpc.errors import CloudError, Internal
-from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:

@@ -9,8 +9,8 @@ import msgspec
 from blake3 import blake3
 
 from cloudgrpc.client.transfers.partial_file import aside
+from cloudgrpc.common.system.files import cache_folder
 from cloudgrpc.errors import LocalFile
-from cloudgrpc.system.files import cache_folder
 
 if TYPE_CHECKING:
     from pathlib import Path

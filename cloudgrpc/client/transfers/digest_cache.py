@@ -12,7 +12,7 @@ import time
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers.cache_file import CacheFile
-from cloudgrpc.system import files
+from cloudgrpc.common.system import files
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -16,8 +16,8 @@ from contextlib import suppress
 from functools import cached_property
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.system import files
 from cloudgrpc.core.files.paths import name_key
-from cloudgrpc.system import files
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable

@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING
 from cloudgrpc.client import paging
 from cloudgrpc.client.transfers.local_files import checksum_of
 from cloudgrpc.client.transfers.sync_backups import BackupOptions, BackupSummary, LocalBackups
+from cloudgrpc.common.system import files
 from cloudgrpc.errors import CloudError
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.system import files
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

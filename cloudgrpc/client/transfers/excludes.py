@@ -8,12 +8,12 @@ from contextlib import suppress
 from pathlib import Path, PurePath
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text import text_files
 from cloudgrpc.client.transfers.disk_names import DiskFolder
 from cloudgrpc.client.transfers.local_files import local_fault
 from cloudgrpc.core.files.ignore_rules import IgnoreRule, parse_rule, strip_trailing_blanks
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.text import text_files
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -18,13 +18,13 @@ from cloudgrpc.client.transfers.attributes import download_attributes
 from cloudgrpc.client.transfers.local_files import destination
 from cloudgrpc.client.transfers.partial_file import forget_others, part_of
 from cloudgrpc.client.transfers.retries import AWAY_OR_SLOW
+from cloudgrpc.common.network.rpc import PIECE_BYTES
+from cloudgrpc.common.network.wire import split_data
+from cloudgrpc.common.system import files
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, DIRECT_THRESHOLD_BYTES
 from cloudgrpc.errors import ContentDiffers, Missing
-from cloudgrpc.network.rpc import PIECE_BYTES
-from cloudgrpc.network.wire import split_data
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.system import files
 
 if TYPE_CHECKING:
     from collections.abc import Generator, Iterator

@@ -22,12 +22,12 @@ from cloudgrpc.client.transfers.attributes import (
     attributes_to_proto,
 )
 from cloudgrpc.client.transfers.local_files import check_local_name, fingerprint, local_fault, opened
+from cloudgrpc.common.network.wire import pack_data
+from cloudgrpc.common.system import files
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import CloudError, FileChanged, LocalFile
-from cloudgrpc.network.wire import pack_data
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.system import files
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator

@@ -32,12 +32,12 @@ from cloudgrpc.client.transfers.local_files import local_fault
 from cloudgrpc.client.transfers.parallel import WorkerPool
 from cloudgrpc.client.transfers.partial_file import create_symlink
 from cloudgrpc.client.transfers.remote_entry import RemoteEntry
+from cloudgrpc.common.system.files import HAS_LINKS, SHORT_NAME_REASON, is_link, is_short_name
+from cloudgrpc.common.system.files import replace as replace_file
 from cloudgrpc.core.files.attributes import FileAttributes
 from cloudgrpc.core.files.paths import check_name, name_key
 from cloudgrpc.core.units import parse_unix_ms
 from cloudgrpc.errors import CloudError, InvalidField, LocalFile, Missing, NameUnfit, UsageWrong
-from cloudgrpc.system.files import HAS_LINKS, SHORT_NAME_REASON, is_link, is_short_name
-from cloudgrpc.system.files import replace as replace_file
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -11,12 +11,12 @@ from typing import TYPE_CHECKING
 
 from blake3 import blake3
 
+from cloudgrpc.base.text.reasons import describe_os_error
 from cloudgrpc.client.transfers.disk_names import DiskFolder
+from cloudgrpc.common.system import files
 from cloudgrpc.core.files.paths import check_name
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import FileInUse, InvalidField, LocalFile, NameUnfit
-from cloudgrpc.system import files
-from cloudgrpc.text.reasons import describe_os_error
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

@@ -21,10 +21,10 @@ from cloudgrpc.client.transfers.digest_cache import get_change_token
 from cloudgrpc.client.transfers.excludes import NO_EXCLUDES, ExcludePatterns
 from cloudgrpc.client.transfers.local_files import find_name_error, local_fault
 from cloudgrpc.client.transfers.partial_file import is_part
+from cloudgrpc.common.system import files
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.errors import CloudError, LocalFile, UsageWrong
-from cloudgrpc.system import files
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

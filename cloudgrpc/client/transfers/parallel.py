@@ -16,12 +16,12 @@ from functools import partial
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
 from cloudgrpc.client.transfers.retries import HOPELESS
+from cloudgrpc.common.network.rpc import BATCH_FILES, PIECE_BYTES, SMALL_FILE_BYTES
+from cloudgrpc.common.system.console import wait_for_result
 from cloudgrpc.errors import (
     CloudError,
     LocalFile,
 )
-from cloudgrpc.network.rpc import BATCH_FILES, PIECE_BYTES, SMALL_FILE_BYTES
-from cloudgrpc.system.console import wait_for_result
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator

@@ -25,9 +25,9 @@ from cloudgrpc.client.transfers.attributes import (
     restore,
 )
 from cloudgrpc.client.transfers.local_files import destination, local_fault
+from cloudgrpc.common.system import files, flushing
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
-from cloudgrpc.system import files, flushing
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

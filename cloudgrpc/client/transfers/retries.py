@@ -7,8 +7,8 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
-from cloudgrpc.client.transfers.direct.connections import Stopped
 from cloudgrpc.client.transfers.rate_limit import BandwidthLimiter
+from cloudgrpc.common.network.node_connections import Stopped
 from cloudgrpc.errors import (
     AccessKeyFolderGone,
     AccessKeyReadOnly,

@@ -16,6 +16,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text.reasons import describe_os_error
 from cloudgrpc.client.transfers.attributes import attributes_from_stat, restore
 from cloudgrpc.client.transfers.backup_folders import (
     KEEP_DAYS,
@@ -27,13 +28,12 @@ from cloudgrpc.client.transfers.backup_folders import (
 )
 from cloudgrpc.client.transfers.local_files import local_fault, opened
 from cloudgrpc.client.transfers.partial_file import aside
+from cloudgrpc.common.system import files, flushing
+from cloudgrpc.common.system.disk_features import find_existing
 from cloudgrpc.core.files.paths import make_numbered_name
 from cloudgrpc.core.files.sync_space import choose_unkept, get_margin_bytes
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import LocalFile, UsageWrong
-from cloudgrpc.system import files, flushing
-from cloudgrpc.system.disk_features import find_existing
-from cloudgrpc.text.reasons import describe_os_error
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -7,6 +7,7 @@ from collections import Counter
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text import text_files
 from cloudgrpc.client.transfers import sync_names
 from cloudgrpc.client.transfers.attributes import localise_attributes, restore, update_in_drive
 from cloudgrpc.client.transfers.excludes import IGNORE_FILE, NO_EXCLUDES, ExcludePatterns
@@ -21,7 +22,6 @@ from cloudgrpc.core.files.attributes import FileAttributes
 from cloudgrpc.core.files.sync import SyncAction, SyncItem, SyncItemKind, SyncStep
 from cloudgrpc.errors import CloudError, FolderBusy, UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.text import text_files
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

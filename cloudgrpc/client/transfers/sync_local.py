@@ -18,10 +18,10 @@ from cloudgrpc.client.transfers.local_files import checksum_of, local_fault
 from cloudgrpc.client.transfers.local_tree import LocalFolder, LocalTree, left_out_words, walk
 from cloudgrpc.client.transfers.sync_backups import NO_BACKUPS, LocalBackups
 from cloudgrpc.client.transfers.sync_sides import SyncSide, raise_error, rekey
+from cloudgrpc.common.system import disk_features, files
+from cloudgrpc.common.system.files import exists
 from cloudgrpc.core.files.sync import SyncItem, SyncItemKind, path_key
 from cloudgrpc.errors import LocalFile, UsageWrong
-from cloudgrpc.system import disk_features, files
-from cloudgrpc.system.files import exists
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping

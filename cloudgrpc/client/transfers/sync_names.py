@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers.disk_names import SYMLINKS_UNSUPPORTED, DiskFolder, fold_name
 from cloudgrpc.client.transfers.folder_download import with_time
+from cloudgrpc.common.system import files
 from cloudgrpc.core.files.sync import SyncAction, SyncItemKind, SyncStep, is_within, sort_steps
 from cloudgrpc.core.files.sync_case import CaseMatcher, CaseMatches
 from cloudgrpc.core.units import parse_unix_ms
-from cloudgrpc.system import files
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence

@@ -14,6 +14,7 @@ from cloudgrpc.client.transfers.attributes import has_attributes
 from cloudgrpc.client.transfers.excludes import IGNORE_FILE
 from cloudgrpc.client.transfers.partial_file import make_partial_name
 from cloudgrpc.client.transfers.sync_directions import DownloadSync, UploadSync
+from cloudgrpc.common.network.rpc import SMALL_FILE_BYTES
 from cloudgrpc.core.files.sync import (
     SyncAction,
     SyncItemKind,
@@ -28,7 +29,6 @@ from cloudgrpc.core.files.sync import (
     reuse_existing_files,
     sort_steps,
 )
-from cloudgrpc.network.rpc import SMALL_FILE_BYTES
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

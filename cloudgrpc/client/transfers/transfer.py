@@ -21,10 +21,10 @@ from cloudgrpc.client.transfers.resumable_upload import ResumableUpload
 from cloudgrpc.client.transfers.retries import AWAY, Calls
 from cloudgrpc.client.transfers.sending import Sender, Uploaded
 from cloudgrpc.client.uploads import unfinished_uploads
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.system.files import replace as replace_file
 from cloudgrpc.errors import CloudError
-from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.system.files import replace as replace_file
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence

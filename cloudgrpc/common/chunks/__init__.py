@@ -1,1 +1,1 @@
-"""Chunk stores: a common interface for a local disk, a remote node, or a group of stores."""
+"""Chunks, the interface of all chunk stores, and the store that reaches a node from another process."""

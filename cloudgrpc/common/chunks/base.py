@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Protocol
 
 import xxhash
 
+from cloudgrpc.common.network import wire
 from cloudgrpc.errors import ChunkCorrupt, InvalidField
-from cloudgrpc.network import wire
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

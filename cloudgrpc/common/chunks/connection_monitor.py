@@ -8,13 +8,13 @@ from dataclasses import dataclass, field
 from enum import IntEnum
 from typing import TYPE_CHECKING
 
-from cloudgrpc.chunks.lanes import TransferLane
-from cloudgrpc.system.tcp_counters import TcpCounters
+from cloudgrpc.common.chunks.lanes import TransferLane
+from cloudgrpc.common.system.tcp_counters import TcpCounters
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Coroutine
 
-    from cloudgrpc.system.tcp_counters import Peers
+    from cloudgrpc.common.system.tcp_counters import Peers
 
 # The polling interval. Shorter requests aren't monitored.
 TICK_S = 0.25

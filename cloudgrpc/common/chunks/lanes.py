@@ -11,8 +11,8 @@ import collections
 import math
 from typing import TYPE_CHECKING, TypeVar
 
+from cloudgrpc.common.system import clock
 from cloudgrpc.errors import NodeUnavailable
-from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable

@@ -9,27 +9,27 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 
-from cloudgrpc.chunks.base import LAST_ID, ChunkData, check_chunk, check_id, check_page_token, compute_checksum
-from cloudgrpc.chunks.connection_monitor import ConnectionMonitor, PayloadRoute
-from cloudgrpc.chunks.put_batches import PutBatcher
+from cloudgrpc.common.chunks.base import LAST_ID, ChunkData, check_chunk, check_id, check_page_token, compute_checksum
+from cloudgrpc.common.chunks.connection_monitor import ConnectionMonitor, PayloadRoute
+from cloudgrpc.common.chunks.put_batches import PutBatcher
+from cloudgrpc.common.network import rpc, shared_memory
+from cloudgrpc.common.network.cluster_channel import ClusterChannel
+from cloudgrpc.common.network.wire import pack_store_request, pack_store_requests, split_data
+from cloudgrpc.common.system import clock, memory_files
 from cloudgrpc.core.nodes.maintenance_limits import MaintenanceLimits
 from cloudgrpc.core.replication.scrub import VerificationResult
 from cloudgrpc.core.transfers.tickets import DirectAccess
 from cloudgrpc.errors import CATALOGUE, ChunkCorrupt, CloudError, Internal, NodeUnavailable
-from cloudgrpc.network import rpc, shared_memory
-from cloudgrpc.network.cluster_channel import ClusterChannel
-from cloudgrpc.network.wire import pack_store_request, pack_store_requests, split_data
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceStub
-from cloudgrpc.system import clock, memory_files
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
     from typing import TypeVar
 
+    from cloudgrpc.common.system.tcp_counters import Peers
     from cloudgrpc.core.encryption.rotation import AnySecret
     from cloudgrpc.core.replication.scrub import ExpectedChunk
-    from cloudgrpc.system.tcp_counters import Peers
 
     Answer = TypeVar("Answer")
     Metadata = tuple[tuple[str, str], ...]

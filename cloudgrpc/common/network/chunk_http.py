@@ -18,7 +18,7 @@ import time
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from cloudgrpc.network import rpc
+from cloudgrpc.common.network import rpc
 
 if TYPE_CHECKING:
     from collections.abc import Callable

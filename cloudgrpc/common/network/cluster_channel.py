@@ -12,14 +12,14 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 
-from cloudgrpc.network import rpc, tls_diagnosis
-from cloudgrpc.system.shielding import run_shielded
+from cloudgrpc.common.network import rpc, tls_diagnosis
+from cloudgrpc.common.system.shielding import run_shielded
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
+    from cloudgrpc.common.network.rpc import Tls
     from cloudgrpc.errors import CloudError
-    from cloudgrpc.network.rpc import Tls
 
     Channel = grpc.aio.Channel
 

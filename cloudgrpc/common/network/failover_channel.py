@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Any, cast
 import grpc
 from grpc_health.v1 import health_pb2, health_pb2_grpc
 
+from cloudgrpc.common.network import rpc, rpc_rules, tls_diagnosis
 from cloudgrpc.errors import Overloaded
-from cloudgrpc.network import rpc, rpc_rules, tls_diagnosis
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -8,6 +8,8 @@ from typing import TYPE_CHECKING, TypeVar
 
 import grpc
 
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.network.cluster_channel import ClusterChannel
 from cloudgrpc.errors import (
     AuthorityMissing,
     CallTooSlow,
@@ -19,8 +21,6 @@ from cloudgrpc.errors import (
     NotOffered,
     Unavailable,
 )
-from cloudgrpc.network import rpc
-from cloudgrpc.network.cluster_channel import ClusterChannel
 from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceStub
 
 Request = TypeVar("Request")

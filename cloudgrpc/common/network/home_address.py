@@ -14,11 +14,11 @@ from urllib.parse import urlsplit
 
 from msgspec.structs import replace
 
-from cloudgrpc import deployment
+from cloudgrpc.base import deployment
+from cloudgrpc.common.network import avahi
+from cloudgrpc.common.network.local_addresses import get_own_address, is_own_address
 from cloudgrpc.config.settings import is_home_url
 from cloudgrpc.core.monitoring.admin_warnings import LocalHostnameChanged, ServerAddressChanged
-from cloudgrpc.network import avahi
-from cloudgrpc.network.local_addresses import get_own_address, is_own_address
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config

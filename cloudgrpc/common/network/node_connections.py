@@ -6,8 +6,8 @@ import threading
 import time
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
+from cloudgrpc.common.network.chunk_http import PATH, ChunkConnection
 from cloudgrpc.core.transfers.tickets import ONWARD_S, READ, REQUEST_TIMEOUT_MS, TICKET_LIFETIME_MS, WRITE
-from cloudgrpc.network.chunk_http import PATH, ChunkConnection
 
 if TYPE_CHECKING:
     from collections.abc import Callable

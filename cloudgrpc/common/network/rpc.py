@@ -274,7 +274,7 @@ def read_roots(tls: Tls) -> bytes:
     if tls.roots:
         return tls.roots
     # Imported lazily, because it slows down every start.
-    from cloudgrpc.network import system_cas
+    from cloudgrpc.common.network import system_cas
 
     return Path(system_cas.find_ca_file()).read_bytes()
 

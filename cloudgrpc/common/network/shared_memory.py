@@ -30,10 +30,10 @@ from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.system import clock, memory_files
 from cloudgrpc.errors import CloudError
-from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.system import clock, memory_files
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from cloudgrpc.network.rpc import Tls
+    from cloudgrpc.common.network.rpc import Tls
 
 
 def load_certificate(context: ssl.SSLContext, tls: Tls) -> None:

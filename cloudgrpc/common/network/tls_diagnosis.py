@@ -11,6 +11,8 @@ import time
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.network import rpc, system_cas
+from cloudgrpc.common.network.tls_contexts import load_certificate
 from cloudgrpc.errors import (
     CertificateElsewhere,
     CertificateExpired,
@@ -20,12 +22,10 @@ from cloudgrpc.errors import (
     PlaintextExpected,
     TlsExpected,
 )
-from cloudgrpc.network import rpc, system_cas
-from cloudgrpc.network.tls_contexts import load_certificate
 
 if TYPE_CHECKING:
+    from cloudgrpc.common.network.rpc import Tls
     from cloudgrpc.errors import CloudError
-    from cloudgrpc.network.rpc import Tls
 
 # A generous timeout, because the server has just responded to gRPC but may be busy.
 PATIENCE_S = 5.0

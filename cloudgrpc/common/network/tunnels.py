@@ -14,8 +14,8 @@ import socket
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from cloudgrpc.network import rpc
-from cloudgrpc.network.tcp_acceptor import accept
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.network.tcp_acceptor import accept
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable

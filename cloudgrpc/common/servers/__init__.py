@@ -1,1 +1,1 @@
-"""Subcommands that run servers, such as gateway and node. Each one creates, starts and stops its components."""
+"""What the gateway and node processes share: the event loop, listeners, interceptors, health checks and metrics."""

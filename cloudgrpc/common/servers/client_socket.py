@@ -10,7 +10,7 @@ from collections import deque
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.system import clock
+from cloudgrpc.common.system import clock
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

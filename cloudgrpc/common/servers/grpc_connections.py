@@ -16,15 +16,15 @@ from typing import TYPE_CHECKING, NoReturn
 
 import grpc
 
+from cloudgrpc.common.servers.interceptors import wrap_with_check
+from cloudgrpc.common.servers.process import GRPC_PORT_SHARE, MAX_CONNECTIONS, get_open_file_limit
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.nodes.peers import identify_visitor
-from cloudgrpc.servers.interceptors import wrap_with_check
-from cloudgrpc.servers.process import GRPC_PORT_SHARE, MAX_CONNECTIONS, get_open_file_limit
-from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Collection, Iterator, Sequence
 
-    from cloudgrpc.servers.interceptors import Context, Handler
+    from cloudgrpc.common.servers.interceptors import Context, Handler
 
     # A connection's remote address, as used for limits, and its remote port.
     type Remote = tuple[str, str]

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
     from starlette.types import ASGIApp, Message, Scope
 
-    from cloudgrpc.servers.client_socket import ClientSocket
+    from cloudgrpc.common.servers.client_socket import ClientSocket
 
 log = logging.getLogger(__name__)
 

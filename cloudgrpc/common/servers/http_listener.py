@@ -12,22 +12,22 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.network.tcp_acceptor import accept, wait_until_readable
+from cloudgrpc.common.network.tls_contexts import create_server_context
+from cloudgrpc.common.servers import http_connection
+from cloudgrpc.common.servers.client_socket import ClientSocket
+from cloudgrpc.common.servers.process import MAX_CONNECTIONS, OTHER_PORT_SHARE, get_open_file_limit
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.nodes.peers import NO_PROXIES, TrustedProxies, identify_visitor
 from cloudgrpc.errors import PortInUse
-from cloudgrpc.network import rpc
-from cloudgrpc.network.tcp_acceptor import accept, wait_until_readable
-from cloudgrpc.network.tls_contexts import create_server_context
-from cloudgrpc.servers import http_connection
-from cloudgrpc.servers.client_socket import ClientSocket
-from cloudgrpc.servers.process import MAX_CONNECTIONS, OTHER_PORT_SHARE, get_open_file_limit
-from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from starlette.types import ASGIApp
 
-    from cloudgrpc.network.rpc import Tls
+    from cloudgrpc.common.network.rpc import Tls
 
 log = logging.getLogger(__name__)
 

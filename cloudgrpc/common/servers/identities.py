@@ -10,14 +10,14 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 
+from cloudgrpc.common.network.rpc import NODE_KEY
+from cloudgrpc.common.network.rpc_rules import load_rules
+from cloudgrpc.common.servers.interceptors import wrap_with_check
+from cloudgrpc.common.servers.rpc_outcomes import NODE_SERVICE, PREFIX
+from cloudgrpc.common.trust.identity import GATEWAY, NODE, PresentedCertificate, describe
 from cloudgrpc.core.nodes.peers import CURRENT_PEER, identify_visitor
 from cloudgrpc.errors import CertificateOver, IdentityWrong
-from cloudgrpc.network.rpc import NODE_KEY
-from cloudgrpc.network.rpc_rules import load_rules
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.servers.interceptors import wrap_with_check
-from cloudgrpc.servers.rpc_outcomes import NODE_SERVICE, PREFIX
-from cloudgrpc.trust.identity import GATEWAY, NODE, PresentedCertificate, describe
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping

@@ -13,20 +13,20 @@ import grpc
 from google.protobuf import descriptor_pool
 from google.protobuf.message import DecodeError
 
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.servers import message_limits, rpc_outcomes
+from cloudgrpc.common.servers.rpc_outcomes import NODE_SERVICE
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.nodes.peers import CURRENT_PEER, identify_visitor
 from cloudgrpc.errors import CloudError, ClusterSecretWrong, InvalidField
-from cloudgrpc.network import rpc
-from cloudgrpc.servers import message_limits, rpc_outcomes
-from cloudgrpc.servers.rpc_outcomes import NODE_SERVICE
-from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable
 
     from google.protobuf.descriptor import Descriptor
 
+    from cloudgrpc.common.system.meters import ProcessMetrics
     from cloudgrpc.core.encryption.rotation import AnySecret
-    from cloudgrpc.system.meters import ProcessMetrics
 
     # A function that returns the request, or raises InvalidField if the request is invalid.
     Check = Callable[[object], object]

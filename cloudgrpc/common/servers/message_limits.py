@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.network.wire import read_varint
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.network.wire import read_varint
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

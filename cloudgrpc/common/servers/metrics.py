@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
     from prometheus_client import Metric
 
-    from cloudgrpc.system.meters import ProcessMetrics
+    from cloudgrpc.common.system.meters import ProcessMetrics
 
 
 # Half of Prometheus' default scrape timeout.

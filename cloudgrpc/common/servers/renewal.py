@@ -7,19 +7,19 @@ import logging
 import time
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.network.gateway_channels import GatewayChannels
+from cloudgrpc.common.trust.gateway_credentials import certify
+from cloudgrpc.common.trust.identity import GATEWAY_IDENTITY
 from cloudgrpc.core.backoff import Backoff
 from cloudgrpc.errors import AuthorityMissing, CloudError
-from cloudgrpc.network.gateway_channels import GatewayChannels
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.trust.gateway_credentials import certify
-from cloudgrpc.trust.identity import GATEWAY_IDENTITY
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
+    from cloudgrpc.common.trust.certificate_authority import CertificateAuthority
+    from cloudgrpc.common.trust.credentials import Credentials
     from cloudgrpc.core.encryption.rotation import AnySecret
-    from cloudgrpc.trust.certificate_authority import CertificateAuthority
-    from cloudgrpc.trust.credentials import Credentials
 
     Renew = Callable[[], Awaitable[None]]
 

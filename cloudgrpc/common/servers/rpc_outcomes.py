@@ -6,13 +6,13 @@ import logging
 import secrets
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.system import clock
 from cloudgrpc.errors import CloudError, Internal, NotOffered
-from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    from cloudgrpc.system.meters import ProcessMetrics
+    from cloudgrpc.common.system.meters import ProcessMetrics
 
     OnError = Callable[[str, CloudError], None]
     AdaptAdvice = Callable[[CloudError], Awaitable[None]]

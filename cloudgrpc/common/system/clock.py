@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from datetime import UTC, datetime
 
-from cloudgrpc.system.machine_clocks import MachineClocks
+from cloudgrpc.common.system.machine_clocks import MachineClocks
 
 _clocks = MachineClocks()
 

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 if sys.platform == "win32":
-    from cloudgrpc.system import windows
+    from cloudgrpc.common.system import windows
 
     TERMINATION_SIGNALS = (signal.SIGTERM, signal.SIGBREAK)
     BROKEN_PIPE_ERRNOS = frozenset({errno.EPIPE, errno.EINVAL})

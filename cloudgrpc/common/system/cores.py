@@ -8,7 +8,7 @@ import sys
 from contextlib import suppress
 from pathlib import Path
 
-from cloudgrpc.system.cgroups import list_folders
+from cloudgrpc.common.system.cgroups import list_folders
 
 
 def count_usable(root: Path = Path("/")) -> int:

@@ -10,7 +10,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from cloudgrpc.system import files
+from cloudgrpc.common.system import files
 
 FAT_TYPES = {"vfat", "msdos", "exfat"}
 # For these file system types, it depends on the driver and the mount options. "" is an unknown type.

@@ -15,9 +15,9 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
-from cloudgrpc.system.buffers import LargeBuffer
-from cloudgrpc.system.flushing import flush, flush_folder
-from cloudgrpc.system.shared_flush import try_syncfs
+from cloudgrpc.common.system.buffers import LargeBuffer
+from cloudgrpc.common.system.flushing import flush, flush_folder
+from cloudgrpc.common.system.shared_flush import try_syncfs
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence

@@ -25,7 +25,7 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.system import locks
+from cloudgrpc.common.system import locks
 
 if TYPE_CHECKING:
     import subprocess
@@ -133,7 +133,7 @@ def spawn_self(words: Sequence[str], environment: Mapping[str, str], **options: 
         command = [sys.executable]
         inherited = inherited | library_path_env()
     else:
-        folders = os.pathsep.join(filter(None, [str(Path(__file__).parents[2]), os.environ.get("PYTHONPATH")]))
+        folders = os.pathsep.join(filter(None, [str(Path(__file__).parents[3]), os.environ.get("PYTHONPATH")]))
         command = [sys.executable, "-m", "cloudgrpc"]
         inherited = inherited | {"PYTHONPATH": folders, "PYTHONSAFEPATH": "1"}
     return subprocess.Popen([*command, *words], env={**environment, **inherited}, **options)  # noqa: S603 - our own program

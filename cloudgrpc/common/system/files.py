@@ -10,11 +10,11 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.system import locks
-from cloudgrpc.system.flushing import flush
+from cloudgrpc.common.system import locks
+from cloudgrpc.common.system.flushing import flush
 
 if sys.platform == "win32":
-    from cloudgrpc.system import windows
+    from cloudgrpc.common.system import windows
 else:
     LOCKED_FLAGS = os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW | os.O_NONBLOCK
 

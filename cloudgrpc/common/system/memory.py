@@ -6,7 +6,7 @@ import os
 from contextlib import suppress
 from pathlib import Path
 
-from cloudgrpc.system.cgroups import list_folders
+from cloudgrpc.common.system.cgroups import list_folders
 
 
 def read_usable_bytes(root: Path = Path("/")) -> int:

@@ -10,7 +10,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.system.flushing import flush_each
+from cloudgrpc.common.system.flushing import flush_each
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.system.shielding import retrieve_error
+from cloudgrpc.common.system.shielding import retrieve_error
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Coroutine

@@ -15,10 +15,9 @@ import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.errors import AuthorityInUse, AuthorityUnknown, CloudError, InvalidField, SettingsWrong
-from cloudgrpc.system import files
-from cloudgrpc.trust import private_files
-from cloudgrpc.trust.ca_bundle import (
+from cloudgrpc.common.system import files
+from cloudgrpc.common.trust import private_files
+from cloudgrpc.common.trust.ca_bundle import (
     CA_FILE,
     CA_ID_LENGTH,
     SUBJECT_PREFIX,
@@ -27,7 +26,8 @@ from cloudgrpc.trust.ca_bundle import (
     parse_bundle,
     to_pem,
 )
-from cloudgrpc.trust.identity import RESERVED_DOMAIN, serial_hex
+from cloudgrpc.common.trust.identity import RESERVED_DOMAIN, serial_hex
+from cloudgrpc.errors import AuthorityInUse, AuthorityUnknown, CloudError, InvalidField, SettingsWrong
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from cryptography.hazmat.primitives.asymmetric.ec import EllipticCurvePrivateKey
     from cryptography.x509 import Certificate, CertificateSigningRequest, GeneralName
 
-    from cloudgrpc.trust.identity import CertificateIdentity
+    from cloudgrpc.common.trust.identity import CertificateIdentity
 
 log = logging.getLogger(__name__)
 

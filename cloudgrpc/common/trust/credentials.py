@@ -13,12 +13,11 @@ import logging
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.deployment import format_command
-from cloudgrpc.errors import CloudError, PapersRefused, SettingsWrong
-from cloudgrpc.network.rpc import Tls
-from cloudgrpc.system import files
-from cloudgrpc.trust import private_files
-from cloudgrpc.trust.ca_bundle import (
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.common.network.rpc import Tls
+from cloudgrpc.common.system import files
+from cloudgrpc.common.trust import private_files
+from cloudgrpc.common.trust.ca_bundle import (
     CA_FILE,
     compute_bundle_digest,
     compute_key_digest,
@@ -26,8 +25,9 @@ from cloudgrpc.trust.ca_bundle import (
     parse_bundle,
     to_pem,
 )
-from cloudgrpc.trust.certificate_authority import CLOCK_SKEW_S, KEY_FILE
-from cloudgrpc.trust.identity import GATEWAY_IDENTITY, RESERVED_DOMAIN, get_identity, read_dns_names, serial_hex
+from cloudgrpc.common.trust.certificate_authority import CLOCK_SKEW_S, KEY_FILE
+from cloudgrpc.common.trust.identity import GATEWAY_IDENTITY, RESERVED_DOMAIN, get_identity, read_dns_names, serial_hex
+from cloudgrpc.errors import CloudError, PapersRefused, SettingsWrong
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from cryptography.hazmat.primitives.asymmetric.types import PrivateKeyTypes
     from cryptography.x509 import Certificate
 
-    from cloudgrpc.trust.identity import CertificateIdentity
+    from cloudgrpc.common.trust.identity import CertificateIdentity
 
 log = logging.getLogger(__name__)
 

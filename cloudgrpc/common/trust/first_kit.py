@@ -5,10 +5,10 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING
 
-from cloudgrpc.system import locks
-from cloudgrpc.trust.newer_codes import NODE_FOLDER_PREFIX, NewerCodes
-from cloudgrpc.trust.sealing_keys import SealingKeys
-from cloudgrpc.trust.secrets import secrets_folder
+from cloudgrpc.common.system import locks
+from cloudgrpc.common.trust.newer_codes import NODE_FOLDER_PREFIX, NewerCodes
+from cloudgrpc.common.trust.sealing_keys import SealingKeys
+from cloudgrpc.common.trust.secrets import secrets_folder
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config

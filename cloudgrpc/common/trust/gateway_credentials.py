@@ -10,12 +10,12 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text.reasons import describe_os_error
+from cloudgrpc.common.trust.ca_bundle import find_issuer, parse_bundle
+from cloudgrpc.common.trust.certificate_authority import CertificateAuthority, to_general_name
+from cloudgrpc.common.trust.credentials import CERTS_FOLDER, Credentials
+from cloudgrpc.common.trust.identity import GATEWAY_IDENTITY, read_dns_names
 from cloudgrpc.errors import InvalidField, LocalFile, SettingsWrong
-from cloudgrpc.text.reasons import describe_os_error
-from cloudgrpc.trust.ca_bundle import find_issuer, parse_bundle
-from cloudgrpc.trust.certificate_authority import CertificateAuthority, to_general_name
-from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
-from cloudgrpc.trust.identity import GATEWAY_IDENTITY, read_dns_names
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable

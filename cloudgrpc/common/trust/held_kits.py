@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from cloudgrpc.common.trust import private_files
+from cloudgrpc.common.trust.secrets import load_existing_master_keys, secrets_folder
 from cloudgrpc.errors import RecoveryKitHeldBack
-from cloudgrpc.trust import private_files
-from cloudgrpc.trust.secrets import load_existing_master_keys, secrets_folder
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config

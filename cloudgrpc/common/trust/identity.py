@@ -6,8 +6,8 @@ import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.trust.ca_bundle import issuer_id
 from cloudgrpc.core.nodes.node_registration import NODE_ID
-from cloudgrpc.trust.ca_bundle import issuer_id
 
 if TYPE_CHECKING:
     from cryptography.x509 import Certificate

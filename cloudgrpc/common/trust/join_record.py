@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 import msgspec
 from msgspec import Struct
 
+from cloudgrpc.common.trust import private_files
 from cloudgrpc.errors import SettingsWrong
-from cloudgrpc.trust import private_files
 
 if TYPE_CHECKING:
     from pathlib import Path

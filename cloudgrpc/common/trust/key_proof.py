@@ -6,9 +6,9 @@ produces a certificate for a key that only the node has.
 
 from __future__ import annotations
 
+from cloudgrpc.common.trust.ca_bundle import find_issuer, parse_bundle
+from cloudgrpc.common.trust.identity import NODE, PresentedCertificate, describe
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.trust.ca_bundle import find_issuer, parse_bundle
-from cloudgrpc.trust.identity import NODE, PresentedCertificate, describe
 
 # A prefix that prevents a signature made for another purpose from being accepted as a proof.
 SIGNATURE_PREFIX = b"cloudgrpc rejoin\0"

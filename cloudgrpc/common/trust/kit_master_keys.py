@@ -6,9 +6,9 @@ import tempfile
 from pathlib import Path
 
 from cloudgrpc import config
+from cloudgrpc.base.old_formats import encodings
+from cloudgrpc.common.trust.secrets_backup import SETTINGS_FILES
 from cloudgrpc.core.encryption import rotation
-from cloudgrpc.old_formats import encodings
-from cloudgrpc.trust.secrets_backup import SETTINGS_FILES
 
 
 def list_lines(kit: dict[str, bytes], settings: config.Config) -> rotation.Lines:

@@ -8,10 +8,10 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.trust import private_files, secrets_backup
+from cloudgrpc.common.trust.secret_files import list_statuses
+from cloudgrpc.common.trust.secrets import MASTER, SECRET_NAMES, SUFFIX, secret_path, secrets_folder
 from cloudgrpc.core.clock import SECOND_US
-from cloudgrpc.trust import private_files, secrets_backup
-from cloudgrpc.trust.secret_files import list_statuses
-from cloudgrpc.trust.secrets import MASTER, SECRET_NAMES, SUFFIX, secret_path, secrets_folder
 
 if TYPE_CHECKING:
     from collections.abc import Collection

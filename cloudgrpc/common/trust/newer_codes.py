@@ -11,12 +11,12 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import msgspec
 
+from cloudgrpc.base.old_formats import encodings
+from cloudgrpc.common.trust import kit_secrets, private_files, recovery_kit_sealing, sealed_recovery_kit, secrets_backup
+from cloudgrpc.common.trust.sealing_keys import SealingKeys
+from cloudgrpc.common.trust.secret_files import SecretFile
+from cloudgrpc.common.trust.secrets import MASTER, is_generated, secrets_folder
 from cloudgrpc.core.encryption import rotation
-from cloudgrpc.old_formats import encodings
-from cloudgrpc.trust import kit_secrets, private_files, recovery_kit_sealing, sealed_recovery_kit, secrets_backup
-from cloudgrpc.trust.sealing_keys import SealingKeys
-from cloudgrpc.trust.secret_files import SecretFile
-from cloudgrpc.trust.secrets import MASTER, is_generated, secrets_folder
 
 if TYPE_CHECKING:
     from pathlib import Path

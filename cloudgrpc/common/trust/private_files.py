@@ -9,10 +9,10 @@ import stat
 import sys
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text.reasons import describe_os_error
+from cloudgrpc.common.system import files, locks
+from cloudgrpc.common.system.flushing import flush, flush_folder
 from cloudgrpc.errors import LocalFile, SettingsWrong
-from cloudgrpc.system import files, locks
-from cloudgrpc.system.flushing import flush, flush_folder
-from cloudgrpc.text.reasons import describe_os_error
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

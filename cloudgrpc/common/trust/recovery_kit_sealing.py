@@ -21,8 +21,8 @@ from cryptography.hazmat.primitives import hashes, hpke
 from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey, X25519PublicKey
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 
-from cloudgrpc.old_formats import encodings
-from cloudgrpc.trust.sealed_recovery_kit import DIGEST_BYTES, KIT_ID_BYTES, LABEL, MAGIC
+from cloudgrpc.base.old_formats import encodings
+from cloudgrpc.common.trust.sealed_recovery_kit import DIGEST_BYTES, KIT_ID_BYTES, LABEL, MAGIC
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

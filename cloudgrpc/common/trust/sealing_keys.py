@@ -15,10 +15,10 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from cloudgrpc.common.trust import private_files
+from cloudgrpc.common.trust.recovery_kit_sealing import SealingKey, derive_sealing_key
 from cloudgrpc.core.encryption import recovery_code
 from cloudgrpc.errors import RecoveryCodeExists, RecoveryCodeWrong
-from cloudgrpc.trust import private_files
-from cloudgrpc.trust.recovery_kit_sealing import SealingKey, derive_sealing_key
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -9,11 +9,9 @@ import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.encryption import rotation
-from cloudgrpc.errors import SecretsConfigured
-from cloudgrpc.old_formats import encodings
-from cloudgrpc.trust import private_files
-from cloudgrpc.trust.secrets import (
+from cloudgrpc.base.old_formats import encodings
+from cloudgrpc.common.trust import private_files
+from cloudgrpc.common.trust.secrets import (
     CLUSTER,
     DIGEST,
     MASTER,
@@ -25,6 +23,8 @@ from cloudgrpc.trust.secrets import (
     secret_path,
     secrets_folder,
 )
+from cloudgrpc.core.encryption import rotation
+from cloudgrpc.errors import SecretsConfigured
 
 if TYPE_CHECKING:
     from pathlib import Path

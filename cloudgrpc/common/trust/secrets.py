@@ -19,15 +19,15 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.old_formats import encodings
+from cloudgrpc.base.text import text_files
+from cloudgrpc.base.text.reasons import format_setting_error
+from cloudgrpc.common.system import files
+from cloudgrpc.common.trust import private_files
+from cloudgrpc.common.trust.watched_file import WatchedFile
 from cloudgrpc.core.encryption import rotation
 from cloudgrpc.core.encryption.rotation import MASTER_KEY_BYTES, Lines, MasterKeys
 from cloudgrpc.errors import LocalFile, SettingsWrong
-from cloudgrpc.old_formats import encodings
-from cloudgrpc.system import files
-from cloudgrpc.text import text_files
-from cloudgrpc.text.reasons import format_setting_error
-from cloudgrpc.trust import private_files
-from cloudgrpc.trust.watched_file import WatchedFile
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence

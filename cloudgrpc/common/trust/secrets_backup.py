@@ -32,22 +32,22 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from cloudgrpc import deployment
+from cloudgrpc.base import deployment
+from cloudgrpc.base.old_formats import encodings
+from cloudgrpc.base.text.reasons import describe_os_error
+from cloudgrpc.common.system.files import exists
+from cloudgrpc.common.trust import private_files
+from cloudgrpc.common.trust.sealing_keys import CONFIRMED_FILE, SealingKeys
+from cloudgrpc.common.trust.secret_files import list_statuses
+from cloudgrpc.common.trust.secrets import MASTER, SECRET_NAMES, is_generated, secret_path, secrets_folder
+from cloudgrpc.common.trust.watched_file import WatchedFile
 from cloudgrpc.errors import LocalFile, NameTaken, SecretsBackupWrong, SecretsThere
-from cloudgrpc.old_formats import encodings
-from cloudgrpc.system.files import exists
-from cloudgrpc.text.reasons import describe_os_error
-from cloudgrpc.trust import private_files
-from cloudgrpc.trust.sealing_keys import CONFIRMED_FILE, SealingKeys
-from cloudgrpc.trust.secret_files import list_statuses
-from cloudgrpc.trust.secrets import MASTER, SECRET_NAMES, is_generated, secret_path, secrets_folder
-from cloudgrpc.trust.watched_file import WatchedFile
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection
 
+    from cloudgrpc.common.trust.recovery_kit_sealing import SealingKey
     from cloudgrpc.config import Config
-    from cloudgrpc.trust.recovery_kit_sealing import SealingKey
 
 BACKUP_RECORD_FILE = "backed-up.json"
 DELIVERY_RECORD_FILE = "delivered.json"

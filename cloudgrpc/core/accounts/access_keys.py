@@ -6,9 +6,9 @@ from enum import Enum, auto
 
 from msgspec import Struct
 
+from cloudgrpc.base.text.invisible_characters import is_one_line
 from cloudgrpc.core import field_errors
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.text.invisible_characters import is_one_line
 
 # This prefix lets people and secret scanners recognise a key.
 PREFIX = "cgk_"

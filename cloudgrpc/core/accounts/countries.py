@@ -9,7 +9,7 @@ import functools
 import unicodedata
 from dataclasses import dataclass
 
-from cloudgrpc.languages.folders import get_babel_locale, list_available
+from cloudgrpc.base.languages.folders import get_babel_locale, list_available
 
 # CLDR lists a country's zones alphabetically. In these countries, the first zone isn't where most people live.
 MAIN_ZONES = {

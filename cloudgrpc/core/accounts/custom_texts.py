@@ -6,7 +6,7 @@ text has only one separate field, so its map includes French.
 
 lazy from collections.abc import Iterable, Mapping
 
-from cloudgrpc import languages
+from cloudgrpc.base import languages
 from cloudgrpc.errors import InvalidField
 
 FRENCH = "fr"

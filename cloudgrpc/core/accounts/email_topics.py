@@ -6,8 +6,8 @@ to put in a link.
 
 from dataclasses import dataclass
 
+from cloudgrpc.base.languages import TranslatableText
 from cloudgrpc.core.accounts.mailboxes import hash_mailbox
-from cloudgrpc.languages import TranslatableText
 
 UNSUBSCRIBE_PATH = "/unsubscribe"
 

@@ -11,12 +11,12 @@ from dataclasses import dataclass
 from datetime import UTC, date, datetime, tzinfo
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc import languages
-from cloudgrpc.catalogue import Entry
+from cloudgrpc.base import languages
+from cloudgrpc.base.catalogue import Entry
+from cloudgrpc.base.languages import ENGLISH, Phrase, TranslatableText, placeholders
+from cloudgrpc.base.languages.folders import get_babel_locale
 from cloudgrpc.core.units import round_size
 from cloudgrpc.errors import CloudError
-from cloudgrpc.languages import ENGLISH, Phrase, TranslatableText, placeholders
-from cloudgrpc.languages.folders import get_babel_locale
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping

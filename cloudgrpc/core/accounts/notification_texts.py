@@ -4,10 +4,10 @@
 
 lazy from collections.abc import Sequence
 
+from cloudgrpc.base.languages import ENGLISH
 from cloudgrpc.core.accounts import email_topics, sms_text
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.accounts.notifications import NOTIFICATION_TYPES, Notification
-from cloudgrpc.languages import ENGLISH
 lazy from cloudgrpc.core.accounts.site import SiteSettings
 
 # The maximum number of notifications listed in an email. The rest are only shown as a count.

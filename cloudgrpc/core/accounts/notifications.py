@@ -5,7 +5,7 @@ by SMS.
 import json
 from typing import ClassVar
 
-from cloudgrpc.catalogue import Entry, Shown
+from cloudgrpc.base.catalogue import Entry, Shown
 from cloudgrpc.core import units
 from cloudgrpc.core.accounts import custom_texts, email_topics
 from cloudgrpc.core.accounts.email_priority import EmailPriority

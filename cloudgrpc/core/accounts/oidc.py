@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from cloudgrpc.base.text.invisible_characters import is_one_line
 from cloudgrpc.core.accounts.otp import check_email
 from cloudgrpc.core.accounts.sign_in_links import has_no_mailbox
 from cloudgrpc.errors import InvalidField, OidcEmailUnverified, OidcNotReauthenticated
-from cloudgrpc.text.invisible_characters import is_one_line
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

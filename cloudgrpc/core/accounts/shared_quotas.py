@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.old_formats import shared_space
+from cloudgrpc.base.old_formats import shared_space
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

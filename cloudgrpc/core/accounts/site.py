@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 from msgspec.structs import replace
 
+from cloudgrpc.base.text.invisible_characters import is_one_line
 from cloudgrpc.config import (
     DEFAULT_COUNTRY,
     DEFAULT_CURRENCY,
@@ -24,7 +25,6 @@ from cloudgrpc.core.accounts import countries, custom_texts
 from cloudgrpc.core.field_errors import BadCharacter, BadLogo, BadOptionalText, BadSetting, NotOneOf
 from cloudgrpc.core.payments import phone
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.text.invisible_characters import is_one_line
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

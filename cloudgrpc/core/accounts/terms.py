@@ -11,12 +11,12 @@ import math
 from typing import NamedTuple
 from urllib.parse import urlsplit
 
-from cloudgrpc.catalogue import Entry
+from cloudgrpc.base.catalogue import Entry
+from cloudgrpc.base.languages import ENGLISH, TranslatableText
+from cloudgrpc.base.old_formats.terms import EARLIER_WORDINGS
 from cloudgrpc.core.accounts.custom_texts import FRENCH
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.backups.node_backups import retention_s
-from cloudgrpc.languages import ENGLISH, TranslatableText
-from cloudgrpc.old_formats.terms import EARLIER_WORDINGS
 lazy from cloudgrpc.config import Config
 lazy from cloudgrpc.core.accounts.site import SiteSettings
 

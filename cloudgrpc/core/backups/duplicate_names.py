@@ -9,9 +9,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from cloudgrpc.base.text.collation import sort_key
 from cloudgrpc.core.backups.backup_format import TableRows
 from cloudgrpc.core.files.paths import find_free_name, name_key
-from cloudgrpc.text.collation import sort_key
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator

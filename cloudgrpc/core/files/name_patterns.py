@@ -5,10 +5,10 @@ from __future__ import annotations
 import re
 from fnmatch import fnmatchcase
 
+from cloudgrpc.base.text.collation import fold, split_key_parts
 from cloudgrpc.core import field_errors
 from cloudgrpc.core.files.paths import MAX_NAME_BYTES, make_loose_key
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.text.collation import fold, split_key_parts
 
 WILDCARDS = frozenset("*?[")
 

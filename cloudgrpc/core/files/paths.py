@@ -10,9 +10,9 @@ import re
 import unicodedata
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text.invisible_characters import normalise_invisible
 from cloudgrpc.core import field_errors
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.text.invisible_characters import normalise_invisible
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -5,12 +5,12 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
+from cloudgrpc.base.text.collation import fold, split_key_parts
 from cloudgrpc.core import field_errors
 from cloudgrpc.core.files.paths import MAX_NAME_BYTES
 from cloudgrpc.core.search.query import Term, list_other_forms, parse_query
 from cloudgrpc.core.search.word_lists import WORD
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.text.collation import fold, split_key_parts
 
 # Any further words are ignored, so that a set of words fits in a page token.
 MAX_WORDS = 32

@@ -1,6 +1,6 @@
 """Every warning that admins can receive.
 
-This is a message catalogue, as described in `catalogue.py`. `cluster_health.list_warnings` decides which warnings
+This is a message catalogue, as described in `base/catalogue.py`. `cluster_health.list_warnings` decides which warnings
 apply. The status, admin console, alerts and metrics all use these same entries.
 """
 
@@ -9,7 +9,7 @@ from enum import Enum, auto
 from typing import Any, ClassVar
 lazy from collections.abc import Callable, Mapping
 
-from cloudgrpc.catalogue import Entry, Gravity, Shown
+from cloudgrpc.base.catalogue import Entry, Gravity, Shown
 from cloudgrpc.core import clock, units
 from cloudgrpc.core.nodes.certificate_expiry import CertificateOwner, ExpiringCertificate
 from cloudgrpc.core.nodes.problems import NodeProblem

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 from msgspec import Struct, json
 from msgspec.structs import replace
 
+from cloudgrpc.base.languages import ENGLISH
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.clock import DAY_US, MINUTE_US
 from cloudgrpc.core.monitoring.admin_warnings import (
@@ -27,7 +28,6 @@ from cloudgrpc.core.monitoring.admin_warnings import (
     WriteQuorumLost,
     decode,
 )
-from cloudgrpc.languages import ENGLISH
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable

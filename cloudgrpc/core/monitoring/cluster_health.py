@@ -6,11 +6,11 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.languages import TranslatableText
 from cloudgrpc.core.monitoring import admin_warnings, task_errors
 from cloudgrpc.core.nodes import problems
 from cloudgrpc.core.replication.pool import PoolUsage, find_outgrown_node_ids
 from cloudgrpc.core.units import format_percent
-from cloudgrpc.languages import TranslatableText
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -14,8 +14,8 @@ import hashlib
 import msgspec
 from msgspec import Struct
 
+from cloudgrpc.base.languages import Phrase, TranslatableText
 from cloudgrpc.errors import JoinCodeUnreadable
-from cloudgrpc.languages import Phrase, TranslatableText
 
 PREFIX = "join1-"
 

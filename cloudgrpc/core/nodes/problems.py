@@ -7,7 +7,7 @@ import functools
 
 import msgspec
 
-from cloudgrpc.catalogue import Entry, Shown
+from cloudgrpc.base.catalogue import Entry, Shown
 from cloudgrpc.core import units
 from cloudgrpc.core.nodes.node_registration import sanitise_line
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from cloudgrpc.catalogue import Entry
+from cloudgrpc.base.catalogue import Entry
 from cloudgrpc.config import DEFAULT_CURRENCY
 from cloudgrpc.errors import CurrencyChanged, CurrencyUnsupported
 

@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING
 
 from msgspec import Struct
 
+from cloudgrpc.base.text.invisible_characters import is_one_line
 from cloudgrpc.core import field_errors
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.text.invisible_characters import is_one_line
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

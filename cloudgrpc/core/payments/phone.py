@@ -12,9 +12,9 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text.invisible_characters import clean_number
 from cloudgrpc.config import DEFAULT_COUNTRY
 from cloudgrpc.errors import OperatorWrong, PhoneWrong
-from cloudgrpc.text.invisible_characters import clean_number
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

@@ -1,12 +1,12 @@
 """The reasons why a payment can fail or need an admin's attention.
 
-These are two message catalogues (see `catalogue.py`). Campay only gives its reasons as free text. This module
+These are two message catalogues (see `base/catalogue.py`). Campay only gives its reasons as free text. This module
 classifies that text once, so that all other code can rely on a reason code.
 """
 
 import re
 
-from cloudgrpc.catalogue import Entry, Shown
+from cloudgrpc.base.catalogue import Entry, Shown
 from cloudgrpc.errors import AmountRefused, CloudError, MobileMoneyDown, PaymentThrottled, PhoneWrong
 
 

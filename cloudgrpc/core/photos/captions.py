@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from cloudgrpc.base.text.invisible_characters import clean_text, is_displayable, normalise_invisible
 from cloudgrpc.core.photos.search import search_key
-from cloudgrpc.text.invisible_characters import clean_text, is_displayable, normalise_invisible
 
 # Captions don't count towards the quota, so these limits cap how much one photo adds to the database.
 MAX_TEXT_BYTES = 2000

@@ -10,11 +10,11 @@ import unicodedata
 from dataclasses import dataclass
 from datetime import MAXYEAR, date
 
+from cloudgrpc.base.text.collation import fold
 from cloudgrpc.core import field_errors
 from cloudgrpc.core.files.paths import MAX_NAME_BYTES
 from cloudgrpc.core.photos.anniversaries import day_bounds
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.text.collation import fold
 
 KINDS = ("picture", "video", "screenshot")
 MONTHS = 12

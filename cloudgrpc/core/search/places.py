@@ -9,10 +9,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
+from cloudgrpc.base.text.collation import fold
 from cloudgrpc.core.search.query import ARTICLES
 from cloudgrpc.core.search.snippets import SnippetPart
 from cloudgrpc.core.search.word_lists import split_words
-from cloudgrpc.text.collation import fold
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

@@ -10,9 +10,9 @@ import re
 import unicodedata
 from dataclasses import dataclass
 
+from cloudgrpc.base.text.collation import fold
 from cloudgrpc.core.search.spellings import NUMBER, Spelling, list_spellings, spell_identifier
 from cloudgrpc.core.search.word_lists import WORD
-from cloudgrpc.text.collation import fold
 
 ARTICLES = frozenset({"a", "an", "the", "le", "la", "les", "l'", "un", "une", "de", "d'", "des", "du", "au", "aux"})
 # The "l'" of "l'eau", or the "'s" of "John's".

@@ -9,8 +9,8 @@ from functools import lru_cache
 from itertools import islice, pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
+from cloudgrpc.base.text.collation import fold
 from cloudgrpc.core.search.word_lists import PAGE_BREAK
-from cloudgrpc.text.collation import fold
 
 if TYPE_CHECKING:
     from cloudgrpc.core.search.content_words import ContentWords

@@ -10,7 +10,7 @@ import re
 from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
-from cloudgrpc.text.collation import sort_key, split_key_parts
+from cloudgrpc.base.text.collation import sort_key, split_key_parts
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence

@@ -14,7 +14,7 @@ import zlib
 from collections import Counter
 from typing import TYPE_CHECKING, NamedTuple
 
-from cloudgrpc.text.collation import fold
+from cloudgrpc.base.text.collation import fold
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -9,11 +9,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import DatabaseUnavailable
-from cloudgrpc.meta.monitoring import activity
+from cloudgrpc.gateway.meta.monitoring import activity
 
 if TYPE_CHECKING:
     from cloudgrpc.core.jobs import JobKind
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.meta.db import Database
 
 # The longest a job has to wait for a sleeping worker.
 CHECK_INTERVAL_S = 2.0

@@ -7,21 +7,21 @@ import logging
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.leases import lease_us
-from cloudgrpc.actions.nodes.joining import CODE_LIFETIME_S
-from cloudgrpc.actions.payments.providers.campay import TIMEOUTS_PER_COLLECTION
+from cloudgrpc.common.system.machine_clocks import MachineClocks, read_clock_id
 from cloudgrpc.core.accounts.sessions import PERSISTENT_SESSION_US, SESSION_US
 from cloudgrpc.core.clock import DAY_US, TOLERANCE_US, ClockReading
 from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, ClockUnconfirmed, GatewayClockOff
 from cloudgrpc.core.payments.payment_states import SECOND_US, SLOW_POLL_US
-from cloudgrpc.meta.clock import checks, confirmed_time
-from cloudgrpc.meta.clock.timestamp_repair import MaxDurations, TimestampRepair
-from cloudgrpc.system.machine_clocks import MachineClocks, read_clock_id
+from cloudgrpc.gateway.actions.leases import lease_us
+from cloudgrpc.gateway.actions.nodes.joining import CODE_LIFETIME_S
+from cloudgrpc.gateway.actions.payments.providers.campay import TIMEOUTS_PER_COLLECTION
+from cloudgrpc.gateway.meta.clock import checks, confirmed_time
+from cloudgrpc.gateway.meta.clock.timestamp_repair import MaxDurations, TimestampRepair
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.meta.db import Database
 
 log = logging.getLogger(__name__)
 

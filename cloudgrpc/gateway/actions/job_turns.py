@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import TYPE_CHECKING
 
-from cloudgrpc.meta.jobs import queue
-from cloudgrpc.system import clock
+from cloudgrpc.common.system import clock
+from cloudgrpc.gateway.meta.jobs import queue
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
     from cloudgrpc.core.jobs import JobKind
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.meta.db import Database
 
 # An account that overruns this time slice skips later turns, so slow files don't give it a larger share.
 TURN_S = 1.0

@@ -15,14 +15,14 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core import jobs
 from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, JobsFailing, JobsGivenUp
 from cloudgrpc.errors import CloudError, DatabaseUnavailable, DataLost, Limit, NotNow, Unavailable
-from cloudgrpc.meta.jobs import queue
+from cloudgrpc.gateway.meta.jobs import queue
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Sequence
 
     from cloudgrpc.core.jobs import JobKind
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.jobs.queue import FailureCount, JobAttempt
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.jobs.queue import FailureCount, JobAttempt
 
 log = logging.getLogger(__name__)
 

@@ -16,24 +16,24 @@ from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, TypeVar
 
+from cloudgrpc.common.system.fair_semaphore import FairSemaphore
 from cloudgrpc.core import jobs
 from cloudgrpc.errors import CloudError
-from cloudgrpc.meta.accounts import closed_accounts
-from cloudgrpc.meta.files import authors, auto_free, copying, folder_copies, large_deletions, trash
-from cloudgrpc.meta.files.folder_copies import CopyNeedsSteps
-from cloudgrpc.meta.jobs import continuations
-from cloudgrpc.meta.jobs.continuations import Step
-from cloudgrpc.meta.links import links
-from cloudgrpc.system.fair_semaphore import FairSemaphore
+from cloudgrpc.gateway.meta.accounts import closed_accounts
+from cloudgrpc.gateway.meta.files import authors, auto_free, copying, folder_copies, large_deletions, trash
+from cloudgrpc.gateway.meta.files.folder_copies import CopyNeedsSteps
+from cloudgrpc.gateway.meta.jobs import continuations
+from cloudgrpc.gateway.meta.jobs.continuations import Step
+from cloudgrpc.gateway.meta.links import links
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from cloudgrpc.actions.jobs import Jobs
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.folder_copies import Draft, FolderCopy, Original, StepResult
-    from cloudgrpc.meta.files.tree import DriveLimits
-    from cloudgrpc.system.fair_semaphore import Share
+    from cloudgrpc.common.system.fair_semaphore import Share
+    from cloudgrpc.gateway.actions.jobs import Jobs
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.files.folder_copies import Draft, FolderCopy, Original, StepResult
+    from cloudgrpc.gateway.meta.files.tree import DriveLimits
 
 T = TypeVar("T")
 

@@ -7,14 +7,14 @@ import math
 import secrets
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.system import clock
 from cloudgrpc.errors import DatabaseUnavailable
-from cloudgrpc.meta.nodes import nodes
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.meta.nodes import nodes
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.meta.db import Database
 
 MAINTENANCE_LEASE = "upkeep"
 

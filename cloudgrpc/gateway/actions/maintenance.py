@@ -16,18 +16,18 @@ import logging
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.leases import MAINTENANCE_LEASE
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.monitoring.task_errors import TaskError
 from cloudgrpc.errors import CloudError
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.actions.leases import MAINTENANCE_LEASE
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 
-    from cloudgrpc.actions.activity import ActivityMonitor
-    from cloudgrpc.actions.leases import Leases
-    from cloudgrpc.actions.monitoring.task_errors import TaskErrorRecorder
     from cloudgrpc.core.jobs import JobKind
+    from cloudgrpc.gateway.actions.activity import ActivityMonitor
+    from cloudgrpc.gateway.actions.leases import Leases
+    from cloudgrpc.gateway.actions.monitoring.task_errors import TaskErrorRecorder
 
     # A step returns True if the next step should run immediately.
     Step = Callable[[], Awaitable[bool | None]]

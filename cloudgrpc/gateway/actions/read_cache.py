@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
-from cloudgrpc.system import clock
+from cloudgrpc.common.system import clock
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable

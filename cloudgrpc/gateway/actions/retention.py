@@ -10,16 +10,16 @@ from msgspec import structs
 from cloudgrpc.config.settings import DEFAULT_DAILY_LINK_MB
 from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, RetentionDiffers, RetentionLowerWaiting
 from cloudgrpc.core.retention import SETTINGS
-from cloudgrpc.meta import open_defaults
-from cloudgrpc.meta.retention import losses, settings
+from cloudgrpc.gateway.meta import open_defaults
+from cloudgrpc.gateway.meta.retention import losses, settings
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from cloudgrpc.config import Config
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.retention.settings import SettingReview
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.retention.settings import SettingReview
 
 
 class EffectiveSettings:

@@ -11,29 +11,29 @@ from contextlib import aclosing
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
+from cloudgrpc.common.network.rpc_rules import load_rules, method_name, needs_next_role
+from cloudgrpc.common.servers.rpc_outcomes import NODE_SERVICE, PREFIX, count, report_error
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.accounts.access_keys import is_access_key
 from cloudgrpc.core.accounts.admin_roles import AdminIdentity, AdminRole
 from cloudgrpc.core.nodes.peers import CURRENT_PEER, PeerInfo
 from cloudgrpc.errors import ImportSessionLimited, NotOffered, Overloaded
-from cloudgrpc.meta.db_errors import hide_connection_details
-from cloudgrpc.network.rpc_rules import load_rules, method_name, needs_next_role
+from cloudgrpc.gateway.meta.db_errors import hide_connection_details
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.servers.rpc_outcomes import NODE_SERVICE, PREFIX, count, report_error
-from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable
 
     from google.protobuf.descriptor import MethodDescriptor
 
-    from cloudgrpc.actions.accounts.accounts import Accounts
-    from cloudgrpc.actions.accounts.admin_keys import AdminKeys
-    from cloudgrpc.actions.accounts.rate_limiter import PeerLimiter
-    from cloudgrpc.actions.backups.restore_mode import RestoreMode
-    from cloudgrpc.actions.monitoring.overload import AdmissionControl
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.servers.rpc_outcomes import AdaptAdvice, OnError
-    from cloudgrpc.system.meters import ProcessMetrics
+    from cloudgrpc.common.servers.rpc_outcomes import AdaptAdvice, OnError
+    from cloudgrpc.common.system.meters import ProcessMetrics
+    from cloudgrpc.gateway.actions.accounts.accounts import Accounts
+    from cloudgrpc.gateway.actions.accounts.admin_keys import AdminKeys
+    from cloudgrpc.gateway.actions.accounts.rate_limiter import PeerLimiter
+    from cloudgrpc.gateway.actions.backups.restore_mode import RestoreMode
+    from cloudgrpc.gateway.actions.monitoring.overload import AdmissionControl
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 
 ADMIN_SERVICE = f"{PREFIX}AdminService/"

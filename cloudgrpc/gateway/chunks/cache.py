@@ -21,13 +21,13 @@ from contextlib import suppress
 from enum import IntEnum
 from typing import TYPE_CHECKING, NamedTuple
 
+from cloudgrpc.common.system.fair_semaphore import ACCOUNT
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
-from cloudgrpc.system.fair_semaphore import ACCOUNT
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from cloudgrpc.chunks.base import ChunkData
+    from cloudgrpc.common.chunks.base import ChunkData
 
 log = logging.getLogger(__name__)
 

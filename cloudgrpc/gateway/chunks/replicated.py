@@ -6,7 +6,7 @@ import asyncio
 import collections
 from typing import TYPE_CHECKING
 
-from cloudgrpc.chunks.base import ChunkData, check_chunk, check_id, check_page_token
+from cloudgrpc.common.chunks.base import ChunkData, check_chunk, check_id, check_page_token
 from cloudgrpc.errors import (
     ChunkCorrupt,
     ChunkMissing,
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Collection, Coroutine, Iterable, Iterator, Sequence
     from typing import Any, TypeVar
 
-    from cloudgrpc.chunks.base import ChunkStore
+    from cloudgrpc.common.chunks.base import ChunkStore
 
     Result = TypeVar("Result")
     Store = TypeVar("Store", bound=ChunkStore)

@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING
 
-from cloudgrpc.chunks.base import ChunkData
+from cloudgrpc.common.chunks.base import ChunkData
 from cloudgrpc.core.encryption.sealing import TAG_BYTES, ZSTD
 from cloudgrpc.core.transfers.compression import compress_if_worthwhile, decompress
 from cloudgrpc.errors import ChunkCorrupt

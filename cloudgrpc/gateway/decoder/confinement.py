@@ -17,7 +17,7 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.system.memory import read_usable_bytes
+from cloudgrpc.common.system.memory import read_usable_bytes
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

@@ -11,12 +11,12 @@ from typing import TYPE_CHECKING, BinaryIO
 import pypdfium2  # type: ignore[import-untyped]
 import python_calamine
 
-from cloudgrpc.decoder.messages import PDF_SIGNATURE, ExtractedText, PdfLayout
+from cloudgrpc.gateway.decoder.messages import PDF_SIGNATURE, ExtractedText, PdfLayout
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from cloudgrpc.decoder.messages import Extraction
+    from cloudgrpc.gateway.decoder.messages import Extraction
 
 # Shorter runs of empty rows are kept, so that line numbers match the sheet's row numbers.
 MAX_EMPTY_ROWS = 20

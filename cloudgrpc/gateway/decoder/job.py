@@ -13,7 +13,9 @@ from typing import TYPE_CHECKING, BinaryIO
 import msgspec
 import PIL
 
-from cloudgrpc.decoder import (
+from cloudgrpc.base.text import text_files
+from cloudgrpc.common.system import memory_files
+from cloudgrpc.gateway.decoder import (
     confinement,
     documents,
     locations,
@@ -27,7 +29,7 @@ from cloudgrpc.decoder import (
     towns,
     transcoding,
 )
-from cloudgrpc.decoder.messages import (
+from cloudgrpc.gateway.decoder.messages import (
     CPU_LIMIT_S,
     DISK_VARIABLE,
     LENGTH_BYTES,
@@ -46,8 +48,6 @@ from cloudgrpc.decoder.messages import (
     ScanRequest,
     TextRequest,
 )
-from cloudgrpc.system import memory_files
-from cloudgrpc.text import text_files
 
 if TYPE_CHECKING:
     import socket

@@ -9,13 +9,13 @@ from typing import TYPE_CHECKING, Any, BinaryIO
 from PIL.ExifTags import GPS, IFD
 
 from cloudgrpc.core.photos.media import SIGNATURE
-from cloudgrpc.decoder import tags
-from cloudgrpc.decoder.messages import LocationResult
+from cloudgrpc.gateway.decoder import tags
+from cloudgrpc.gateway.decoder.messages import LocationResult
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from cloudgrpc.decoder.messages import Location
+    from cloudgrpc.gateway.decoder.messages import Location
 
 # About 100 metres, which is enough to name a town.
 DECIMALS = 3

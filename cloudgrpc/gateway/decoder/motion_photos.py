@@ -11,7 +11,7 @@ import struct
 from typing import BinaryIO
 
 from cloudgrpc.core.photos.media import MAX_CONVERTED_BYTES
-from cloudgrpc.decoder import tags
+from cloudgrpc.gateway.decoder import tags
 
 _STILL_IMAGE = re.compile(rb"\xff\xd8\xff|....ftyp(he[iv].|mif1|avif)", re.DOTALL)
 # Android's Motion Photo format says that this XMP property turns the video off, even if the file still contains it.

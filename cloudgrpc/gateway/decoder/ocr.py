@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING, BinaryIO, NamedTuple
 
 from PIL import Image
 
-from cloudgrpc.decoder import printed_pages, programs, sources
-from cloudgrpc.decoder.messages import DocumentText
+from cloudgrpc.gateway.decoder import printed_pages, programs, sources
+from cloudgrpc.gateway.decoder.messages import DocumentText
 
 if TYPE_CHECKING:
-    from cloudgrpc.decoder.messages import ScanRequest
+    from cloudgrpc.gateway.decoder.messages import ScanRequest
 
 # About 200 dpi for an A4 page. Tesseract's memory grows with this.
 PAGE_PIXELS = 4_000_000

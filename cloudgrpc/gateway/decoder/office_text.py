@@ -7,8 +7,8 @@ import re
 from typing import TYPE_CHECKING
 from urllib.parse import unquote
 
-from cloudgrpc.decoder import sheet_text
-from cloudgrpc.decoder.zipped_xml import Markup, TextCollector, XmlArchive
+from cloudgrpc.gateway.decoder import sheet_text
+from cloudgrpc.gateway.decoder.zipped_xml import Markup, TextCollector, XmlArchive
 
 if TYPE_CHECKING:
     import zipfile

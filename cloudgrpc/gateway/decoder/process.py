@@ -12,9 +12,11 @@ from typing import TYPE_CHECKING, TypeVar
 
 import msgspec
 
+from cloudgrpc.common.system import executable
 from cloudgrpc.core.photos.media import SIGNATURE
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
-from cloudgrpc.decoder.messages import (
+from cloudgrpc.errors import DecoderUnavailable
+from cloudgrpc.gateway.decoder.messages import (
     COMMAND,
     DISK_VARIABLE,
     LENGTH_BYTES,
@@ -31,14 +33,12 @@ from cloudgrpc.decoder.messages import (
     PlaceRequest,
     ScanRequest,
 )
-from cloudgrpc.errors import DecoderUnavailable
-from cloudgrpc.system import executable
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, AsyncIterable, Awaitable, Callable
     from pathlib import Path
 
-    from cloudgrpc.decoder.messages import (
+    from cloudgrpc.gateway.decoder.messages import (
         AnyRequest,
         Conversion,
         Extraction,

@@ -12,7 +12,7 @@ from importlib.util import find_spec
 from pathlib import Path
 
 import cloudgrpc
-from cloudgrpc.system.memory import read_usable_bytes
+from cloudgrpc.common.system.memory import read_usable_bytes
 
 # The programs each format requires. Each program is a tuple of its possible names, in order of preference.
 REQUIRED_BY_FORMAT = {

@@ -16,12 +16,12 @@ import pypdfium2  # type: ignore[import-untyped]
 import python_calamine
 from PIL import ExifTags, Image, ImageSequence
 
+from cloudgrpc.base.text import text_files
 from cloudgrpc.core.search import page_text
 from cloudgrpc.core.search.readable_files import MAX_SCANNED_PAGES, Gap, may_be_pasted_scan
-from cloudgrpc.decoder import documents, office_text, printed_pages, rtf_text, sheet_text, web_page_text
-from cloudgrpc.decoder.messages import CPU_LIMIT_S, PAGE_BREAK, PDF_SIGNATURE, DocumentText
-from cloudgrpc.decoder.zipped_xml import XmlArchive
-from cloudgrpc.text import text_files
+from cloudgrpc.gateway.decoder import documents, office_text, printed_pages, rtf_text, sheet_text, web_page_text
+from cloudgrpc.gateway.decoder.messages import CPU_LIMIT_S, PAGE_BREAK, PDF_SIGNATURE, DocumentText
+from cloudgrpc.gateway.decoder.zipped_xml import XmlArchive
 
 try:
     import office_oxide
@@ -33,7 +33,7 @@ else:
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from cloudgrpc.decoder.messages import TextRequest
+    from cloudgrpc.gateway.decoder.messages import TextRequest
 
 ZIP_SIGNATURE = b"PK\x03\x04"
 # The container of .doc and .xls files, and of any Office file that has a password.

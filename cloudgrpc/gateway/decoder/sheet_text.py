@@ -8,7 +8,7 @@ from datetime import date, timedelta
 from decimal import ROUND_HALF_UP, Decimal
 from typing import TYPE_CHECKING
 
-from cloudgrpc.decoder.zipped_xml import Markup, TextCollector, XmlArchive, strip_prefix
+from cloudgrpc.gateway.decoder.zipped_xml import Markup, TextCollector, XmlArchive, strip_prefix
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -17,8 +17,8 @@ import pillow_heif
 import pypdfium2  # type: ignore[import-untyped]
 from PIL import ExifTags, Image, ImageFile
 
-from cloudgrpc.decoder import tags
-from cloudgrpc.decoder.rendering import PREVIEW_PIXELS, DecodedPicture, preview_size
+from cloudgrpc.gateway.decoder import tags
+from cloudgrpc.gateway.decoder.rendering import PREVIEW_PIXELS, DecodedPicture, preview_size
 
 # EPS is excluded because Pillow would run Ghostscript to read it.
 FORMATS = ("JPEG", "PNG", "WEBP", "GIF", "AVIF", "BMP", "TIFF")

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, BinaryIO, NamedTuple
 
 from PIL import ExifTags, Image
 
-from cloudgrpc.decoder import camcorder_dates
+from cloudgrpc.gateway.decoder import camcorder_dates
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -16,7 +16,7 @@ import msgspec
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from cloudgrpc.decoder.messages import Location
+    from cloudgrpc.gateway.decoder.messages import Location
 
 TABLE_PATH = Path(__file__).with_name("towns.bin")
 

@@ -16,12 +16,12 @@ from typing import TYPE_CHECKING, BinaryIO
 from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 from PIL import ExifTags, Image
 
+from cloudgrpc.common.system import memory_files
 from cloudgrpc.core.photos import video_copies as bounds
-from cloudgrpc.decoder import rendering, sources
-from cloudgrpc.system import memory_files
+from cloudgrpc.gateway.decoder import rendering, sources
 
 if TYPE_CHECKING:
-    from cloudgrpc.decoder.messages import Conversion
+    from cloudgrpc.gateway.decoder.messages import Conversion
 
 # The size of a typical iPhone photo. Larger images are scaled down.
 MAX_JPEG_PIXELS = 5712 * 4284

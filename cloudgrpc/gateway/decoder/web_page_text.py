@@ -8,9 +8,9 @@ import re
 from html.parser import HTMLParser
 from typing import TYPE_CHECKING
 
-from cloudgrpc.decoder.office_text import HTML_BLOCKS
-from cloudgrpc.decoder.zipped_xml import strip_prefix
-from cloudgrpc.text import text_files
+from cloudgrpc.base.text import text_files
+from cloudgrpc.gateway.decoder.office_text import HTML_BLOCKS
+from cloudgrpc.gateway.decoder.zipped_xml import strip_prefix
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

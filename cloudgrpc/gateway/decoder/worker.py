@@ -14,8 +14,8 @@ import tempfile
 import traceback
 from pathlib import Path
 
-from cloudgrpc.decoder import job
-from cloudgrpc.decoder.messages import MAX_CONVERSION_S
+from cloudgrpc.gateway.decoder import job
+from cloudgrpc.gateway.decoder.messages import MAX_CONVERSION_S
 
 SHM_FOLDER = Path("/dev/shm")  # noqa: S108 - only the parent of a private folder
 

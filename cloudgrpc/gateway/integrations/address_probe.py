@@ -17,9 +17,9 @@ from typing import TYPE_CHECKING, Any
 
 import msgspec
 
+from cloudgrpc.common.network import system_cas
 from cloudgrpc.core.nodes.proxy_check import CHECK_PATH, ProxyCheck
-from cloudgrpc.integrations.http_transport import HttpFailure, HttpTransport
-from cloudgrpc.network import system_cas
+from cloudgrpc.gateway.integrations.http_transport import HttpFailure, HttpTransport
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import parse_qsl, urlsplit
 
 from cloudgrpc.errors import AlertNotSent
-from cloudgrpc.integrations.http_transport import HttpFailure, HttpResponse, HttpTransport
+from cloudgrpc.gateway.integrations.http_transport import HttpFailure, HttpResponse, HttpTransport
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Alerts

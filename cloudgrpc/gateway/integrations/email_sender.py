@@ -18,15 +18,20 @@ lazy import ssl
 
 from aiosmtplib import SMTPConnectError, SMTPException, SMTPRecipientsRefused, SMTPResponseException
 
+from cloudgrpc.base.languages import TranslatableText, to_tag
+from cloudgrpc.base.text.invisible_characters import sanitise_for_log
+from cloudgrpc.common.network import system_cas
+from cloudgrpc.common.system import clock
 from cloudgrpc.config import DEFAULT_COUNTRY
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.accounts.otp import VALID_US
 from cloudgrpc.errors import MailBusy, MailFailed, SettingsWrong
-from cloudgrpc.integrations.smtp_connections import SIGN_IN_BACKOFF, TIMED_OUT, SmtpConnectionPool, SmtpSignInPaused
-from cloudgrpc.languages import TranslatableText, to_tag
-from cloudgrpc.network import system_cas
-from cloudgrpc.system import clock
-from cloudgrpc.text.invisible_characters import sanitise_for_log
+from cloudgrpc.gateway.integrations.smtp_connections import (
+    SIGN_IN_BACKOFF,
+    TIMED_OUT,
+    SmtpConnectionPool,
+    SmtpSignInPaused,
+)
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable

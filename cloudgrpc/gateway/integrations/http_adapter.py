@@ -16,8 +16,8 @@ from requests.adapters import HTTPAdapter
 from urllib3.connection import HTTPConnection, HTTPSConnection
 from urllib3.connectionpool import HTTPConnectionPool, HTTPSConnectionPool
 
-from cloudgrpc.integrations.cancellable_socket import CancellableSocket
-from cloudgrpc.network.system_cas import create_empty_context
+from cloudgrpc.common.network.system_cas import create_empty_context
+from cloudgrpc.gateway.integrations.cancellable_socket import CancellableSocket
 
 if TYPE_CHECKING:
     import socket

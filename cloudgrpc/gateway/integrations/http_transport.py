@@ -23,8 +23,8 @@ import requests
 from requests.utils import get_environ_proxies
 
 from cloudgrpc import __version__
-from cloudgrpc.integrations.http_adapter import RequestConnection, SingleConnectionAdapter
-from cloudgrpc.network import system_cas
+from cloudgrpc.common.network import system_cas
+from cloudgrpc.gateway.integrations.http_adapter import RequestConnection, SingleConnectionAdapter
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping

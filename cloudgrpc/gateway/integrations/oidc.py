@@ -19,15 +19,15 @@ from urllib.parse import quote, urlencode, urljoin
 import jwt
 import msgspec
 
+from cloudgrpc.base.text.invisible_characters import sanitise_for_log
 from cloudgrpc.config.settings import is_local_http_url
 from cloudgrpc.core.accounts.oidc import MAX_AUTH_AGE_S, build_identity
-from cloudgrpc.integrations.http_transport import HttpFailure, HttpTransport, ResponseTooLarge
-from cloudgrpc.text.invisible_characters import sanitise_for_log
+from cloudgrpc.gateway.integrations.http_transport import HttpFailure, HttpTransport, ResponseTooLarge
 
 if TYPE_CHECKING:
     from cloudgrpc.config.settings import Oidc
     from cloudgrpc.core.accounts.oidc import FlowSecrets, OidcIdentity
-    from cloudgrpc.integrations.http_transport import HttpResponse
+    from cloudgrpc.gateway.integrations.http_transport import HttpResponse
 
 T = TypeVar("T")
 

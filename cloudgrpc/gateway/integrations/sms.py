@@ -16,16 +16,16 @@ from urllib.parse import parse_qsl, quote, urlsplit
 
 import msgspec
 
+from cloudgrpc.base.text.invisible_characters import sanitise_for_log
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.accounts import sms_responses
 from cloudgrpc.errors import AlertNotSent
-from cloudgrpc.system import clock
-from cloudgrpc.text.invisible_characters import sanitise_for_log
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from cloudgrpc.config.settings import Sms
-    from cloudgrpc.integrations.http_transport import HttpResponse
+    from cloudgrpc.gateway.integrations.http_transport import HttpResponse
 
 # How long before expiry a token is renewed, so that it doesn't expire while a request is in flight.
 TOKEN_MARGIN_S = 60
@@ -134,7 +134,7 @@ class SmsSender:
 def _request(setting: str, url: str, body: str, headers: dict[str, str]) -> HttpResponse:
     """Send a POST, or a GET if there's no body. Errors mention `setting` instead of the URL, which is secret."""
     # Imported lazily: it pulls in requests, which takes 0.1 s and which most gateways never need.
-    from cloudgrpc.integrations import alert_hooks
+    from cloudgrpc.gateway.integrations import alert_hooks
 
     method = "POST" if body else "GET"
     return alert_hooks.send_request(method, url, setting, data=body.encode(), headers=headers)

@@ -6,9 +6,9 @@ import io
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.meta.db import is_postgres
-from cloudgrpc.meta.files.models import EntryChange
-from cloudgrpc.meta.models import DATABASE
+from cloudgrpc.gateway.meta.db import is_postgres
+from cloudgrpc.gateway.meta.files.models import EntryChange
+from cloudgrpc.gateway.meta.models import DATABASE
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence

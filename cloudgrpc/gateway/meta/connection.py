@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING, Any
 
 import psycopg2.extensions
 
+from cloudgrpc.base.languages import Phrase, TranslatableText
+from cloudgrpc.common.network import system_cas
 from cloudgrpc.config.settings import is_private_name
 from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, DatabaseExposed
-from cloudgrpc.languages import Phrase, TranslatableText
-from cloudgrpc.network import system_cas
 
 if TYPE_CHECKING:
     from cloudgrpc import config

@@ -20,21 +20,21 @@ from typing import TYPE_CHECKING, Any, NamedTuple, ParamSpec, TypeVar
 
 import peewee
 
+from cloudgrpc.common.system import clock
+from cloudgrpc.common.system.fair_semaphore import ACCOUNT, PATIENCE, FairSemaphore
 from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, DatabaseLoginRejected
 from cloudgrpc.errors import DatabaseDamaged, DatabaseUnavailable, SqliteTooOld, SqliteUnsupported
-from cloudgrpc.meta import connection, prepared, sqlite_writer
-from cloudgrpc.meta.db_errors import is_disk_failure, translate_error
-from cloudgrpc.meta.events.event_notifier import EventNotifier, PostgresNotifier
-from cloudgrpc.meta.lanes import Call, Lane
-from cloudgrpc.meta.models import DATABASE
-from cloudgrpc.meta.postgres_pool import PostgresPool
-from cloudgrpc.meta.postgres_session import UNLIMITED, PostgresTransaction
-from cloudgrpc.meta.postgres_slots import MAX_CONNECTIONS, MIN_CONNECTIONS, compute_read_limit
-from cloudgrpc.meta.postgres_statements import SqlStatement
-from cloudgrpc.meta.postgres_transactions import TransactionPostponed, TransactionRunner
-from cloudgrpc.meta.read_groups import ReadGroups
-from cloudgrpc.system import clock
-from cloudgrpc.system.fair_semaphore import ACCOUNT, PATIENCE, FairSemaphore
+from cloudgrpc.gateway.meta import connection, prepared, sqlite_writer
+from cloudgrpc.gateway.meta.db_errors import is_disk_failure, translate_error
+from cloudgrpc.gateway.meta.events.event_notifier import EventNotifier, PostgresNotifier
+from cloudgrpc.gateway.meta.lanes import Call, Lane
+from cloudgrpc.gateway.meta.models import DATABASE
+from cloudgrpc.gateway.meta.postgres_pool import PostgresPool
+from cloudgrpc.gateway.meta.postgres_session import UNLIMITED, PostgresTransaction
+from cloudgrpc.gateway.meta.postgres_slots import MAX_CONNECTIONS, MIN_CONNECTIONS, compute_read_limit
+from cloudgrpc.gateway.meta.postgres_statements import SqlStatement
+from cloudgrpc.gateway.meta.postgres_transactions import TransactionPostponed, TransactionRunner
+from cloudgrpc.gateway.meta.read_groups import ReadGroups
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -42,7 +42,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from cloudgrpc import config
-    from cloudgrpc.system.fair_semaphore import Share
+    from cloudgrpc.common.system.fair_semaphore import Share
 
 
 P = ParamSpec("P")

@@ -10,8 +10,8 @@ import psycopg2
 from psycopg2 import errorcodes
 
 from cloudgrpc.errors import CloudError, DatabaseDamaged, DatabaseUnavailable
-from cloudgrpc.meta.postgres_session import STANDBY_MESSAGE
-from cloudgrpc.meta.postgres_slots import FULL_MESSAGE
+from cloudgrpc.gateway.meta.postgres_session import STANDBY_MESSAGE
+from cloudgrpc.gateway.meta.postgres_slots import FULL_MESSAGE
 
 log = logging.getLogger(__name__)
 

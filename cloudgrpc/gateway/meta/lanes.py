@@ -11,9 +11,9 @@ import time
 from concurrent.futures import Future
 from typing import TYPE_CHECKING, Any, TypeVar
 
+from cloudgrpc.common.system.fair_semaphore import ACCOUNT, PATIENCE, QueueDelay
 from cloudgrpc.errors import DatabaseUnavailable
-from cloudgrpc.meta.models import DATABASE
-from cloudgrpc.system.fair_semaphore import ACCOUNT, PATIENCE, QueueDelay
+from cloudgrpc.gateway.meta.models import DATABASE
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

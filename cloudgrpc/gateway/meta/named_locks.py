@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.models import NamedLock
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.models import NamedLock
 
 if TYPE_CHECKING:
     from peewee import ModelInsert

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.models import Cluster
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.models import Cluster
 
 if TYPE_CHECKING:
     from peewee import ModelSelect

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 import psycopg2
 
-from cloudgrpc.meta.connection import build_parameters
+from cloudgrpc.gateway.meta.connection import build_parameters
 
 if TYPE_CHECKING:
     from psycopg2.extensions import connection

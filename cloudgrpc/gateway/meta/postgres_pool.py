@@ -19,9 +19,9 @@ from typing import TYPE_CHECKING, Any
 import peewee
 import psycopg2
 
-from cloudgrpc.meta import connection
-from cloudgrpc.meta.postgres_session import SNAPSHOT, STANDBY_MESSAGE, UNLIMITED, Session, TransactionTimeouts
-from cloudgrpc.meta.postgres_slots import (
+from cloudgrpc.gateway.meta import connection
+from cloudgrpc.gateway.meta.postgres_session import SNAPSHOT, STANDBY_MESSAGE, UNLIMITED, Session, TransactionTimeouts
+from cloudgrpc.gateway.meta.postgres_slots import (
     MAX_CONNECTIONS,
     MIN_CONNECTIONS,
     ConnectionSlots,
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from cloudgrpc import config
-    from cloudgrpc.meta.postgres_statements import SqlStatement
+    from cloudgrpc.gateway.meta.postgres_statements import SqlStatement
 
 # How often the hostname is resolved again. A connection is only closed if the hostname now points elsewhere, because a
 # new connection has to prepare all its statements again.

@@ -18,8 +18,8 @@ from typing import TYPE_CHECKING, Literal
 
 import psycopg2.extensions
 
-from cloudgrpc.meta import connection
-from cloudgrpc.meta.postgres_statements import SqlStatement
+from cloudgrpc.gateway.meta import connection
+from cloudgrpc.gateway.meta.postgres_statements import SqlStatement
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

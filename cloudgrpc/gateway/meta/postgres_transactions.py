@@ -11,14 +11,14 @@ from typing import TYPE_CHECKING
 import peewee
 import psycopg2.errors
 
-from cloudgrpc.meta.events import event_notifier
-from cloudgrpc.meta.postgres_session import SNAPSHOT, TransactionTimeouts
+from cloudgrpc.gateway.meta.events import event_notifier
+from cloudgrpc.gateway.meta.postgres_session import SNAPSHOT, TransactionTimeouts
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from cloudgrpc import config
-    from cloudgrpc.meta.postgres_pool import PostgresPool
+    from cloudgrpc.gateway.meta.postgres_pool import PostgresPool
 
 MAX_ATTEMPTS = 4
 

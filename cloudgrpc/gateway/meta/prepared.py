@@ -33,9 +33,9 @@ from typing import TYPE_CHECKING, Any, ParamSpec, get_origin, is_typeddict
 
 import peewee
 
-from cloudgrpc.meta.models import DATABASE
-from cloudgrpc.meta.postgres_pool import PostgresPool
-from cloudgrpc.meta.postgres_statements import SqlStatement
+from cloudgrpc.gateway.meta.models import DATABASE
+from cloudgrpc.gateway.meta.postgres_pool import PostgresPool
+from cloudgrpc.gateway.meta.postgres_statements import SqlStatement
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence

@@ -12,14 +12,14 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
-from cloudgrpc.meta.db_errors import translate_error
-from cloudgrpc.meta.postgres_transactions import is_connection_fault
+from cloudgrpc.gateway.meta.db_errors import translate_error
+from cloudgrpc.gateway.meta.postgres_transactions import is_connection_fault
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Hashable, Sequence
 
-    from cloudgrpc.meta.postgres_pool import PostgresPool
-    from cloudgrpc.system.fair_semaphore import Share
+    from cloudgrpc.common.system.fair_semaphore import Share
+    from cloudgrpc.gateway.meta.postgres_pool import PostgresPool
 
     # A read's result or its error.
     _Outcome = tuple[object, BaseException | None]

@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING
 from playhouse.migrations import Runner
 
 from cloudgrpc.errors import CopyUnfinished, SchemaNewer
-from cloudgrpc.meta import schema_steps
-from cloudgrpc.meta.db import disable_timeouts, is_postgres, now
-from cloudgrpc.meta.migrations import backfills
-from cloudgrpc.meta.models import DATABASE, Cluster, new_id
+from cloudgrpc.gateway.meta import schema_steps
+from cloudgrpc.gateway.meta.db import disable_timeouts, is_postgres, now
+from cloudgrpc.gateway.meta.migrations import backfills
+from cloudgrpc.gateway.meta.models import DATABASE, Cluster, new_id
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection

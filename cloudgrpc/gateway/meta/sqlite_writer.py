@@ -16,13 +16,13 @@ from typing import TYPE_CHECKING, Any
 import peewee
 
 from cloudgrpc.errors import DatabaseUnavailable
-from cloudgrpc.meta.db_errors import translate_error
-from cloudgrpc.meta.events import event_notifier
-from cloudgrpc.meta.lanes import Call, Lane
-from cloudgrpc.meta.models import DATABASE
+from cloudgrpc.gateway.meta.db_errors import translate_error
+from cloudgrpc.gateway.meta.events import event_notifier
+from cloudgrpc.gateway.meta.lanes import Call, Lane
+from cloudgrpc.gateway.meta.models import DATABASE
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.events.event_notifier import EventNotifier
+    from cloudgrpc.gateway.meta.events.event_notifier import EventNotifier
 
 # A call with its result or its error.
 _Outcome = tuple[Call, Any, BaseException | None]

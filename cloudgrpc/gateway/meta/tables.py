@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from importlib import import_module
 
-from cloudgrpc.meta.models import Cluster, Lease, NamedLock, Table
+from cloudgrpc.gateway.meta.models import Cluster, Lease, NamedLock, Table
 
 TOPICS = (
     "clock backups monitoring accounts nodes replication files sharing jobs photos links webdav "
@@ -14,7 +14,7 @@ TOPICS = (
 
 def _load_tables(topic: str) -> list[type[Table]]:
     """Return the tables in a topic's `models` module, excluding base classes that only provide columns."""
-    module = import_module(f"cloudgrpc.meta.{topic}.models")
+    module = import_module(f"cloudgrpc.gateway.meta.{topic}.models")
     classes = [cls for cls in vars(module).values() if isinstance(cls, type) and cls.__module__ == module.__name__]
     return [cls for cls in classes if issubclass(cls, Table) and not cls.__subclasses__()]
 

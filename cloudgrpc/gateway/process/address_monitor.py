@@ -8,9 +8,9 @@ import time
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
+from cloudgrpc.common.network.local_addresses import is_own_address
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.core.monitoring import admin_warnings
-from cloudgrpc.network.local_addresses import is_own_address
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config
@@ -35,7 +35,7 @@ class AddressMonitor:
     def check(self) -> list[AdminWarning]:
         """Probe the address, which blocks, and return its warnings."""
         # Imported lazily, because loading `requests` takes 0.1 s.
-        from cloudgrpc.integrations import address_probe
+        from cloudgrpc.gateway.integrations import address_probe
 
         host = urlsplit(self._config.web.public_url).hostname or ""
         result = address_probe.probe(self._config, timeout_s=TIMEOUT_S)

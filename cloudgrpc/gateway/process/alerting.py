@@ -9,31 +9,31 @@ from functools import partial
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from cloudgrpc.actions.monitoring.alerts import AlertSender
-from cloudgrpc.actions.read_cache import ReadCache
-from cloudgrpc.actions.transfers.spool import LOW_DISK_FRACTION
-from cloudgrpc.chunks.durable_io import lacks_inodes
+from cloudgrpc.common.network import home_address
+from cloudgrpc.common.system.durable_io import lacks_inodes
 from cloudgrpc.core.accounts import notifications
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.monitoring import admin_warnings
 from cloudgrpc.core.monitoring.alerts import AlertChanges
 from cloudgrpc.errors import CloudError
-from cloudgrpc.meta.accounts import notification_lists
-from cloudgrpc.network import home_address
-from cloudgrpc.servers.gateway.address_monitor import AddressMonitor
-from cloudgrpc.servers.gateway.full_disk import FULL_BYTES
+from cloudgrpc.gateway.actions.monitoring.alerts import AlertSender
+from cloudgrpc.gateway.actions.read_cache import ReadCache
+from cloudgrpc.gateway.actions.transfers.spool import LOW_DISK_FRACTION
+from cloudgrpc.gateway.meta.accounts import notification_lists
+from cloudgrpc.gateway.process.address_monitor import AddressMonitor
+from cloudgrpc.gateway.process.full_disk import FULL_BYTES
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    from cloudgrpc.actions.monitoring.alerts import Send
-    from cloudgrpc.actions.monitoring.overview import StatusCollector
     from cloudgrpc.config import Config
     from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
     from cloudgrpc.core.monitoring.alerts import AlertMessage
-    from cloudgrpc.integrations.campay.client import CampayClient
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.servers.gateway.external_services import ExternalServices
+    from cloudgrpc.gateway.actions.monitoring.alerts import Send
+    from cloudgrpc.gateway.actions.monitoring.overview import StatusCollector
+    from cloudgrpc.gateway.integrations.campay.client import CampayClient
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.process.external_services import ExternalServices
 
 # The interval between probes of an external service, as a multiple of the alert delay.
 PROBE_INTERVAL_FACTOR = 5
@@ -128,7 +128,7 @@ def build_alerts(
     ping = None
     if settings.webhook_url or settings.ping_url:
         # Imported lazily, because loading `requests` takes 0.1 s.
-        from cloudgrpc.integrations import alert_hooks
+        from cloudgrpc.gateway.integrations import alert_hooks
 
         if settings.webhook_url:
             channels["webhook"] = lambda message: asyncio.to_thread(

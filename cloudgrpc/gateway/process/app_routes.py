@@ -5,35 +5,35 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.webdav.failed_uploads import FailedUploads
-from cloudgrpc.api.apps import empty_responses, links, pictures, streaming
-from cloudgrpc.api.apps.albums import AlbumFolders
-from cloudgrpc.api.apps.app import AppsApp
-from cloudgrpc.api.apps.login import Login
-from cloudgrpc.api.apps.notifications import AppNotifications
-from cloudgrpc.api.apps.search import AppSearch
-from cloudgrpc.api.apps.server_info import ServerInfo
-from cloudgrpc.api.apps.trash_and_versions import TrashFolder, VersionFolders
-from cloudgrpc.api.http.zip_downloads import ZipDownloadRoute
-from cloudgrpc.api.s3.app import S3App, list_operations
-from cloudgrpc.api.s3.buckets import BucketOperations
-from cloudgrpc.api.s3.multipart import MultipartOperations
-from cloudgrpc.api.s3.objects import ObjectOperations
-from cloudgrpc.api.s3.policy import S3Policy
-from cloudgrpc.api.webdav.app import DavApp
-from cloudgrpc.api.webdav.chunking import ChunkedUploadRoutes
-from cloudgrpc.api.webdav.key_calls import AccessKeyRequestRunner
-from cloudgrpc.api.webdav.methods import DavMethods
-from cloudgrpc.meta.s3 import targets
-from cloudgrpc.meta.webdav.failed_uploads import find_dav_target
+from cloudgrpc.gateway.actions.webdav.failed_uploads import FailedUploads
+from cloudgrpc.gateway.api.apps import empty_responses, links, pictures, streaming
+from cloudgrpc.gateway.api.apps.albums import AlbumFolders
+from cloudgrpc.gateway.api.apps.app import AppsApp
+from cloudgrpc.gateway.api.apps.login import Login
+from cloudgrpc.gateway.api.apps.notifications import AppNotifications
+from cloudgrpc.gateway.api.apps.search import AppSearch
+from cloudgrpc.gateway.api.apps.server_info import ServerInfo
+from cloudgrpc.gateway.api.apps.trash_and_versions import TrashFolder, VersionFolders
+from cloudgrpc.gateway.api.http.zip_downloads import ZipDownloadRoute
+from cloudgrpc.gateway.api.s3.app import S3App, list_operations
+from cloudgrpc.gateway.api.s3.buckets import BucketOperations
+from cloudgrpc.gateway.api.s3.multipart import MultipartOperations
+from cloudgrpc.gateway.api.s3.objects import ObjectOperations
+from cloudgrpc.gateway.api.s3.policy import S3Policy
+from cloudgrpc.gateway.api.webdav.app import DavApp
+from cloudgrpc.gateway.api.webdav.chunking import ChunkedUploadRoutes
+from cloudgrpc.gateway.api.webdav.key_calls import AccessKeyRequestRunner
+from cloudgrpc.gateway.api.webdav.methods import DavMethods
+from cloudgrpc.gateway.meta.s3 import targets
+from cloudgrpc.gateway.meta.webdav.failed_uploads import find_dav_target
 
 if TYPE_CHECKING:
     from starlette.types import ASGIApp
 
-    from cloudgrpc.api.http.downloads import FileDownloadRoute
-    from cloudgrpc.api.http.http_calls import HttpRequestRunner
     from cloudgrpc.config import Config
-    from cloudgrpc.servers.gateway.components import GatewayComponents
+    from cloudgrpc.gateway.api.http.downloads import FileDownloadRoute
+    from cloudgrpc.gateway.api.http.http_calls import HttpRequestRunner
+    from cloudgrpc.gateway.process.components import GatewayComponents
 
 
 def with_webdav(

@@ -6,21 +6,21 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.common.network.rpc import Tls
+from cloudgrpc.common.trust import private_files
+from cloudgrpc.common.trust.credentials import lifetime_s
+from cloudgrpc.common.trust.gateway_credentials import open_authority, open_gateway_credentials
+from cloudgrpc.common.trust.watched_file import WatchedFile
 from cloudgrpc.core.nodes.certificate_expiry import CertificateOwner, ExpiringCertificate, is_expiring_soon
-from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import SettingsWrong
-from cloudgrpc.network.rpc import Tls
-from cloudgrpc.trust import private_files
-from cloudgrpc.trust.credentials import lifetime_s
-from cloudgrpc.trust.gateway_credentials import open_authority, open_gateway_credentials
-from cloudgrpc.trust.watched_file import WatchedFile
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from cloudgrpc.common.trust.certificate_authority import CertificateAuthority
+    from cloudgrpc.common.trust.credentials import Credentials
     from cloudgrpc.config import Config
-    from cloudgrpc.trust.certificate_authority import CertificateAuthority
-    from cloudgrpc.trust.credentials import Credentials
 
 MICROS = 1_000_000
 

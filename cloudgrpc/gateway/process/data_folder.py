@@ -6,8 +6,8 @@ import contextlib
 import stat
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.system import locks
 from cloudgrpc.errors import FolderInUse, LocalFile
-from cloudgrpc.system import locks
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    from cloudgrpc.actions.accounts.notifications import Notify
-    from cloudgrpc.integrations.campay.client import CampayClient
+    from cloudgrpc.gateway.actions.accounts.notifications import Notify
+    from cloudgrpc.gateway.integrations.campay.client import CampayClient
 
 
 @dataclass(frozen=True)

@@ -10,14 +10,14 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.monitoring.admin_warnings import ServerDiskFull
 from cloudgrpc.errors import DatabaseUnavailable
-from cloudgrpc.meta.db import SQLITE_FILE
+from cloudgrpc.gateway.meta.db import SQLITE_FILE
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
     from cloudgrpc.config import Config
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.meta.db import Database
 
 log = logging.getLogger(__name__)
 

@@ -9,27 +9,27 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.encryption.first_recovery_code import FirstRecoveryCode, find_step
-from cloudgrpc.api.calls import CredentialGuard, GuardedRpc, RequestRunner
-from cloudgrpc.api.grpc.admin.service import AdminService
-from cloudgrpc.api.grpc.admission import AdmissionInterceptor
-from cloudgrpc.api.grpc.handlers import add_rpcs
-from cloudgrpc.api.grpc.identities import ALLOWED_ON_GATEWAYS, CertificateInterceptor
-from cloudgrpc.api.grpc.services.auth import AuthService
-from cloudgrpc.api.grpc.services.direct import DirectService
-from cloudgrpc.api.grpc.services.file import FileService
-from cloudgrpc.api.grpc.services.history import HistoryService
-from cloudgrpc.api.grpc.services.join import JoinService
-from cloudgrpc.api.grpc.services.node import NodeService
-from cloudgrpc.api.grpc.services.payment import PaymentService
-from cloudgrpc.api.grpc.services.sharing import SharingService
-from cloudgrpc.api.grpc.services.storage import StorageService
-from cloudgrpc.api.grpc.services.upload import UploadService
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.servers.identities import ALLOWED_ON_GATEWAYS, CertificateInterceptor
+from cloudgrpc.common.servers.interceptors import ClusterSecretInterceptor, ErrorInterceptor, RequestMeter
 from cloudgrpc.core.nodes.peers import TrustedProxies
-from cloudgrpc.meta.db_errors import hide_connection_details
-from cloudgrpc.network import rpc
+from cloudgrpc.gateway.actions.encryption.first_recovery_code import FirstRecoveryCode, find_step
+from cloudgrpc.gateway.api.calls import CredentialGuard, GuardedRpc, RequestRunner
+from cloudgrpc.gateway.api.grpc.admin.service import AdminService
+from cloudgrpc.gateway.api.grpc.admission import AdmissionInterceptor
+from cloudgrpc.gateway.api.grpc.handlers import add_rpcs
+from cloudgrpc.gateway.api.grpc.services.auth import AuthService
+from cloudgrpc.gateway.api.grpc.services.direct import DirectService
+from cloudgrpc.gateway.api.grpc.services.file import FileService
+from cloudgrpc.gateway.api.grpc.services.history import HistoryService
+from cloudgrpc.gateway.api.grpc.services.join import JoinService
+from cloudgrpc.gateway.api.grpc.services.node import NodeService
+from cloudgrpc.gateway.api.grpc.services.payment import PaymentService
+from cloudgrpc.gateway.api.grpc.services.sharing import SharingService
+from cloudgrpc.gateway.api.grpc.services.storage import StorageService
+from cloudgrpc.gateway.api.grpc.services.upload import UploadService
+from cloudgrpc.gateway.meta.db_errors import hide_connection_details
 from cloudgrpc.pb import cloud_storage_pb2_grpc as services
-from cloudgrpc.servers.interceptors import ClusterSecretInterceptor, ErrorInterceptor, RequestMeter
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.config import Config
     from cloudgrpc.core.encryption.rotation import AnySecret
-    from cloudgrpc.servers.gateway.components import GatewayComponents
+    from cloudgrpc.gateway.process.components import GatewayComponents
 
 
 def build_services(components: GatewayComponents) -> list[GuardedRpc]:

@@ -6,31 +6,31 @@ import asyncio
 import shlex
 from typing import TYPE_CHECKING
 
-from cloudgrpc import deployment
+from cloudgrpc.base import deployment
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.servers.process import WEB_PORT_SHARE
+from cloudgrpc.common.trust.secrets import DIGEST, ensure_shared_secret
 from cloudgrpc.config import MIB, Web
 from cloudgrpc.core.nodes.peers import TrustedProxies
 from cloudgrpc.errors import PortInUse
-from cloudgrpc.network import rpc
-from cloudgrpc.servers.gateway import offered_release
-from cloudgrpc.servers.gateway.grpc_servers import build_admin_service, build_request_runner
-from cloudgrpc.servers.gateway.proxy_readiness import IN_SERVICE_PATH, ProxyReadiness
-from cloudgrpc.servers.gateway.web_url import get_web_app_url, has_tls
-from cloudgrpc.servers.process import WEB_PORT_SHARE
-from cloudgrpc.trust.secrets import DIGEST, ensure_shared_secret
+from cloudgrpc.gateway.process import offered_release
+from cloudgrpc.gateway.process.grpc_servers import build_admin_service, build_request_runner
+from cloudgrpc.gateway.process.proxy_readiness import IN_SERVICE_PATH, ProxyReadiness
+from cloudgrpc.gateway.process.web_url import get_web_app_url, has_tls
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from starlette.routing import Route
 
-    from cloudgrpc.api.calls import GuardedRpc
-    from cloudgrpc.api.http.http_calls import HttpRequestRunner
-    from cloudgrpc.api.http.metrics import GatewayMetrics
+    from cloudgrpc.common.servers.http_listener import HttpListener
     from cloudgrpc.config import Config
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.servers.gateway.components import GatewayComponents
-    from cloudgrpc.servers.gateway.credentials import GatewayCertificates
-    from cloudgrpc.servers.http_listener import HttpListener
+    from cloudgrpc.gateway.api.calls import GuardedRpc
+    from cloudgrpc.gateway.api.http.http_calls import HttpRequestRunner
+    from cloudgrpc.gateway.api.http.metrics import GatewayMetrics
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.process.components import GatewayComponents
+    from cloudgrpc.gateway.process.credentials import GatewayCertificates
 
 
 class HttpServers:
@@ -66,7 +66,7 @@ class HttpServers:
         """
         # The HTTP libraries are slow to import, so only import them if the gateway has an HTTP port.
         if config.http.port:
-            from cloudgrpc.api.http.metrics import GatewayMetrics
+            from cloudgrpc.gateway.api.http.metrics import GatewayMetrics
 
             self._metrics = GatewayMetrics(
                 components.metrics,
@@ -118,9 +118,9 @@ def _build_internal_listener(
 ) -> HttpListener:
     """Return the HTTP server for Campay's webhook and for monitoring. Raises: HttpInPlaintext."""
     rpc.check_http(config.http.host, config.cluster.allow_plaintext)
-    from cloudgrpc.api.http.monitoring import build_routes, probe_route
-    from cloudgrpc.api.http.webhook import build_app
-    from cloudgrpc.servers.http_listener import HttpListener
+    from cloudgrpc.common.servers.http_listener import HttpListener
+    from cloudgrpc.common.servers.monitoring_routes import build_routes, probe_route
+    from cloudgrpc.gateway.api.http.webhook import build_app
 
     app = build_app(
         components.payment_components.reconciler,
@@ -140,8 +140,8 @@ def _build_release_download_listener(config: Config, components: GatewayComponen
     """
     from starlette.applications import Starlette
 
-    from cloudgrpc.api.http import release_downloads
-    from cloudgrpc.servers.http_listener import HttpListener
+    from cloudgrpc.common.servers.http_listener import HttpListener
+    from cloudgrpc.gateway.api.http import release_downloads
 
     app = Starlette(
         routes=release_downloads.build_routes(components.cluster.upgrades, lambda: offered_release.files(config))
@@ -166,7 +166,8 @@ def _build_web_listener(
     # Plain HTTP is expected on a home network or behind a proxy. Otherwise, check that this host may use it.
     if tls is None and not config.web.has_home_http_url and not proxies.networks:
         rpc.check_listen(config.web_host, config.cluster.allow_plaintext)
-    from cloudgrpc.api.http import (
+    from cloudgrpc.common.servers.http_listener import HttpListener
+    from cloudgrpc.gateway.api.http import (
         account_export,
         downloads,
         forwarded_sms,
@@ -180,20 +181,19 @@ def _build_web_listener(
         uploads,
         zip_downloads,
     )
-    from cloudgrpc.api.http.conversions import ConversionRoutes
-    from cloudgrpc.api.http.device_cookie import DeviceCookie
-    from cloudgrpc.api.http.http_calls import HttpRequestRunner
-    from cloudgrpc.api.http.links.contents import LinkContents
-    from cloudgrpc.api.http.links.forms import VisitorUploadReceiver
-    from cloudgrpc.api.http.links.pages import LinkPages
-    from cloudgrpc.api.http.links.routes import LinkRoutes
-    from cloudgrpc.api.http.links.tus_uploads import VisitorTusReceiver
-    from cloudgrpc.api.http.origins import OtherUrlMiddleware
-    from cloudgrpc.api.http.private_responses import PrivateResponseMiddleware
-    from cloudgrpc.api.http.session_cookie import SessionCookie
-    from cloudgrpc.api.http.web_app import build_app
-    from cloudgrpc.servers.gateway.app_routes import with_s3, with_webdav
-    from cloudgrpc.servers.http_listener import HttpListener
+    from cloudgrpc.gateway.api.http.conversions import ConversionRoutes
+    from cloudgrpc.gateway.api.http.device_cookie import DeviceCookie
+    from cloudgrpc.gateway.api.http.http_calls import HttpRequestRunner
+    from cloudgrpc.gateway.api.http.links.contents import LinkContents
+    from cloudgrpc.gateway.api.http.links.forms import VisitorUploadReceiver
+    from cloudgrpc.gateway.api.http.links.pages import LinkPages
+    from cloudgrpc.gateway.api.http.links.routes import LinkRoutes
+    from cloudgrpc.gateway.api.http.links.tus_uploads import VisitorTusReceiver
+    from cloudgrpc.gateway.api.http.origins import OtherUrlMiddleware
+    from cloudgrpc.gateway.api.http.private_responses import PrivateResponseMiddleware
+    from cloudgrpc.gateway.api.http.session_cookie import SessionCookie
+    from cloudgrpc.gateway.api.http.web_app import build_app
+    from cloudgrpc.gateway.process.app_routes import with_s3, with_webdav
 
     is_secure = get_web_app_url(config, certificates).startswith("https:")
     runner = HttpRequestRunner(
@@ -289,8 +289,8 @@ def _get_trusted_proxies(config: Config) -> TrustedProxies:
 
 def _build_console_routes(config: Config, components: GatewayComponents, runner: HttpRequestRunner) -> list[Route]:
     """Return the admin console's routes, or placeholders if the console is disabled."""
-    from cloudgrpc.api.http.console.app import ConsoleApp, build_disabled_routes
-    from cloudgrpc.api.http.console.cookie import AdminCookie
+    from cloudgrpc.gateway.api.http.console.app import ConsoleApp, build_disabled_routes
+    from cloudgrpc.gateway.api.http.console.cookie import AdminCookie
 
     if not config.web.admin:
         return build_disabled_routes()

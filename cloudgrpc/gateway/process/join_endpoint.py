@@ -6,23 +6,23 @@ import socket
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from cloudgrpc.actions.nodes.joining import JoinEndpoint, NodeCertificates
-from cloudgrpc.errors import AuthorityMissing
-from cloudgrpc.network import rpc
-from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
-from cloudgrpc.trust.gateway_credentials import (
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.trust.credentials import CERTS_FOLDER, Credentials
+from cloudgrpc.common.trust.gateway_credentials import (
     WILDCARD_HOSTS,
     guess_gateway_host,
     load_public_certificate,
     open_authority,
 )
-from cloudgrpc.trust.identity import GATEWAY_IDENTITY
+from cloudgrpc.common.trust.identity import GATEWAY_IDENTITY
+from cloudgrpc.errors import AuthorityMissing
+from cloudgrpc.gateway.actions.nodes.joining import JoinEndpoint, NodeCertificates
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config
     from cloudgrpc.core.encryption.rotation import AnySecret
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.servers.gateway.credentials import GatewayCertificates
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.process.credentials import GatewayCertificates
 
 
 def choose_listening_host(config: Config, certificates: GatewayCertificates | None) -> str:

@@ -8,9 +8,9 @@ import grpc
 from grpc_health.v1.health_pb2 import HealthCheckRequest
 from grpc_health.v1.health_pb2_grpc import HealthStub
 
-from cloudgrpc.network import rpc
-from cloudgrpc.network.cluster_channel import ClusterChannel
-from cloudgrpc.trust.identity import node_identity
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.network.cluster_channel import ClusterChannel
+from cloudgrpc.common.trust.identity import node_identity
 
 if TYPE_CHECKING:
     from collections.abc import Callable

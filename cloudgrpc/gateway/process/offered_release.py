@@ -17,20 +17,21 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc import __version__, deployment
+from cloudgrpc import __version__
+from cloudgrpc.base import deployment
+from cloudgrpc.common.trust import private_files
 from cloudgrpc.core.nodes.offered_release import PATH, SCRIPT, OfferedRelease
-from cloudgrpc.servers.gateway.web_url import get_web_app_url
-from cloudgrpc.trust import private_files
+from cloudgrpc.gateway.process.web_url import get_web_app_url
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config
-    from cloudgrpc.servers.gateway.credentials import GatewayCertificates
+    from cloudgrpc.gateway.process.credentials import GatewayCertificates
 
 # The folder where `cloudgrpc setup` and `cloudgrpc upgrade` put the release files.
 INSTALLED = Path("/opt/cloudgrpc/current/offered")
 
 PACKAGE = Path(__file__).parents[2]
-TEMPLATE = PACKAGE / "setup/files" / SCRIPT
+TEMPLATE = PACKAGE / "host/setup/files" / SCRIPT
 
 
 def files(config: Config) -> list[Path]:

@@ -9,10 +9,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.trust.secrets import ADMIN, DIGEST, ensure_shared_secret
 from cloudgrpc.core.monitoring import placeholders
 from cloudgrpc.core.monitoring.admin_warnings import PlaceholderAdminKey
 from cloudgrpc.errors import SettingsWrong
-from cloudgrpc.trust.secrets import ADMIN, DIGEST, ensure_shared_secret
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config

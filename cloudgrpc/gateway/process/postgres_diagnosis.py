@@ -5,16 +5,16 @@ from __future__ import annotations
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.language import tr
 from cloudgrpc.errors import DatabaseUnavailable, DatabaseUnfit, PostgresUnreachable
-from cloudgrpc.meta.backups import inspection
-from cloudgrpc.meta.db_errors import describe_denied_permission, is_from_sqlite
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.gateway.meta.backups import inspection
+from cloudgrpc.gateway.meta.db_errors import describe_denied_permission, is_from_sqlite
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from cloudgrpc import config
-    from cloudgrpc.meta.backups.inspection import PostgresInspection
+    from cloudgrpc.gateway.meta.backups.inspection import PostgresInspection
 
 
 @contextmanager

@@ -21,11 +21,11 @@ from cloudgrpc.errors import CloudError, DatabaseUnavailable
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Sequence
 
-    from cloudgrpc.actions.monitoring.readiness import ReadinessCheck
-    from cloudgrpc.actions.nodes.gateway_list import GatewayList
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
-    from cloudgrpc.api.grpc.health import HealthReporter
+    from cloudgrpc.common.servers.health import HealthReporter
     from cloudgrpc.config import Config
+    from cloudgrpc.gateway.actions.monitoring.readiness import ReadinessCheck
+    from cloudgrpc.gateway.actions.nodes.gateway_list import GatewayList
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
 
 log = logging.getLogger(__name__)
 

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping
 
-    from cloudgrpc.actions.maintenance import MaintenanceTask
     from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
+    from cloudgrpc.gateway.actions.maintenance import MaintenanceTask
 
 
 class ComponentRegistry:

@@ -15,7 +15,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.system import locks
+from cloudgrpc.common.system import locks
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

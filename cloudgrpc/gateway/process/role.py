@@ -9,44 +9,17 @@ import os
 import signal
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc import __version__, deployment
-from cloudgrpc.core.accounts.site import INVITATION
-from cloudgrpc.core.backoff import Backoff
-from cloudgrpc.core.encryption.rotation import compute_fingerprint
-from cloudgrpc.core.payments.offers import is_test_mode_hidden
-from cloudgrpc.core.units import format_size
-from cloudgrpc.deployment import format_command
-from cloudgrpc.errors import DatabaseUnavailable, LocalFile, MasterKeyElsewhere
-from cloudgrpc.meta import connection, db, schema
-from cloudgrpc.meta.accounts import site_time_zone
-from cloudgrpc.meta.backups import change_log
-from cloudgrpc.meta.clock import liveness
-from cloudgrpc.meta.encryption import key_agreement, sealing
-from cloudgrpc.meta.nodes import nodes
-from cloudgrpc.meta.payments import payment_lists
-from cloudgrpc.meta.search import index_state
-from cloudgrpc.network import home_address, rpc
-from cloudgrpc.servers import postgres_diagnosis, restore_folders, unmoved_sqlite
-from cloudgrpc.servers.data_folder import UPGRADE_TEST_MARKER, lock_data_folder
-from cloudgrpc.servers.gateway import payment_sandbox, placeholder_secrets, upgrade_backups
-from cloudgrpc.servers.gateway.components import GatewayComponents
-from cloudgrpc.servers.gateway.components.shared import GatewayDependencies
-from cloudgrpc.servers.gateway.credentials import GatewayCertificates
-from cloudgrpc.servers.gateway.external_services import ExternalServices
-from cloudgrpc.servers.gateway.full_disk import FullDiskStart
-from cloudgrpc.servers.gateway.grpc_servers import build_client_server, build_cluster_server, build_services
-from cloudgrpc.servers.gateway.http_servers import HttpServers
-from cloudgrpc.servers.gateway.join_endpoint import choose_listening_host
-from cloudgrpc.servers.gateway.proxy_readiness import ProxyReadiness
-from cloudgrpc.servers.gateway.schema_watch import watch_schema
-from cloudgrpc.servers.gateway.tasks import build_maintenance
-from cloudgrpc.servers.process import create_stop_event, run_async, run_until_stopped, stop_on_parent_exit
-from cloudgrpc.servers.renewal import keep_renewed, make_gateway_renewer
-from cloudgrpc.system.machine_clocks import can_call_adjtimex
-from cloudgrpc.trust import private_files, secrets_backup
-from cloudgrpc.trust.gateway_credentials import open_authority
-from cloudgrpc.trust.sealing_keys import SealingKeys
-from cloudgrpc.trust.secrets import (
+from cloudgrpc import __version__
+from cloudgrpc.base import deployment
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.common.network import home_address, rpc
+from cloudgrpc.common.servers.process import create_stop_event, run_async, run_until_stopped, stop_on_parent_exit
+from cloudgrpc.common.servers.renewal import keep_renewed, make_gateway_renewer
+from cloudgrpc.common.system.machine_clocks import can_call_adjtimex
+from cloudgrpc.common.trust import private_files, secrets_backup
+from cloudgrpc.common.trust.gateway_credentials import open_authority
+from cloudgrpc.common.trust.sealing_keys import SealingKeys
+from cloudgrpc.common.trust.secrets import (
     ADMIN,
     DIGEST,
     MASTER,
@@ -57,6 +30,40 @@ from cloudgrpc.trust.secrets import (
     secrets_folder,
     watch_master_keys,
 )
+from cloudgrpc.core.accounts.site import INVITATION
+from cloudgrpc.core.backoff import Backoff
+from cloudgrpc.core.encryption.rotation import compute_fingerprint
+from cloudgrpc.core.payments.offers import is_test_mode_hidden
+from cloudgrpc.core.units import format_size
+from cloudgrpc.errors import DatabaseUnavailable, LocalFile, MasterKeyElsewhere
+from cloudgrpc.gateway.meta import connection, db, schema
+from cloudgrpc.gateway.meta.accounts import site_time_zone
+from cloudgrpc.gateway.meta.backups import change_log
+from cloudgrpc.gateway.meta.clock import liveness
+from cloudgrpc.gateway.meta.encryption import key_agreement, sealing
+from cloudgrpc.gateway.meta.nodes import nodes
+from cloudgrpc.gateway.meta.payments import payment_lists
+from cloudgrpc.gateway.meta.search import index_state
+from cloudgrpc.gateway.process import (
+    payment_sandbox,
+    placeholder_secrets,
+    postgres_diagnosis,
+    restore_folders,
+    unmoved_sqlite,
+    upgrade_backups,
+)
+from cloudgrpc.gateway.process.components import GatewayComponents
+from cloudgrpc.gateway.process.components.shared import GatewayDependencies
+from cloudgrpc.gateway.process.credentials import GatewayCertificates
+from cloudgrpc.gateway.process.data_folder import UPGRADE_TEST_MARKER, lock_data_folder
+from cloudgrpc.gateway.process.external_services import ExternalServices
+from cloudgrpc.gateway.process.full_disk import FullDiskStart
+from cloudgrpc.gateway.process.grpc_servers import build_client_server, build_cluster_server, build_services
+from cloudgrpc.gateway.process.http_servers import HttpServers
+from cloudgrpc.gateway.process.join_endpoint import choose_listening_host
+from cloudgrpc.gateway.process.proxy_readiness import ProxyReadiness
+from cloudgrpc.gateway.process.schema_watch import watch_schema
+from cloudgrpc.gateway.process.tasks import build_maintenance
 
 if TYPE_CHECKING:
     import argparse
@@ -68,8 +75,8 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
     from cloudgrpc.core.accounts.site import SiteSettings
     from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
-    from cloudgrpc.integrations.campay.client import CampayClient
-    from cloudgrpc.integrations.email_sender import EmailSender
+    from cloudgrpc.gateway.integrations.campay.client import CampayClient
+    from cloudgrpc.gateway.integrations.email_sender import EmailSender
 
 log = logging.getLogger(__name__)
 
@@ -390,7 +397,7 @@ def _build_mailer(config: Config) -> EmailSender | None:
     """
     if not config.mail.is_enabled:
         return None
-    from cloudgrpc.integrations.email_sender import EmailSender
+    from cloudgrpc.gateway.integrations.email_sender import EmailSender
 
     return EmailSender(config.mail, country=config.site.country)
 
@@ -399,7 +406,7 @@ def _build_campay(config: Config) -> CampayClient | None:
     if not config.campay.mode:
         return None
     # Importing Campay's HTTP client takes 0.1 s, so only gateways that sell storage import it.
-    from cloudgrpc.integrations.campay.client import CampayClient
+    from cloudgrpc.gateway.integrations.campay.client import CampayClient
 
     return CampayClient(config.campay)
 

@@ -7,10 +7,10 @@ import logging
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import SchemaNewer
-from cloudgrpc.meta import schema, schema_steps
+from cloudgrpc.gateway.meta import schema, schema_steps
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.meta.db import Database
 
 log = logging.getLogger(__name__)
 

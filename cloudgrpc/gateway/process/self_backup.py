@@ -9,9 +9,9 @@ import subprocess
 import tempfile
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.system.executable import spawn_self
+from cloudgrpc.common.trust.secrets import DIGEST, ensure_shared_secret, watch_master_keys
 from cloudgrpc.errors import BackupUnreadable, LocalFile
-from cloudgrpc.system.executable import spawn_self
-from cloudgrpc.trust.secrets import DIGEST, ensure_shared_secret, watch_master_keys
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable

@@ -7,17 +7,17 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.leases import MAINTENANCE_LEASE, Leases
-from cloudgrpc.actions.maintenance import MaintenanceScheduler, make_periodic_task
-from cloudgrpc.actions.monitoring.task_errors import TaskErrorRecorder
-from cloudgrpc.actions.nodes.failure_detector import FailureDetector
 from cloudgrpc.errors import DatabaseUnavailable
-from cloudgrpc.servers.data_folder import UPGRADE_TEST_MARKER
+from cloudgrpc.gateway.actions.leases import MAINTENANCE_LEASE, Leases
+from cloudgrpc.gateway.actions.maintenance import MaintenanceScheduler, make_periodic_task
+from cloudgrpc.gateway.actions.monitoring.task_errors import TaskErrorRecorder
+from cloudgrpc.gateway.actions.nodes.failure_detector import FailureDetector
+from cloudgrpc.gateway.process.data_folder import UPGRADE_TEST_MARKER
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.monitoring.alerts import AlertSender
     from cloudgrpc.config import Config
-    from cloudgrpc.servers.gateway.components import GatewayComponents
+    from cloudgrpc.gateway.actions.monitoring.alerts import AlertSender
+    from cloudgrpc.gateway.process.components import GatewayComponents
 
 
 def build_maintenance(components: GatewayComponents) -> MaintenanceScheduler:

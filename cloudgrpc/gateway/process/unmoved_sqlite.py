@@ -9,11 +9,11 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.trust import private_files
 from cloudgrpc.core.units import format_minute
 from cloudgrpc.errors import DatabaseUnavailable, LocalFile, SqliteNotMoved, SqliteReplaced
-from cloudgrpc.meta.backups import inspection
-from cloudgrpc.meta.db import SQLITE_FILE
-from cloudgrpc.trust import private_files
+from cloudgrpc.gateway.meta.backups import inspection
+from cloudgrpc.gateway.meta.db import SQLITE_FILE
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -15,20 +15,20 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc import __version__
+from cloudgrpc.base.text.reasons import describe_os_error
+from cloudgrpc.common.system import files
+from cloudgrpc.common.system.flushing import flush_folder
 from cloudgrpc.core.backups.node_backups import retention_s
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.errors import LocalFile, UpgradeBackupFailed
-from cloudgrpc.meta import schema
-from cloudgrpc.meta.backups import recent_backups, upgrade_backup
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.servers.data_folder import UPGRADE_BACKUPS, UPGRADE_TEST_MARKER
-from cloudgrpc.system import files
-from cloudgrpc.system.flushing import flush_folder
-from cloudgrpc.text.reasons import describe_os_error
+from cloudgrpc.gateway.meta import schema
+from cloudgrpc.gateway.meta.backups import recent_backups, upgrade_backup
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.gateway.process.data_folder import UPGRADE_BACKUPS, UPGRADE_TEST_MARKER
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.meta.db import Database
 
 log = logging.getLogger(__name__)
 

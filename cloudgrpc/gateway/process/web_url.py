@@ -5,12 +5,12 @@ from __future__ import annotations
 import socket
 from typing import TYPE_CHECKING
 
-from cloudgrpc.network import rpc
-from cloudgrpc.trust.gateway_credentials import WILDCARD_HOSTS, guess_gateway_host
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.trust.gateway_credentials import WILDCARD_HOSTS, guess_gateway_host
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config
-    from cloudgrpc.servers.gateway.credentials import GatewayCertificates
+    from cloudgrpc.gateway.process.credentials import GatewayCertificates
 
 
 def get_web_app_url(config: Config, certificates: GatewayCertificates | None) -> str:

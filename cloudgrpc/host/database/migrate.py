@@ -10,14 +10,14 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc import config as settings
+from cloudgrpc.client.terminal.terminal import ProgressLine, check_can_ask, confirm_change
 from cloudgrpc.core.database_url import parse
 from cloudgrpc.errors import CopyLeft, DatabaseInUse, DatabaseUnavailable, FolderInUse, UsageWrong
-from cloudgrpc.meta import connection, db
-from cloudgrpc.meta.backups import comparison, copy_target
-from cloudgrpc.meta.backups.sqlite_source import SqliteSource
-from cloudgrpc.servers import postgres_diagnosis, unmoved_sqlite
-from cloudgrpc.servers.data_folder import check_database, lock_data_folder
-from cloudgrpc.terminal.terminal import ProgressLine, check_can_ask, confirm_change
+from cloudgrpc.gateway.meta import connection, db
+from cloudgrpc.gateway.meta.backups import comparison, copy_target
+from cloudgrpc.gateway.meta.backups.sqlite_source import SqliteSource
+from cloudgrpc.gateway.process import postgres_diagnosis, unmoved_sqlite
+from cloudgrpc.gateway.process.data_folder import check_database, lock_data_folder
 
 if TYPE_CHECKING:
     import argparse

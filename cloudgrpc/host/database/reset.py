@@ -5,20 +5,20 @@ from __future__ import annotations
 import contextlib
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.languages import placeholders
+from cloudgrpc.client.terminal.terminal import check_can_ask, confirm_by_name
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import DatabaseInUse, DatabasePrecious, FolderInUse
-from cloudgrpc.languages import placeholders
-from cloudgrpc.meta import db
-from cloudgrpc.meta.backups import database_reset
-from cloudgrpc.servers.data_folder import check_database, lock_data_folder
-from cloudgrpc.terminal.terminal import check_can_ask, confirm_by_name
+from cloudgrpc.gateway.meta import db
+from cloudgrpc.gateway.meta.backups import database_reset
+from cloudgrpc.gateway.process.data_folder import check_database, lock_data_folder
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Iterator
 
     from cloudgrpc.config import Config
-    from cloudgrpc.meta.backups.database_reset import DatabaseContents
+    from cloudgrpc.gateway.meta.backups.database_reset import DatabaseContents
 
 DONE_MESSAGE = """The database is now empty. The next gateway to start with it will create a new cluster.
 Keep the node folders and secrets/. Backups don't include file contents, so a restore needs both.

@@ -5,11 +5,11 @@ from __future__ import annotations
 from contextlib import closing
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.terminal.terminal import check_can_ask, confirm
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.meta import db, schema, schema_steps
-from cloudgrpc.meta.backups import rollback, upgrade_backup
-from cloudgrpc.servers.data_folder import check_database
-from cloudgrpc.terminal.terminal import check_can_ask, confirm
+from cloudgrpc.gateway.meta import db, schema, schema_steps
+from cloudgrpc.gateway.meta.backups import rollback, upgrade_backup
+from cloudgrpc.gateway.process.data_folder import check_database
 
 if TYPE_CHECKING:
     import argparse

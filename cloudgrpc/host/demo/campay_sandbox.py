@@ -7,11 +7,11 @@ import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.integrations.campay.sandbox import CampaySandbox
-from cloudgrpc.integrations.campay.sandbox_scenarios import format_table
-from cloudgrpc.network import rpc
-from cloudgrpc.servers.http_listener import HttpListener
-from cloudgrpc.servers.process import create_stop_event, run_async, run_until_stopped, stop_on_parent_exit
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.servers.http_listener import HttpListener
+from cloudgrpc.common.servers.process import create_stop_event, run_async, run_until_stopped, stop_on_parent_exit
+from cloudgrpc.gateway.integrations.campay.sandbox import CampaySandbox
+from cloudgrpc.gateway.integrations.campay.sandbox_scenarios import format_table
 
 if TYPE_CHECKING:
     import argparse

@@ -7,15 +7,15 @@ from typing import TYPE_CHECKING, cast
 
 import grpc
 
-from cloudgrpc.network import rpc
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.trust.certificate_authority import KEY_FILE, CertificateAuthority
+from cloudgrpc.common.trust.credentials import CERTS_FOLDER, Credentials
+from cloudgrpc.common.trust.gateway_credentials import open_gateway_credentials
+from cloudgrpc.common.trust.identity import node_identity
+from cloudgrpc.common.trust.join_record import read_join_record
+from cloudgrpc.common.trust.secrets import ADMIN, ensure_shared_secret
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import AdminServiceStub
-from cloudgrpc.trust.certificate_authority import KEY_FILE, CertificateAuthority
-from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
-from cloudgrpc.trust.gateway_credentials import open_gateway_credentials
-from cloudgrpc.trust.identity import node_identity
-from cloudgrpc.trust.join_record import read_join_record
-from cloudgrpc.trust.secrets import ADMIN, ensure_shared_secret
 
 if TYPE_CHECKING:
     from pathlib import Path

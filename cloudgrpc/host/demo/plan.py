@@ -8,10 +8,10 @@ import socket
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.network import rpc
 from cloudgrpc.config import Cluster, Links, Upkeep, Web
 from cloudgrpc.errors import CloudError, UsageWrong
-from cloudgrpc.network import rpc
-from cloudgrpc.servers.demo import credentials
+from cloudgrpc.host.demo import credentials
 
 if TYPE_CHECKING:
     import argparse

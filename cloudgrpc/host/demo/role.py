@@ -21,22 +21,22 @@ from pathlib import Path
 from typing import TYPE_CHECKING, NoReturn
 
 from cloudgrpc import __version__
+from cloudgrpc.base.deployment import detect_launch_command
+from cloudgrpc.common.system.executable import debounce_signal
+from cloudgrpc.common.trust.secrets import ensure_cluster_secret
 from cloudgrpc.config import Gateway
-from cloudgrpc.deployment import detect_launch_command
 from cloudgrpc.errors import CallTooSlow, ChildFailed, CloudError, Exit, NodeRemoved
-from cloudgrpc.servers.child_process import ChildProcess
-from cloudgrpc.servers.demo.credentials import DemoCertificates
-from cloudgrpc.servers.demo.plan import HOST, build_environment, build_plan
-from cloudgrpc.servers.supervisor import EMAIL_PREFIXES, GATEWAY_READY, POLL_INTERVAL_S, Supervisor
-from cloudgrpc.system.executable import debounce_signal
-from cloudgrpc.trust.secrets import ensure_cluster_secret
+from cloudgrpc.host.child_process import ChildProcess
+from cloudgrpc.host.demo.credentials import DemoCertificates
+from cloudgrpc.host.demo.plan import HOST, build_environment, build_plan
+from cloudgrpc.host.supervisor import EMAIL_PREFIXES, GATEWAY_READY, POLL_INTERVAL_S, Supervisor
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Callable, Iterator
 
     from cloudgrpc.config import Config
-    from cloudgrpc.servers.demo.plan import DemoPlan
+    from cloudgrpc.host.demo.plan import DemoPlan
 
 NODE_GB = 2
 # The first start also compiles every module, which is slow on a busy machine.
@@ -212,7 +212,7 @@ def run(config: Config, args: argparse.Namespace) -> int:
             threading.Thread(target=cluster.supervisor.watch, name="watch", daemon=True).start()
             if args.self_test:
                 # Imported here, because an ordinary demo doesn't need the client library.
-                from cloudgrpc.servers.demo import self_test
+                from cloudgrpc.host.demo import self_test
 
                 return self_test.run(cluster, ensure_cluster_secret(_with_folder(config, folder)))
             _print(_format_startup_message(plan, certificates, cluster))

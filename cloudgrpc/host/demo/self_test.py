@@ -26,15 +26,15 @@ from cloudgrpc.client.transfers.folder_download import TreeDownload, tree_into
 from cloudgrpc.client.transfers.folder_upload import TreeUpload
 from cloudgrpc.client.transfers.local_tree import plan
 from cloudgrpc.client.transfers.transfer import Transfers
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.trust.identity import node_identity
 from cloudgrpc.core.backups.node_backups import is_piece
 from cloudgrpc.core.photos.media import detect_kind
 from cloudgrpc.core.units import format_size
-from cloudgrpc.decoder.samples import SAMPLES
 from cloudgrpc.errors import Exit, PoolPromised, SelfTestFailed
-from cloudgrpc.network import rpc
+from cloudgrpc.gateway.decoder.samples import SAMPLES
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceStub
-from cloudgrpc.trust.identity import node_identity
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping

@@ -13,13 +13,13 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from cloudgrpc.doctor.findings import make_note, make_ok
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.common.language import tr
+from cloudgrpc.host.doctor.findings import make_note, make_ok
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from cloudgrpc.doctor.findings import DoctorFinding
+    from cloudgrpc.host.doctor.findings import DoctorFinding
 
 # This file only exists in a built executable.
 MANIFEST_PATH = Path(__file__).with_name("system-libraries.json")

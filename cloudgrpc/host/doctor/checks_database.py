@@ -5,13 +5,13 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.common.language import tr, translate, translate_advice, trn
+from cloudgrpc.common.trust.secrets import load_existing_master_keys
 from cloudgrpc.core.backups.key_check import KeyCheck
 from cloudgrpc.core.clock import find_jump
 from cloudgrpc.core.encryption.sealing import Keyring, collect_master_key_ids
 from cloudgrpc.core.monitoring.admin_warnings import DatabaseCorrupt, DatabaseExposed
-from cloudgrpc.deployment import format_command
-from cloudgrpc.doctor.checks_machine import check_clock_skew
-from cloudgrpc.doctor.findings import DoctorFinding, from_error, make_note, make_ok, make_problem
 from cloudgrpc.errors import (
     CloudError,
     DatabaseUnavailable,
@@ -21,18 +21,18 @@ from cloudgrpc.errors import (
     SqliteNotMoved,
     SqliteTooOld,
 )
-from cloudgrpc.meta import connection, db, pooler_check, schema_steps
-from cloudgrpc.meta.backups import inspection
-from cloudgrpc.meta.pooler_check import PoolerProblem
-from cloudgrpc.servers import postgres_diagnosis, unmoved_sqlite
-from cloudgrpc.terminal.language import tr, translate, translate_advice, trn
-from cloudgrpc.trust.secrets import load_existing_master_keys
+from cloudgrpc.gateway.meta import connection, db, pooler_check, schema_steps
+from cloudgrpc.gateway.meta.backups import inspection
+from cloudgrpc.gateway.meta.pooler_check import PoolerProblem
+from cloudgrpc.gateway.process import postgres_diagnosis, unmoved_sqlite
+from cloudgrpc.host.doctor.checks_machine import check_clock_skew
+from cloudgrpc.host.doctor.findings import DoctorFinding, from_error, make_note, make_ok, make_problem
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from cloudgrpc.config import Config
-    from cloudgrpc.meta.backups.inspection import PostgresInspection
+    from cloudgrpc.gateway.meta.backups.inspection import PostgresInspection
 
 CHECK = "database"
 INTEGRITY_TIMEOUT_S = 5.0

@@ -13,13 +13,13 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.deployment import detect_installation
+from cloudgrpc.base.text.reasons import describe_os_error
+from cloudgrpc.common.language import current_locale, size_words, tr, trn
+from cloudgrpc.common.system.flushing import flush
 from cloudgrpc.config import MIB
-from cloudgrpc.deployment import detect_installation
-from cloudgrpc.doctor.findings import CheckStatus, DoctorFinding, make_note, make_ok, make_problem
-from cloudgrpc.servers.node import mount_check
-from cloudgrpc.system.flushing import flush
-from cloudgrpc.terminal.language import current_locale, size_words, tr, trn
-from cloudgrpc.text.reasons import describe_os_error
+from cloudgrpc.host.doctor.findings import CheckStatus, DoctorFinding, make_note, make_ok, make_problem
+from cloudgrpc.node import mount_check
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from cloudgrpc.doctor.checks_machine import check_clock_skew
-from cloudgrpc.doctor.findings import DoctorFinding, make_note, make_ok, make_problem
+from cloudgrpc.common.language import tr, translate, translate_advice
 from cloudgrpc.errors import SettingsWrong
-from cloudgrpc.terminal.language import tr, translate, translate_advice
+from cloudgrpc.host.doctor.checks_machine import check_clock_skew
+from cloudgrpc.host.doctor.findings import DoctorFinding, make_note, make_ok, make_problem
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -37,7 +37,7 @@ def check_email(config: Config) -> Iterator[DoctorFinding]:
             tr("To send codes by email, set [mail] user and password (GMAIL_USER, GMAIL_APP_PASSWORD)."),
         )
         return
-    from cloudgrpc.integrations.email_sender import diagnose
+    from cloudgrpc.gateway.integrations.email_sender import diagnose
 
     try:
         fault = diagnose(replace(mail, timeout_s=min(mail.timeout_s, MAX_TIMEOUT_S)))
@@ -82,7 +82,7 @@ def is_relay_login(address: str) -> bool:
 
 def format_email_advice(fault: str) -> str:
     """Return advice for a mail server failure, based on the step and reason given in `fault`."""
-    from cloudgrpc.integrations.smtp_connections import BACKOFF_MESSAGE, CONNECTING, SIGNING_IN, TIMED_OUT
+    from cloudgrpc.gateway.integrations.smtp_connections import BACKOFF_MESSAGE, CONNECTING, SIGNING_IN, TIMED_OUT
 
     if BACKOFF_MESSAGE in fault:
         return tr("Wait a few minutes, then try again. You don't need to change any settings.")
@@ -116,7 +116,7 @@ def check_campay(config: Config) -> Iterator[DoctorFinding]:
         )
         return
     # Imported here because the requests library is slow to load.
-    from cloudgrpc.integrations.campay.check import probe
+    from cloudgrpc.gateway.integrations.campay.check import probe
 
     try:
         result = probe(replace(campay, timeout_s=min(campay.timeout_s, MAX_TIMEOUT_S)))

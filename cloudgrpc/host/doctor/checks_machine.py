@@ -10,17 +10,17 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.language import size_words, tr
+from cloudgrpc.common.system.machine_clocks import TIME_ERROR, kernel_clock
 from cloudgrpc.config import MIB
-from cloudgrpc.doctor.checks_build import check_build
-from cloudgrpc.doctor.findings import make_note, make_ok, make_problem
-from cloudgrpc.system.machine_clocks import TIME_ERROR, kernel_clock
-from cloudgrpc.terminal.language import size_words, tr
+from cloudgrpc.host.doctor.checks_build import check_build
+from cloudgrpc.host.doctor.findings import make_note, make_ok, make_problem
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from cloudgrpc.config import Config
-    from cloudgrpc.doctor.findings import DoctorFinding
+    from cloudgrpc.host.doctor.findings import DoctorFinding
 
 
 # Warning thresholds. A gateway opens 20 connections to the database and 2 to each node.

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.language import tr
 from cloudgrpc.core.accounts.oidc import REDIRECT_PATH
-from cloudgrpc.doctor.findings import DoctorFinding, make_note, make_ok, make_problem
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.host.doctor.findings import DoctorFinding, make_note, make_ok, make_problem
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from cloudgrpc.config import Config
-    from cloudgrpc.integrations.oidc import ProviderFault
+    from cloudgrpc.gateway.integrations.oidc import ProviderFault
 
 CHECK = "oidc"
 
@@ -23,7 +23,7 @@ def run_checks(config: Config) -> Iterator[DoctorFinding]:
     if not settings.issuer:
         return
     # Imported here because requests and PyJWT are slow to load.
-    from cloudgrpc.integrations.oidc import OidcClient, ProviderFault
+    from cloudgrpc.gateway.integrations.oidc import OidcClient, ProviderFault
 
     redirect_uri = config.web.public_url.rstrip("/") + REDIRECT_PATH
     client = OidcClient(settings, redirect_uri)
@@ -55,7 +55,7 @@ def run_checks(config: Config) -> Iterator[DoctorFinding]:
 
 
 def _report_fault(fault: ProviderFault) -> DoctorFinding:
-    from cloudgrpc.integrations.oidc import FaultKind
+    from cloudgrpc.gateway.integrations.oidc import FaultKind
 
     match fault.kind:
         case FaultKind.WRONG_ISSUER if "{tenantid}" in fault.detail:

@@ -11,12 +11,19 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from cloudgrpc.admin.client import AdminClient
-from cloudgrpc.admin.key import load_admin_key
+from cloudgrpc.base.text.reasons import describe_os_error
+from cloudgrpc.client.admin.client import AdminClient
+from cloudgrpc.client.admin.key import load_admin_key
 from cloudgrpc.client.trusted_gateways import connect
+from cloudgrpc.common.language import tr, translate, translate_advice
+from cloudgrpc.common.network import rpc, tls_diagnosis
+from cloudgrpc.common.trust.credentials import CERTS_FOLDER, Credentials
+from cloudgrpc.common.trust.identity import GATEWAY_IDENTITY, node_identity
+from cloudgrpc.common.trust.join_record import read_join_record
 from cloudgrpc.config import Web
-from cloudgrpc.doctor import checks_status
-from cloudgrpc.doctor.findings import (
+from cloudgrpc.errors import CallTooSlow, CloudError, GatewayUnreachable, GrpcNotForwarded, PortInUse, Unavailable
+from cloudgrpc.host.doctor import checks_status
+from cloudgrpc.host.doctor.findings import (
     DoctorFinding,
     from_error,
     has_only_nodes,
@@ -24,20 +31,13 @@ from cloudgrpc.doctor.findings import (
     make_ok,
     make_problem,
 )
-from cloudgrpc.errors import CallTooSlow, CloudError, GatewayUnreachable, GrpcNotForwarded, PortInUse, Unavailable
-from cloudgrpc.network import rpc, tls_diagnosis
-from cloudgrpc.terminal.language import tr, translate, translate_advice
-from cloudgrpc.text.reasons import describe_os_error
-from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
-from cloudgrpc.trust.identity import GATEWAY_IDENTITY, node_identity
-from cloudgrpc.trust.join_record import read_join_record
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from cloudgrpc.client.session import Gateway
+    from cloudgrpc.common.trust.join_record import JoinRecord
     from cloudgrpc.config import Config
-    from cloudgrpc.trust.join_record import JoinRecord
 
 GATEWAY = "gateway"
 PORTS = "ports"

@@ -5,13 +5,13 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.language import tr
 from cloudgrpc.core.photos import media
-from cloudgrpc.decoder import confinement, programs
-from cloudgrpc.decoder.messages import Request
-from cloudgrpc.decoder.process import Decoder
-from cloudgrpc.decoder.samples import SAMPLES
-from cloudgrpc.doctor.findings import DoctorFinding, make_note, make_ok, make_problem
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.gateway.decoder import confinement, programs
+from cloudgrpc.gateway.decoder.messages import Request
+from cloudgrpc.gateway.decoder.process import Decoder
+from cloudgrpc.gateway.decoder.samples import SAMPLES
+from cloudgrpc.host.doctor.findings import DoctorFinding, make_note, make_ok, make_problem
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterator

@@ -9,14 +9,14 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from cloudgrpc.common.language import tr, translate_advice
+from cloudgrpc.common.network import rpc
 from cloudgrpc.core.monitoring.admin_warnings import AddressUnreachable
-from cloudgrpc.doctor.checks_ports import WILDCARD_TO_LOOPBACK
-from cloudgrpc.doctor.checks_public import describe_result, is_on_home_network
-from cloudgrpc.doctor.findings import DoctorFinding, make_note, make_ok, make_problem
 from cloudgrpc.errors import ProxyUntrusted
-from cloudgrpc.integrations.address_probe import TIMEOUT_S, ProbeResult, fetch, has_worked, probe
-from cloudgrpc.network import rpc
-from cloudgrpc.terminal.language import tr, translate_advice
+from cloudgrpc.gateway.integrations.address_probe import TIMEOUT_S, ProbeResult, fetch, has_worked, probe
+from cloudgrpc.host.doctor.checks_ports import WILDCARD_TO_LOOPBACK
+from cloudgrpc.host.doctor.checks_public import describe_result, is_on_home_network
+from cloudgrpc.host.doctor.findings import DoctorFinding, make_note, make_ok, make_problem
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

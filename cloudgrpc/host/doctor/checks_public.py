@@ -7,18 +7,18 @@ import time
 from http import HTTPStatus
 from typing import TYPE_CHECKING
 
-from cloudgrpc import deployment
-from cloudgrpc.api.http import webhook
+from cloudgrpc.base import deployment
+from cloudgrpc.common.language import tr, translate, translate_advice, trn
+from cloudgrpc.common.network import home_address, rpc
+from cloudgrpc.common.trust.certificate_authority import DAY_S
+from cloudgrpc.common.trust.credentials import CERTS_FOLDER
 from cloudgrpc.core.nodes.proxy_check import CHECK_PATH
-from cloudgrpc.doctor.checks_ports import WILDCARD_TO_LOOPBACK
-from cloudgrpc.doctor.checks_trust import EXPIRY_WARNING_DAYS
-from cloudgrpc.doctor.findings import DoctorFinding, make_note, make_ok, make_problem
-from cloudgrpc.integrations.address_probe import ProbeResult, fetch, probe
-from cloudgrpc.network import home_address, rpc
-from cloudgrpc.servers.gateway.proxy_readiness import idle_gateways
-from cloudgrpc.terminal.language import tr, translate, translate_advice, trn
-from cloudgrpc.trust.certificate_authority import DAY_S
-from cloudgrpc.trust.credentials import CERTS_FOLDER
+from cloudgrpc.gateway.api.http import webhook
+from cloudgrpc.gateway.integrations.address_probe import ProbeResult, fetch, probe
+from cloudgrpc.gateway.process.proxy_readiness import idle_gateways
+from cloudgrpc.host.doctor.checks_ports import WILDCARD_TO_LOOPBACK
+from cloudgrpc.host.doctor.checks_trust import EXPIRY_WARNING_DAYS
+from cloudgrpc.host.doctor.findings import DoctorFinding, make_note, make_ok, make_problem
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

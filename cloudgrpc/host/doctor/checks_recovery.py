@@ -6,25 +6,25 @@ from collections import defaultdict
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.client import AdminClient, EventSelection, EventStreamStart
-from cloudgrpc.admin.key import load_admin_key
-from cloudgrpc.core.monitoring.admin_warnings import MasterKeyNotBackedUp
-from cloudgrpc.core.units import format_day
-from cloudgrpc.deployment import format_command
-from cloudgrpc.doctor import checks_terms
-from cloudgrpc.doctor.checks_ports import connect_to_gateway
-from cloudgrpc.doctor.findings import DoctorFinding, make_note, make_ok, make_problem
-from cloudgrpc.meta.backups import inspection
-from cloudgrpc.terminal.language import (
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.client.admin.client import AdminClient, EventSelection, EventStreamStart
+from cloudgrpc.client.admin.key import load_admin_key
+from cloudgrpc.common.language import (
     current_locale,
     format_name_list,
     size_words,
     tr,
     trn,
 )
-from cloudgrpc.trust.secret_files import list_statuses
-from cloudgrpc.trust.secrets import SECRET_NAMES, is_generated
-from cloudgrpc.trust.secrets_backup import read_last_backup, read_saved_fingerprints, read_sealed_fingerprints
+from cloudgrpc.common.trust.secret_files import list_statuses
+from cloudgrpc.common.trust.secrets import SECRET_NAMES, is_generated
+from cloudgrpc.common.trust.secrets_backup import read_last_backup, read_saved_fingerprints, read_sealed_fingerprints
+from cloudgrpc.core.monitoring.admin_warnings import MasterKeyNotBackedUp
+from cloudgrpc.core.units import format_day
+from cloudgrpc.gateway.meta.backups import inspection
+from cloudgrpc.host.doctor import checks_terms
+from cloudgrpc.host.doctor.checks_ports import connect_to_gateway
+from cloudgrpc.host.doctor.findings import DoctorFinding, make_note, make_ok, make_problem
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -5,11 +5,11 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING
 
-from cloudgrpc.decoder import programs
-from cloudgrpc.decoder.process import Decoder
-from cloudgrpc.doctor.findings import DoctorFinding, make_note, make_ok
+from cloudgrpc.common.language import tr
 from cloudgrpc.errors import DecoderUnavailable
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.gateway.decoder import programs
+from cloudgrpc.gateway.decoder.process import Decoder
+from cloudgrpc.host.doctor.findings import DoctorFinding, make_note, make_ok
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -6,16 +6,16 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.deployment import format_command
-from cloudgrpc.doctor.findings import make_problem
-from cloudgrpc.system.fstab_check import FSTAB, find_invalid_lines
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.system.fstab_check import FSTAB, find_invalid_lines
+from cloudgrpc.host.doctor.findings import make_problem
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from cloudgrpc.config import Config
-    from cloudgrpc.doctor.findings import DoctorFinding
+    from cloudgrpc.host.doctor.findings import DoctorFinding
 
 SETUP_FOLDER = Path("/etc/cloudgrpc")
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.monitoring import admin_warnings
 from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, Harm
 from cloudgrpc.core.nodes.problems import UNWRITABLE
-from cloudgrpc.doctor.findings import DoctorFinding, describe_warning, make_note, make_problem
+from cloudgrpc.host.doctor.findings import DoctorFinding, describe_warning, make_note, make_problem
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -2,8 +2,8 @@
 
 lazy from collections.abc import Iterator
 
-from cloudgrpc.doctor.findings import DoctorFinding, make_note, make_ok, make_problem
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.common.language import tr
+from cloudgrpc.host.doctor.findings import DoctorFinding, make_note, make_ok, make_problem
 lazy from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 # The site settings required to complete the terms template.

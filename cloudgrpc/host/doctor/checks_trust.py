@@ -9,24 +9,24 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.base.text.reasons import describe_os_error
+from cloudgrpc.common.language import tr, translate, translate_advice
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.trust import held_kits, private_files
+from cloudgrpc.common.trust.ca_bundle import find_issuer, parse_bundle
+from cloudgrpc.common.trust.certificate_authority import DAY_S, KEY_FILE
+from cloudgrpc.common.trust.credentials import CERTS_FOLDER, Credentials
+from cloudgrpc.common.trust.identity import GATEWAY_IDENTITY, RESERVED_NODE_IDS, node_identity
+from cloudgrpc.common.trust.newer_codes import NewerCodes
+from cloudgrpc.common.trust.secret_files import list_statuses
+from cloudgrpc.common.trust.secrets import MASTER, SECRET_NAMES, is_generated, secrets_folder
+from cloudgrpc.common.trust.secrets_backup import read_saved_fingerprints
 from cloudgrpc.core.monitoring import placeholders
 from cloudgrpc.core.monitoring.admin_warnings import MasterKeyNotBackedUp
 from cloudgrpc.core.units import format_day
-from cloudgrpc.deployment import format_command
-from cloudgrpc.doctor.findings import DoctorFinding, from_error, make_note, make_ok, make_problem
 from cloudgrpc.errors import CloudError, RecoveryCodeOutdated, RecoveryKitHeldBack
-from cloudgrpc.network import rpc
-from cloudgrpc.terminal.language import tr, translate, translate_advice
-from cloudgrpc.text.reasons import describe_os_error
-from cloudgrpc.trust import held_kits, private_files
-from cloudgrpc.trust.ca_bundle import find_issuer, parse_bundle
-from cloudgrpc.trust.certificate_authority import DAY_S, KEY_FILE
-from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
-from cloudgrpc.trust.identity import GATEWAY_IDENTITY, RESERVED_NODE_IDS, node_identity
-from cloudgrpc.trust.newer_codes import NewerCodes
-from cloudgrpc.trust.secret_files import list_statuses
-from cloudgrpc.trust.secrets import MASTER, SECRET_NAMES, is_generated, secrets_folder
-from cloudgrpc.trust.secrets_backup import read_saved_fingerprints
+from cloudgrpc.host.doctor.findings import DoctorFinding, from_error, make_note, make_ok, make_problem
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -178,7 +178,7 @@ def _check_authorities(config: Config) -> Iterator[DoctorFinding]:
 
     There are several while a CA is being replaced, but only one of them signs new certificates.
     """
-    from cloudgrpc.trust.gateway_credentials import open_authority
+    from cloudgrpc.common.trust.gateway_credentials import open_authority
 
     authority = open_authority(config)
     for ca in authority.trusted_cas if authority else []:

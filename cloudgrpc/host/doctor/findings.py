@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.languages import ENGLISH, TranslatableText
+from cloudgrpc.common.language import current_locale, tr, translate, translate_advice
 from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, decode
-from cloudgrpc.languages import ENGLISH, TranslatableText
-from cloudgrpc.terminal.language import current_locale, tr, translate, translate_advice
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -5,9 +5,9 @@ from __future__ import annotations
 import argparse
 from pathlib import Path
 
-from cloudgrpc.terminal import language
-from cloudgrpc.terminal.language import tr
-from cloudgrpc.text.invisible_characters import trim
+from cloudgrpc.base.text.invisible_characters import trim
+from cloudgrpc.common import language
+from cloudgrpc.common.language import tr
 
 
 def add_doctor(roles: argparse._SubParsersAction[argparse.ArgumentParser], common: argparse.ArgumentParser) -> None:

@@ -6,21 +6,21 @@ import time
 from contextlib import closing
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.commands import backup_file
+from cloudgrpc.base.text.reasons import describe_os_error
+from cloudgrpc.client.admin.commands import backup_file
+from cloudgrpc.common.language import tr, trn
+from cloudgrpc.common.trust import private_files
+from cloudgrpc.common.trust.certificate_authority import DAY_S
+from cloudgrpc.common.trust.secrets import load_existing_master_keys
 from cloudgrpc.config import Database
 from cloudgrpc.core.units import format_day
-from cloudgrpc.doctor.checks_database import report_damaged_keys
-from cloudgrpc.doctor.findings import DoctorFinding, from_error, make_ok, make_problem
 from cloudgrpc.errors import CloudError
-from cloudgrpc.meta import db, schema
-from cloudgrpc.meta.backups import restoring
-from cloudgrpc.meta.encryption import sealing, stored_keys
-from cloudgrpc.servers.restore_folders import create_scratch_folder
-from cloudgrpc.terminal.language import tr, trn
-from cloudgrpc.text.reasons import describe_os_error
-from cloudgrpc.trust import private_files
-from cloudgrpc.trust.certificate_authority import DAY_S
-from cloudgrpc.trust.secrets import load_existing_master_keys
+from cloudgrpc.gateway.meta import db, schema
+from cloudgrpc.gateway.meta.backups import restoring
+from cloudgrpc.gateway.meta.encryption import sealing, stored_keys
+from cloudgrpc.gateway.process.restore_folders import create_scratch_folder
+from cloudgrpc.host.doctor.checks_database import report_damaged_keys
+from cloudgrpc.host.doctor.findings import DoctorFinding, from_error, make_ok, make_problem
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -16,8 +16,14 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc import __version__, deployment
-from cloudgrpc.doctor.findings import (
+from cloudgrpc import __version__
+from cloudgrpc.base import deployment
+from cloudgrpc.base.text.reasons import describe_os_error
+from cloudgrpc.client.terminal import render
+from cloudgrpc.client.terminal.stream_table import terminal_width
+from cloudgrpc.common.language import tr, translate, translate_advice, trn
+from cloudgrpc.errors import CloudError, Exit, UsageWrong
+from cloudgrpc.host.doctor.findings import (
     CheckStatus,
     DoctorFinding,
     check_label,
@@ -28,11 +34,6 @@ from cloudgrpc.doctor.findings import (
     make_ok,
     make_problem,
 )
-from cloudgrpc.errors import CloudError, Exit, UsageWrong
-from cloudgrpc.terminal import render
-from cloudgrpc.terminal.language import tr, translate, translate_advice, trn
-from cloudgrpc.terminal.stream_table import terminal_width
-from cloudgrpc.text.reasons import describe_os_error
 
 if TYPE_CHECKING:
     import argparse
@@ -45,31 +46,31 @@ PATIENCE_S = 12.0
 
 # The module and function for each check, in output order.
 CHECKS: dict[str, tuple[str, str]] = {
-    "setup": ("cloudgrpc.doctor.checks_setup", "run_checks"),
-    "machine": ("cloudgrpc.doctor.checks_machine", "run_checks"),
-    "data folder": ("cloudgrpc.doctor.checks_folder", "run_checks"),
-    "database": ("cloudgrpc.doctor.checks_database", "run_checks"),
-    "secrets": ("cloudgrpc.doctor.checks_trust", "check_secrets"),
-    "certificates": ("cloudgrpc.doctor.checks_trust", "check_certificates"),
-    "gateway": ("cloudgrpc.doctor.checks_ports", "run_checks"),
-    "gateways": ("cloudgrpc.doctor.checks_public", "check_gateways"),
-    "page": ("cloudgrpc.doctor.checks_public", "check_home_web_app"),
-    "proxy": ("cloudgrpc.doctor.checks_proxy", "run_checks"),
-    "previews": ("cloudgrpc.doctor.checks_previews", "run_checks"),
-    "search": ("cloudgrpc.doctor.checks_search", "run_checks"),
-    "mail": ("cloudgrpc.doctor.checks_integrations", "check_email"),
-    "oidc": ("cloudgrpc.doctor.checks_oidc", "run_checks"),
-    "campay": ("cloudgrpc.doctor.checks_integrations", "check_campay"),
+    "setup": ("cloudgrpc.host.doctor.checks_setup", "run_checks"),
+    "machine": ("cloudgrpc.host.doctor.checks_machine", "run_checks"),
+    "data folder": ("cloudgrpc.host.doctor.checks_folder", "run_checks"),
+    "database": ("cloudgrpc.host.doctor.checks_database", "run_checks"),
+    "secrets": ("cloudgrpc.host.doctor.checks_trust", "check_secrets"),
+    "certificates": ("cloudgrpc.host.doctor.checks_trust", "check_certificates"),
+    "gateway": ("cloudgrpc.host.doctor.checks_ports", "run_checks"),
+    "gateways": ("cloudgrpc.host.doctor.checks_public", "check_gateways"),
+    "page": ("cloudgrpc.host.doctor.checks_public", "check_home_web_app"),
+    "proxy": ("cloudgrpc.host.doctor.checks_proxy", "run_checks"),
+    "previews": ("cloudgrpc.host.doctor.checks_previews", "run_checks"),
+    "search": ("cloudgrpc.host.doctor.checks_search", "run_checks"),
+    "mail": ("cloudgrpc.host.doctor.checks_integrations", "check_email"),
+    "oidc": ("cloudgrpc.host.doctor.checks_oidc", "run_checks"),
+    "campay": ("cloudgrpc.host.doctor.checks_integrations", "check_campay"),
 }
 PRODUCTION_CHECKS: dict[str, tuple[str, str]] = {
-    "tls": ("cloudgrpc.doctor.checks_public", "check_tls"),
-    "payments": ("cloudgrpc.doctor.checks_public", "check_payments"),
-    "webhook": ("cloudgrpc.doctor.checks_public", "check_webhook"),
-    "monitoring": ("cloudgrpc.doctor.checks_public", "check_monitoring"),
-    "keys": ("cloudgrpc.doctor.checks_recovery", "check_keys"),
-    "replica": ("cloudgrpc.doctor.checks_recovery", "check_replica"),
-    "cluster": ("cloudgrpc.doctor.checks_recovery", "check_cluster"),
-    "restore": ("cloudgrpc.doctor.restore_test", "run_checks"),
+    "tls": ("cloudgrpc.host.doctor.checks_public", "check_tls"),
+    "payments": ("cloudgrpc.host.doctor.checks_public", "check_payments"),
+    "webhook": ("cloudgrpc.host.doctor.checks_public", "check_webhook"),
+    "monitoring": ("cloudgrpc.host.doctor.checks_public", "check_monitoring"),
+    "keys": ("cloudgrpc.host.doctor.checks_recovery", "check_keys"),
+    "replica": ("cloudgrpc.host.doctor.checks_recovery", "check_replica"),
+    "cluster": ("cloudgrpc.host.doctor.checks_recovery", "check_cluster"),
+    "restore": ("cloudgrpc.host.doctor.restore_test", "run_checks"),
 }
 NODE_CHECKS = ("setup", "machine", "data folder", "secrets", "certificates", "gateway")
 
@@ -98,12 +99,12 @@ def _run_checks(load: Callable[[list[str]], Config], args: argparse.Namespace) -
         raise UsageWrong(reason=tr("--webhook requires --production"))
     config, results = _load_settings(load, args)
     if args.try_restore:
-        from cloudgrpc.doctor import restore_test
+        from cloudgrpc.host.doctor import restore_test
 
         # The restore test has no timeout.
         results.append(restore_test.try_restore(config, args.try_restore))
     if args.send_sms is not None:
-        from cloudgrpc.doctor import sms_test
+        from cloudgrpc.host.doctor import sms_test
 
         results.append(sms_test.send(config, args.send_sms))
     checks = _start_checks(config, args)
@@ -135,7 +136,7 @@ def _run_checks(load: Callable[[list[str]], Config], args: argparse.Namespace) -
 
 def _run_smoke_test(load: Callable[[list[str]], Config], args: argparse.Namespace) -> int:
     """Run the smoke test (`--trial`), unless the settings are invalid. Raises: UsageWrong."""
-    from cloudgrpc.doctor.live_test import steps
+    from cloudgrpc.host.doctor.live_test import steps
 
     if args.production or args.json or args.try_restore or args.webhook or args.send_sms is not None:
         raise UsageWrong(reason=tr("--trial can't be combined with another check or with --json"))

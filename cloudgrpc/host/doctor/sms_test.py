@@ -6,16 +6,16 @@ import asyncio
 import re
 from typing import TYPE_CHECKING
 
-from cloudgrpc.doctor.findings import DoctorFinding, make_ok, make_problem
+from cloudgrpc.common.language import tr, translate
 from cloudgrpc.errors import AlertNotSent, UsageWrong
-from cloudgrpc.integrations.sms import SmsSender
-from cloudgrpc.terminal.language import tr, translate
+from cloudgrpc.gateway.integrations.sms import SmsSender
+from cloudgrpc.host.doctor.findings import DoctorFinding, make_ok, make_problem
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from cloudgrpc.config import Config
-    from cloudgrpc.integrations.http_transport import HttpResponse
+    from cloudgrpc.gateway.integrations.http_transport import HttpResponse
 
 CHECK = "sms"
 

@@ -10,25 +10,25 @@ from contextlib import ExitStack
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.backups import spool
-from cloudgrpc.actions.backups.key_repair import BackupKeyRepair
-from cloudgrpc.actions.backups.name_repair import rename_duplicates
-from cloudgrpc.actions.backups.timeline_comparison import TimelineComparison, load_snapshot
+from cloudgrpc.common.language import tr
 from cloudgrpc.core.backups.timelines import ANY_WRITER
 from cloudgrpc.errors import BackupUnreadable, ExportFailed
-from cloudgrpc.export.source import ChangeLogGap
-from cloudgrpc.meta.export.snapshot import open_backup
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.gateway.actions.backups import spool
+from cloudgrpc.gateway.actions.backups.key_repair import BackupKeyRepair
+from cloudgrpc.gateway.actions.backups.name_repair import rename_duplicates
+from cloudgrpc.gateway.actions.backups.timeline_comparison import TimelineComparison, load_snapshot
+from cloudgrpc.gateway.meta.export.snapshot import open_backup
+from cloudgrpc.host.export.source import ChangeLogGap
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterator
     from typing import BinaryIO
 
-    from cloudgrpc.actions.backups.backup_reader import BackupReader, RestorePoint, RestorePointListing
-    from cloudgrpc.actions.backups.sealed_files import SealedFile
-    from cloudgrpc.actions.backups.timeline_comparison import TimelineDifference
     from cloudgrpc.core.encryption.sealing import Keyring
-    from cloudgrpc.meta.export.snapshot import ExportSnapshot
+    from cloudgrpc.gateway.actions.backups.backup_reader import BackupReader, RestorePoint, RestorePointListing
+    from cloudgrpc.gateway.actions.backups.sealed_files import SealedFile
+    from cloudgrpc.gateway.actions.backups.timeline_comparison import TimelineDifference
+    from cloudgrpc.gateway.meta.export.snapshot import ExportSnapshot
 
 
 @dataclass

@@ -11,9 +11,9 @@ from cloudgrpc.client.transfers.local_files import has_content
 from cloudgrpc.errors import KeyDamaged, MasterKeyMissing
 
 if TYPE_CHECKING:
-    from cloudgrpc.export.source import ContentKeys
-    from cloudgrpc.export.target import ExportTarget
-    from cloudgrpc.meta.export.snapshot import ExportTask, StoredEntry
+    from cloudgrpc.gateway.meta.export.snapshot import ExportTask, StoredEntry
+    from cloudgrpc.host.export.source import ContentKeys
+    from cloudgrpc.host.export.target import ExportTarget
 
 
 def change_token(file: StoredEntry, state: os.stat_result) -> str:

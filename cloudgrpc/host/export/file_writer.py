@@ -14,27 +14,27 @@ from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.export.stored_chunks import ChunkRequest
+from cloudgrpc.base.text.reasons import describe_os_error
 from cloudgrpc.client.transfers.attributes import restore
 from cloudgrpc.client.transfers.local_files import has_content
 from cloudgrpc.client.transfers.partial_file import WRITE_BYTES, make_partial_name, part_of
+from cloudgrpc.common.system import flushing
+from cloudgrpc.common.system.shared_flush import flush_all
 from cloudgrpc.core.files.attributes import FileAttributes
 from cloudgrpc.errors import BackupUnreadable, ChunkCorrupt, ChunkMissing, KeyDamaged, LocalFile, MasterKeyMissing
-from cloudgrpc.export.file_comparison import change_token, has_same_content, is_exported_as_link
-from cloudgrpc.export.target import INCOMPLETE, PARTIAL
-from cloudgrpc.meta.export.index import IndexedFile
-from cloudgrpc.system import flushing
-from cloudgrpc.system.shared_flush import flush_all
-from cloudgrpc.text.reasons import describe_os_error
+from cloudgrpc.gateway.actions.export.stored_chunks import ChunkRequest
+from cloudgrpc.gateway.meta.export.index import IndexedFile
+from cloudgrpc.host.export.file_comparison import change_token, has_same_content, is_exported_as_link
+from cloudgrpc.host.export.target import INCOMPLETE, PARTIAL
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from cloudgrpc.client.progress import Meter
     from cloudgrpc.client.transfers.partial_file import PartialFile
-    from cloudgrpc.export.source import ChunkResult, ContentKeys, ExportSource
-    from cloudgrpc.export.target import ExportTarget
-    from cloudgrpc.meta.export.snapshot import ExportTask, StoredEntry, StoredExtent
+    from cloudgrpc.gateway.meta.export.snapshot import ExportTask, StoredEntry, StoredExtent
+    from cloudgrpc.host.export.source import ChunkResult, ContentKeys, ExportSource
+    from cloudgrpc.host.export.target import ExportTarget
 
     Batch = Sequence[tuple[ExportTask, list[StoredExtent]]]
 

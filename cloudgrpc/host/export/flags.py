@@ -5,9 +5,9 @@ from __future__ import annotations
 import argparse
 from pathlib import Path
 
-from cloudgrpc.terminal import language
-from cloudgrpc.terminal.flags import add_ask_nothing
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.client.terminal.flags import add_ask_nothing
+from cloudgrpc.common import language
+from cloudgrpc.common.language import tr
 
 
 def add_export(roles: argparse._SubParsersAction[argparse.ArgumentParser], common: argparse.ArgumentParser) -> None:

@@ -6,33 +6,33 @@ from contextlib import ExitStack, chdir, contextmanager
 from datetime import datetime
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.backups.timeline_comparison import TimelineDifference
-from cloudgrpc.actions.export import schedule
-from cloudgrpc.admin.client import AdminClient
-from cloudgrpc.admin.key import load_admin_key
-from cloudgrpc.chunks.base import ChunkData
+from cloudgrpc.client.admin.client import AdminClient
+from cloudgrpc.client.admin.key import load_admin_key
 from cloudgrpc.client.trusted_gateways import connect
+from cloudgrpc.common.chunks.base import ChunkData
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.network.rpc import BATCH_FILES
 from cloudgrpc.core.accounts import server_proof
 from cloudgrpc.core.backups.backup_format import BackupDigestCheck
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.errors import ChunkCorrupt
-from cloudgrpc.export import keys
-from cloudgrpc.export.source import ChangeLogGap
-from cloudgrpc.meta.export.snapshot import open_backup
-from cloudgrpc.network.rpc import BATCH_FILES
-from cloudgrpc.setup import service_user
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.gateway.actions.backups.timeline_comparison import TimelineDifference
+from cloudgrpc.gateway.actions.export import schedule
+from cloudgrpc.gateway.meta.export.snapshot import open_backup
+from cloudgrpc.host.export import keys
+from cloudgrpc.host.export.source import ChangeLogGap
+from cloudgrpc.host.setup import service_user
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Generator, Iterator, Sequence
     from pathlib import Path
     from typing import BinaryIO
 
-    from cloudgrpc.actions.export.stored_chunks import ChunkRequest
+    from cloudgrpc.common.system.invocation import Invocation
     from cloudgrpc.config import Config
-    from cloudgrpc.export.source import ChunkResult
-    from cloudgrpc.meta.export.snapshot import ExportSnapshot, SnapshotAccount
-    from cloudgrpc.system.invocation import Invocation
+    from cloudgrpc.gateway.actions.export.stored_chunks import ChunkRequest
+    from cloudgrpc.gateway.meta.export.snapshot import ExportSnapshot, SnapshotAccount
+    from cloudgrpc.host.export.source import ChunkResult
 
 
 class GatewaySource:

@@ -4,10 +4,17 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.terminal import recovery_kit
+from cloudgrpc.common.trust.secrets import (
+    DIGEST,
+    MASTER,
+    NO_KEYS,
+    ensure_master_keys,
+    ensure_shared_secret,
+    secret_path,
+)
 from cloudgrpc.errors import ExportNeedsSecrets
-from cloudgrpc.setup.recovery_kit_secrets import RecoveryKitSecrets, read_secrets
-from cloudgrpc.terminal import recovery_kit
-from cloudgrpc.trust.secrets import DIGEST, MASTER, NO_KEYS, ensure_master_keys, ensure_shared_secret, secret_path
+from cloudgrpc.host.setup.recovery_kit_secrets import RecoveryKitSecrets, read_secrets
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -10,11 +10,11 @@ import os
 from contextlib import suppress
 from pathlib import Path
 
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.system.files import config_folder
+from cloudgrpc.common.trust import private_files
 from cloudgrpc.errors import ExportFailed, LocalFile
-from cloudgrpc.setup import disks
-from cloudgrpc.system.files import config_folder
-from cloudgrpc.terminal.language import tr
-from cloudgrpc.trust import private_files
+from cloudgrpc.host.setup import disks
 
 MOUNT_POINTS_FILE = "export-disks.json"
 

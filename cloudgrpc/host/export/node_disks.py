@@ -9,28 +9,28 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING, cast
 
-from cloudgrpc import deployment
-from cloudgrpc.actions.backups.backup_reader import BackupReader
-from cloudgrpc.chunks.folder_reader import FolderReader
+from cloudgrpc.base import deployment
+from cloudgrpc.common.language import format_name_list, tr, trn
 from cloudgrpc.core.encryption.sealing import Keyring
 from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, DiskFailed, ExportFailed
-from cloudgrpc.export import report
-from cloudgrpc.export.disk_metadata import MetadataLoader, describe_missing_backup
-from cloudgrpc.export.target import EARLIER, INCOMPLETE, STATE_FOLDER
-from cloudgrpc.setup.disk_choice import choose_own_folders
-from cloudgrpc.terminal.language import format_name_list, tr, trn
+from cloudgrpc.gateway.actions.backups.backup_reader import BackupReader
+from cloudgrpc.host.export import report
+from cloudgrpc.host.export.disk_metadata import MetadataLoader, describe_missing_backup
+from cloudgrpc.host.export.target import EARLIER, INCOMPLETE, STATE_FOLDER
+from cloudgrpc.host.setup.disk_choice import choose_own_folders
+from cloudgrpc.node.stores.folder_reader import FolderReader
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Generator, Iterator, Sequence
     from contextlib import ExitStack
     from typing import BinaryIO
 
-    from cloudgrpc.actions.backups.timeline_comparison import TimelineDifference
-    from cloudgrpc.actions.export.stored_chunks import ChunkRequest
-    from cloudgrpc.chunks.base import ChunkStore
-    from cloudgrpc.export.source import ChangeLogGap, ChunkResult
-    from cloudgrpc.meta.export.snapshot import ExportSnapshot, SnapshotAccount
-    from cloudgrpc.setup.recovery_kit_secrets import RecoveryKitSecrets
+    from cloudgrpc.common.chunks.base import ChunkStore
+    from cloudgrpc.gateway.actions.backups.timeline_comparison import TimelineDifference
+    from cloudgrpc.gateway.actions.export.stored_chunks import ChunkRequest
+    from cloudgrpc.gateway.meta.export.snapshot import ExportSnapshot, SnapshotAccount
+    from cloudgrpc.host.export.source import ChangeLogGap, ChunkResult
+    from cloudgrpc.host.setup.recovery_kit_secrets import RecoveryKitSecrets
 
 PREFIX = "node_storage_"
 

@@ -10,21 +10,21 @@ from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.terminal.terminal import ProgressLine
 from cloudgrpc.client.transfers.disk_names import list_names
+from cloudgrpc.common.language import current_locale, tr
 from cloudgrpc.core.files.exported_account import SUFFIX
-from cloudgrpc.export.file_comparison import change_token, has_same_content, is_verifiable
-from cloudgrpc.export.target import PARTIAL
-from cloudgrpc.meta.export.snapshot import ExportAction, ExportTask
-from cloudgrpc.terminal.language import current_locale, tr
-from cloudgrpc.terminal.terminal import ProgressLine
+from cloudgrpc.gateway.meta.export.snapshot import ExportAction, ExportTask
+from cloudgrpc.host.export.file_comparison import change_token, has_same_content, is_verifiable
+from cloudgrpc.host.export.target import PARTIAL
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from cloudgrpc.export.source import ContentKeys
-    from cloudgrpc.export.target import ExportTarget
-    from cloudgrpc.meta.export.index import ExportIndex
-    from cloudgrpc.meta.export.snapshot import ExportSnapshot, SnapshotAccount
+    from cloudgrpc.gateway.meta.export.index import ExportIndex
+    from cloudgrpc.gateway.meta.export.snapshot import ExportSnapshot, SnapshotAccount
+    from cloudgrpc.host.export.source import ContentKeys
+    from cloudgrpc.host.export.target import ExportTarget
 
 # The approximate space that a file uses in the index and in its folder's listing.
 OVERHEAD_BYTES = 512

@@ -6,20 +6,20 @@ import errno
 from dataclasses import asdict
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text.reasons import describe_os_error
+from cloudgrpc.common.language import current_locale, format_name_list, size_words, tr, translate, trn
 from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.errors import BackupUnreadable, ChunkCorrupt, ChunkMissing, KeyDamaged, LocalFile, MasterKeyMissing
-from cloudgrpc.terminal.language import current_locale, format_name_list, size_words, tr, translate, trn
-from cloudgrpc.text.reasons import describe_os_error
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-    from cloudgrpc.actions.backups.timeline_comparison import TimelineDifference
-    from cloudgrpc.export.file_writer import ExportFailure
-    from cloudgrpc.export.planning import ExportPlan
-    from cloudgrpc.export.source import ChangeLogGap, ExportSource
-    from cloudgrpc.export.task_runner import ExportResult
+    from cloudgrpc.gateway.actions.backups.timeline_comparison import TimelineDifference
+    from cloudgrpc.host.export.file_writer import ExportFailure
+    from cloudgrpc.host.export.planning import ExportPlan
+    from cloudgrpc.host.export.source import ChangeLogGap, ExportSource
+    from cloudgrpc.host.export.task_runner import ExportResult
 
 
 def format_plan(plan: ExportPlan, folder: Path, moment: int) -> Iterator[str]:

@@ -10,29 +10,29 @@ from contextlib import ExitStack, closing
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text.reasons import describe_os_error
+from cloudgrpc.client.terminal import render, terminal
+from cloudgrpc.client.terminal.progress_bar import show_progress
+from cloudgrpc.common.language import tr
 from cloudgrpc.core.accounts.sign_in_links import expand_user_name
 from cloudgrpc.errors import Exit, ExportFailed, GatewayUnreachable, LocalFile, UsageWrong
-from cloudgrpc.export import keys, mounts, node_disks, report, task_runner
-from cloudgrpc.export.file_writer import BatchWriter
-from cloudgrpc.export.gateway_source import GatewaySource
-from cloudgrpc.export.planning import ExportPlanner
-from cloudgrpc.export.source import ContentKeys
-from cloudgrpc.export.target import INDEX, ExportTarget
-from cloudgrpc.meta.export.index import ExportIndex
-from cloudgrpc.setup import service_user
-from cloudgrpc.terminal import render, terminal
-from cloudgrpc.terminal.language import tr
-from cloudgrpc.terminal.progress_bar import show_progress
-from cloudgrpc.text.reasons import describe_os_error
+from cloudgrpc.gateway.meta.export.index import ExportIndex
+from cloudgrpc.host.export import keys, mounts, node_disks, report, task_runner
+from cloudgrpc.host.export.file_writer import BatchWriter
+from cloudgrpc.host.export.gateway_source import GatewaySource
+from cloudgrpc.host.export.planning import ExportPlanner
+from cloudgrpc.host.export.source import ContentKeys
+from cloudgrpc.host.export.target import INDEX, ExportTarget
+from cloudgrpc.host.setup import service_user
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Callable, Iterable
 
     from cloudgrpc.config import Config
-    from cloudgrpc.export.source import ExportSource
-    from cloudgrpc.export.task_runner import ExportResult
-    from cloudgrpc.meta.export.snapshot import ExportSnapshot, SnapshotAccount
+    from cloudgrpc.gateway.meta.export.snapshot import ExportSnapshot, SnapshotAccount
+    from cloudgrpc.host.export.source import ExportSource
+    from cloudgrpc.host.export.task_runner import ExportResult
 
 # Unlike /tmp, this folder is on disk, so a large backup doesn't use up memory. SQLite uses it too.
 DISK_TEMP_DIR = "/var/tmp"  # noqa: S108 - the file there has no name

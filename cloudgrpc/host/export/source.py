@@ -12,11 +12,11 @@ if TYPE_CHECKING:
     from contextlib import ExitStack
     from typing import BinaryIO
 
-    from cloudgrpc.actions.backups.timeline_comparison import TimelineDifference
-    from cloudgrpc.actions.export.stored_chunks import ChunkRequest
     from cloudgrpc.core.encryption.rotation import MasterKeys
     from cloudgrpc.core.encryption.sealing import ContentCipher
-    from cloudgrpc.meta.export.snapshot import ExportSnapshot, SnapshotAccount, StoredEntry
+    from cloudgrpc.gateway.actions.backups.timeline_comparison import TimelineDifference
+    from cloudgrpc.gateway.actions.export.stored_chunks import ChunkRequest
+    from cloudgrpc.gateway.meta.export.snapshot import ExportSnapshot, SnapshotAccount, StoredEntry
 
     # A chunk's plaintext, or the code of the error that made it unreadable.
     ChunkResult = Sequence[memoryview] | str

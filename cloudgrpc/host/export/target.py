@@ -20,12 +20,12 @@ from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers.disk_names import DiskFolder
+from cloudgrpc.common.system import clock, files, flushing, locks
 from cloudgrpc.core.files import exported_account
 from cloudgrpc.core.files.paths import MAX_NAME_BYTES, find_free_name
 from cloudgrpc.errors import FolderInUse
-from cloudgrpc.export import mounts
-from cloudgrpc.export.names import NameRules
-from cloudgrpc.system import clock, files, flushing, locks
+from cloudgrpc.host.export import mounts
+from cloudgrpc.host.export.names import NameRules
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

@@ -9,24 +9,24 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers.attributes import restore
 from cloudgrpc.client.transfers.partial_file import part_of
+from cloudgrpc.common.network.rpc import BATCH_FILES
+from cloudgrpc.common.system import clock
 from cloudgrpc.config import MIB
 from cloudgrpc.core.files.attributes import FileAttributes
 from cloudgrpc.core.files.exported_account import SUFFIX
-from cloudgrpc.export.file_writer import capture_failure, make_partial_file_name
-from cloudgrpc.export.target import PARTIAL
-from cloudgrpc.meta.export.snapshot import ExportAction
-from cloudgrpc.network.rpc import BATCH_FILES
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.meta.export.snapshot import ExportAction
+from cloudgrpc.host.export.file_writer import capture_failure, make_partial_file_name
+from cloudgrpc.host.export.target import PARTIAL
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
     from concurrent.futures import Future
 
-    from cloudgrpc.export.file_writer import Batch, BatchResult, BatchWriter, ExportFailure
-    from cloudgrpc.export.planning import ExportPlan
-    from cloudgrpc.export.target import ExportTarget
-    from cloudgrpc.meta.export.index import ExportIndex, IndexedFile
-    from cloudgrpc.meta.export.snapshot import ExportSnapshot, ExportTask, StoredExtent
+    from cloudgrpc.gateway.meta.export.index import ExportIndex, IndexedFile
+    from cloudgrpc.gateway.meta.export.snapshot import ExportSnapshot, ExportTask, StoredExtent
+    from cloudgrpc.host.export.file_writer import Batch, BatchResult, BatchWriter, ExportFailure
+    from cloudgrpc.host.export.planning import ExportPlan
+    from cloudgrpc.host.export.target import ExportTarget
 
 # One thread can read while another decrypts and a third waits for the disk. More threads would cause seeking on a hard
 # disk.

@@ -6,11 +6,11 @@ import hashlib
 import os
 from pathlib import Path
 
-from cloudgrpc import deployment
+from cloudgrpc.base import deployment
+from cloudgrpc.common.language import tr
 from cloudgrpc.errors import ServeFailed
-from cloudgrpc.terminal.language import tr
 
-SOURCE_TREE = Path(__file__).resolve().parents[2]
+SOURCE_TREE = Path(__file__).resolve().parents[3]
 
 
 def find_outside(default_folder: Path) -> Path | None:

@@ -12,9 +12,9 @@ import sys
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.export import schedule
-from cloudgrpc.deployment import STATE_FILE
-from cloudgrpc.trust.private_files import LOCK_FILE
+from cloudgrpc.base.deployment import STATE_FILE
+from cloudgrpc.common.trust.private_files import LOCK_FILE
+from cloudgrpc.gateway.actions.export import schedule
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

@@ -11,15 +11,15 @@ import sys
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from cloudgrpc.deployment import CONTAINER_DATA, CONTAINER_DISKS, CONTAINER_EXPORT
+from cloudgrpc.base.deployment import CONTAINER_DATA, CONTAINER_DISKS, CONTAINER_EXPORT
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.system import users
 from cloudgrpc.errors import ServeFailed, SettingsWrong
-from cloudgrpc.system import users
-from cloudgrpc.terminal.language import tr
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from cloudgrpc.serve.container_files import Owner
+    from cloudgrpc.host.serve.container_files import Owner
 
 # The user and group that the image creates.
 DEFAULT_ID = 10001
@@ -37,7 +37,7 @@ def drop_root() -> None:
 def prepare_mounts_and_drop_root(*, has_disks: bool) -> None:
     """Give the server's user its files at startup, and switch to that user. Raises: SettingsWrong, ServeFailed."""
     # Imported here, so that other commands start faster.
-    from cloudgrpc.serve import container_files
+    from cloudgrpc.host.serve import container_files
 
     if sys.platform != "win32" and not os.geteuid():
         owner = choose_owner(CONTAINER_DATA)

@@ -8,11 +8,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.deployment import format_command
-from cloudgrpc.serve.state import edit_state
-from cloudgrpc.servers.data_folder import lock_data_folder
-from cloudgrpc.setup import recovery_damage
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.common.language import tr
+from cloudgrpc.gateway.process.data_folder import lock_data_folder
+from cloudgrpc.host.serve.state import edit_state
+from cloudgrpc.host.setup import recovery_damage
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -10,22 +10,22 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc import deployment
-from cloudgrpc.chunks.folder_reader import FolderReader
-from cloudgrpc.deployment import format_command
+from cloudgrpc.base import deployment
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.common.language import tr
 from cloudgrpc.errors import ServeFailed, SetupFailed
-from cloudgrpc.serve.options import check_persistent, report
-from cloudgrpc.serve.state import STORE_PREFIX, KnownDisk
-from cloudgrpc.servers.node import mount_check
-from cloudgrpc.setup import disks, local_nodes
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.host.serve.options import check_persistent, report
+from cloudgrpc.host.serve.state import STORE_PREFIX, KnownDisk
+from cloudgrpc.host.setup import disks, local_nodes
+from cloudgrpc.node import mount_check
+from cloudgrpc.node.stores.folder_reader import FolderReader
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from cloudgrpc.serve.state import ServerState
-    from cloudgrpc.setup.disks import CandidateDisk
-    from cloudgrpc.trust.secrets_backup import ListedDisk
+    from cloudgrpc.common.trust.secrets_backup import ListedDisk
+    from cloudgrpc.host.serve.state import ServerState
+    from cloudgrpc.host.setup.disks import CandidateDisk
 
 
 def find_stores(folders: Iterable[Path | str]) -> list[Path]:

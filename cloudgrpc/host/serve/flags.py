@@ -5,10 +5,10 @@ from __future__ import annotations
 import argparse
 from pathlib import Path
 
-from cloudgrpc.setup.flags import OWN_DISKS
-from cloudgrpc.terminal import language
-from cloudgrpc.terminal.flags import add_ask_nothing
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.client.terminal.flags import add_ask_nothing
+from cloudgrpc.common import language
+from cloudgrpc.common.language import tr
+from cloudgrpc.host.setup.flags import OWN_DISKS
 
 
 def add_serve(roles: argparse._SubParsersAction[argparse.ArgumentParser], _common: argparse.ArgumentParser) -> None:

@@ -11,16 +11,16 @@ import time
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.client import AdminClient
-from cloudgrpc.admin.key import load_admin_key
+from cloudgrpc.base.deployment import RUNNING_LOCK
+from cloudgrpc.client.admin.client import AdminClient
+from cloudgrpc.client.admin.key import load_admin_key
 from cloudgrpc.client.trusted_gateways import connect
+from cloudgrpc.common.language import tr, translate
+from cloudgrpc.common.system import locks
 from cloudgrpc.core.accounts import smoke_test_account
 from cloudgrpc.core.monitoring.admin_warnings import ServerDiskFull
-from cloudgrpc.deployment import RUNNING_LOCK
 from cloudgrpc.errors import CloudError, SetupFailed
-from cloudgrpc.serve.state import read_state
-from cloudgrpc.system import locks
-from cloudgrpc.terminal.language import tr, translate
+from cloudgrpc.host.serve.state import read_state
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -94,7 +94,7 @@ class FileTest:
 
     def _store_and_read(self) -> str:
         # Imported here, so that `--check` starts faster.
-        from cloudgrpc.setup import smoke_test
+        from cloudgrpc.host.setup import smoke_test
 
         try:
             self._remove_leftover_accounts()

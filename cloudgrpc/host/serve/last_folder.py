@@ -13,12 +13,12 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc import deployment
+from cloudgrpc.base import deployment
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.system import files
+from cloudgrpc.common.trust import private_files
 from cloudgrpc.errors import CloudError
-from cloudgrpc.serve import clone_folder
-from cloudgrpc.system import files
-from cloudgrpc.terminal.language import tr
-from cloudgrpc.trust import private_files
+from cloudgrpc.host.serve import clone_folder
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

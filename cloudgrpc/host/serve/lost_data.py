@@ -6,20 +6,20 @@ import shlex
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.chunks.folder_reader import FolderReader
-from cloudgrpc.deployment import STATE_FILE, format_command
+from cloudgrpc.base.deployment import STATE_FILE, format_command
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.system import files
 from cloudgrpc.errors import CloudError, ServeFailed
-from cloudgrpc.meta.db import SQLITE_FILE
-from cloudgrpc.serve import disks, last_folder, settings
-from cloudgrpc.serve.state import describe_damaged_file, read_state
-from cloudgrpc.setup import recovery_damage
-from cloudgrpc.setup.recovery_damage import has_keys
-from cloudgrpc.system import files
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.gateway.meta.db import SQLITE_FILE
+from cloudgrpc.host.serve import disks, last_folder, settings
+from cloudgrpc.host.serve.state import describe_damaged_file, read_state
+from cloudgrpc.host.setup import recovery_damage
+from cloudgrpc.host.setup.recovery_damage import has_keys
+from cloudgrpc.node.stores.folder_reader import FolderReader
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config
-    from cloudgrpc.serve.state import ServerState
+    from cloudgrpc.host.serve.state import ServerState
 
 
 def has_database(config: Config) -> bool:

@@ -8,16 +8,16 @@ from datetime import datetime, timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.export import schedule
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.files import exported_account
-from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import ServeFailed
-from cloudgrpc.serve.disks import check_writable, is_forbidden, report_forbidden
-from cloudgrpc.serve.options import report
-from cloudgrpc.servers.child_process import ChildProcess
-from cloudgrpc.setup import disks
-from cloudgrpc.system import clock
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.gateway.actions.export import schedule
+from cloudgrpc.host.child_process import ChildProcess
+from cloudgrpc.host.serve.disks import check_writable, is_forbidden, report_forbidden
+from cloudgrpc.host.serve.options import report
+from cloudgrpc.host.setup import disks
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping

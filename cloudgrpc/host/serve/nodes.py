@@ -9,29 +9,29 @@ from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.chunks.folder_reader import FolderReader
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.system import locks
+from cloudgrpc.common.trust import private_files
+from cloudgrpc.common.trust.credentials import CERTS_FOLDER, Credentials
+from cloudgrpc.common.trust.identity import node_identity
+from cloudgrpc.common.trust.join_record import IS_LOCAL_ENV_VAR
 from cloudgrpc.core.accounts.shared_quotas import MEASURED_VARIABLE
 from cloudgrpc.errors import CloudError, Exit
-from cloudgrpc.network import rpc
-from cloudgrpc.serve import disks, ownership
-from cloudgrpc.serve.options import report
-from cloudgrpc.serve.state import edit_state
-from cloudgrpc.servers.child_process import ChildProcess
-from cloudgrpc.setup import local_nodes
-from cloudgrpc.system import locks
-from cloudgrpc.terminal.language import tr
-from cloudgrpc.trust import private_files
-from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
-from cloudgrpc.trust.identity import node_identity
-from cloudgrpc.trust.join_record import IS_LOCAL_ENV_VAR
+from cloudgrpc.host.child_process import ChildProcess
+from cloudgrpc.host.serve import disks, ownership
+from cloudgrpc.host.serve.options import report
+from cloudgrpc.host.serve.state import edit_state
+from cloudgrpc.host.setup import local_nodes
+from cloudgrpc.node.stores.folder_reader import FolderReader
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
     from pathlib import Path
 
     from cloudgrpc.config import Config
-    from cloudgrpc.serve.state import KnownDisk, ServerState
-    from cloudgrpc.servers.supervisor import Supervisor
+    from cloudgrpc.host.serve.state import KnownDisk, ServerState
+    from cloudgrpc.host.supervisor import Supervisor
 
 # How long the file test waits for a node that has just been started.
 JOIN_TIMEOUT_S = 60.0

@@ -8,16 +8,16 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc import deployment
+from cloudgrpc.base import deployment
+from cloudgrpc.base.text.invisible_characters import trim
+from cloudgrpc.client.terminal import render
+from cloudgrpc.common.language import tr
 from cloudgrpc.config.rejected_values import add_rejected_value
 from cloudgrpc.config.rules import EMAIL_PATTERN
 from cloudgrpc.config.settings import is_this_machine
 from cloudgrpc.config.urls import parse_server_url
 from cloudgrpc.errors import ServeFailed, UsageWrong
-from cloudgrpc.setup import address, disks
-from cloudgrpc.terminal import render
-from cloudgrpc.terminal.language import tr
-from cloudgrpc.text.invisible_characters import trim
+from cloudgrpc.host.setup import address, disks
 
 if TYPE_CHECKING:
     import argparse

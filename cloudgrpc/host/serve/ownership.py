@@ -9,16 +9,16 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc import deployment
+from cloudgrpc.base import deployment
+from cloudgrpc.common.language import tr
 from cloudgrpc.errors import ServeFailed
-from cloudgrpc.serve import disks
-from cloudgrpc.serve.state import read_state
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.host.serve import disks
+from cloudgrpc.host.serve.state import read_state
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.serve.options import ServeOptions
+    from cloudgrpc.host.serve.options import ServeOptions
 
 
 def check_disks(options: ServeOptions) -> None:

@@ -14,36 +14,36 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from cloudgrpc.chunks.folder_reader import FolderReader
+from cloudgrpc.base.deployment import RUNNING_LOCK, STATE_FILE
+from cloudgrpc.client.terminal import recovery_kit, terminal
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.network import home_address
+from cloudgrpc.common.system import locks
+from cloudgrpc.common.system.files import exists
+from cloudgrpc.common.trust import private_files, secrets_backup
 from cloudgrpc.config.settings import is_home_url
-from cloudgrpc.deployment import RUNNING_LOCK, STATE_FILE
 from cloudgrpc.errors import CloudError, Exit, SealedKitMissing, ServeFailed
-from cloudgrpc.network import home_address
-from cloudgrpc.serve import disks, lost_data, settings
-from cloudgrpc.serve.health import open_admin_client
-from cloudgrpc.serve.options import report
-from cloudgrpc.serve.server import Server
-from cloudgrpc.serve.state import RECOVERY_LOCK, STORE_PREFIX, KnownDisk, edit_state, read_state
-from cloudgrpc.servers import unmoved_sqlite
-from cloudgrpc.setup import address, machine, recovery, recovery_address, recovery_damage, recovery_flow
-from cloudgrpc.setup.disk_choice import choose_own_folders
-from cloudgrpc.setup.flags import OWN_DISKS
-from cloudgrpc.setup.recovery_kit_secrets import read_secrets
-from cloudgrpc.setup.recovery_settings import DataFolderUpdate
-from cloudgrpc.setup.settings_file import SettingsFile
-from cloudgrpc.system import locks
-from cloudgrpc.system.files import exists
-from cloudgrpc.terminal import recovery_kit, terminal
-from cloudgrpc.terminal.language import tr
-from cloudgrpc.trust import private_files, secrets_backup
+from cloudgrpc.gateway.process import unmoved_sqlite
+from cloudgrpc.host.serve import disks, lost_data, settings
+from cloudgrpc.host.serve.health import open_admin_client
+from cloudgrpc.host.serve.options import report
+from cloudgrpc.host.serve.server import Server
+from cloudgrpc.host.serve.state import RECOVERY_LOCK, STORE_PREFIX, KnownDisk, edit_state, read_state
+from cloudgrpc.host.setup import address, machine, recovery, recovery_address, recovery_damage, recovery_flow
+from cloudgrpc.host.setup.disk_choice import choose_own_folders
+from cloudgrpc.host.setup.flags import OWN_DISKS
+from cloudgrpc.host.setup.recovery_kit_secrets import read_secrets
+from cloudgrpc.host.setup.recovery_settings import DataFolderUpdate
+from cloudgrpc.host.setup.settings_file import SettingsFile
+from cloudgrpc.node.stores.folder_reader import FolderReader
 
 if TYPE_CHECKING:
     import argparse
 
+    from cloudgrpc.common.trust.secrets_backup import ListedDisk
     from cloudgrpc.config import Config
-    from cloudgrpc.serve.options import ServeOptions
-    from cloudgrpc.serve.state import ServerState
-    from cloudgrpc.trust.secrets_backup import ListedDisk
+    from cloudgrpc.host.serve.options import ServeOptions
+    from cloudgrpc.host.serve.state import ServerState
 
 NODES_TIMEOUT_S = 120.0
 

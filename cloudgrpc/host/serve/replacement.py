@@ -6,19 +6,19 @@ import shutil
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.export import schedule
+from cloudgrpc.client.terminal import terminal
+from cloudgrpc.common.language import size_words, tr
 from cloudgrpc.errors import Exit, ServeFailed
-from cloudgrpc.serve import disks, nightly_export
-from cloudgrpc.serve.options import report
-from cloudgrpc.serve.state import edit_state, read_state
-from cloudgrpc.setup.disks import find_mount
-from cloudgrpc.terminal import terminal
-from cloudgrpc.terminal.language import size_words, tr
+from cloudgrpc.gateway.actions.export import schedule
+from cloudgrpc.host.serve import disks, nightly_export
+from cloudgrpc.host.serve.options import report
+from cloudgrpc.host.serve.state import edit_state, read_state
+from cloudgrpc.host.setup.disks import find_mount
 
 if TYPE_CHECKING:
     import argparse
 
-    from cloudgrpc.serve.state import KnownDisk, ServerState
+    from cloudgrpc.host.serve.state import KnownDisk, ServerState
 
 
 def replace_disk(data_folder: Path, args: argparse.Namespace) -> int:

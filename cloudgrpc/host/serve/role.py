@@ -13,17 +13,17 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc import deployment
+from cloudgrpc.base import deployment
+from cloudgrpc.base.text.reasons import describe_os_error
+from cloudgrpc.common.language import tr
 from cloudgrpc.errors import Exit, LocalFile, ServeFailed, SetupFailed, UsageWrong
-from cloudgrpc.terminal.language import tr
-from cloudgrpc.text.reasons import describe_os_error
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Callable
 
     from cloudgrpc.config import Config
-    from cloudgrpc.serve.options import ServeOptions
+    from cloudgrpc.host.serve.options import ServeOptions
 
 
 def run(load: Callable[[], Config], args: argparse.Namespace) -> int:
@@ -53,7 +53,7 @@ def run(load: Callable[[], Config], args: argparse.Namespace) -> int:
 
 
 def _check(load: Callable[[], Config], data_folder: Path) -> int:
-    from cloudgrpc.serve import health
+    from cloudgrpc.host.serve import health
 
     problem = health.find_saved_problem(data_folder) or health.find_status_problem(load())
     print(problem or tr("The server can store and read files."))
@@ -61,8 +61,8 @@ def _check(load: Callable[[], Config], data_folder: Path) -> int:
 
 
 def _run_task(args: argparse.Namespace, data_folder: Path) -> int:
-    from cloudgrpc.serve import clone_folder, disks, ownership, recovery, replacement
-    from cloudgrpc.serve.options import read_options, report
+    from cloudgrpc.host.serve import clone_folder, disks, ownership, recovery, replacement
+    from cloudgrpc.host.serve.options import read_options, report
 
     if args.replace_disk:
         return replacement.replace_disk(data_folder, args)
@@ -94,11 +94,11 @@ def _run_task(args: argparse.Namespace, data_folder: Path) -> int:
 
 def _wait_for_vanished_server(args: argparse.Namespace, data_folder: Path) -> None:
     """Wait for a data folder that may be on an unmounted disk, without creating anything in its place."""
-    from cloudgrpc.serve import lost_data
-    from cloudgrpc.serve.options import read_options, report
-    from cloudgrpc.serve.server import UPDATE_INTERVAL_S
-    from cloudgrpc.serve.state import RECOVERY_LOCK
-    from cloudgrpc.system import locks
+    from cloudgrpc.common.system import locks
+    from cloudgrpc.host.serve import lost_data
+    from cloudgrpc.host.serve.options import read_options, report
+    from cloudgrpc.host.serve.server import UPDATE_INTERVAL_S
+    from cloudgrpc.host.serve.state import RECOVERY_LOCK
 
     folders = read_options(args, data_folder).folders
     if message := lost_data.describe_vanished_server(folders, data_folder):
@@ -109,9 +109,9 @@ def _wait_for_vanished_server(args: argparse.Namespace, data_folder: Path) -> No
 
 def _check_intended_folder(options: ServeOptions) -> None:
     """Catch a command that's run from the wrong folder, before anything is created. Raises: ServeFailed."""
-    from cloudgrpc.serve import last_folder, lost_data
-    from cloudgrpc.serve.options import report
-    from cloudgrpc.serve.state import read_state
+    from cloudgrpc.host.serve import last_folder, lost_data
+    from cloudgrpc.host.serve.options import report
+    from cloudgrpc.host.serve.state import read_state
 
     state = read_state(options.data_folder)
     if last_folder.find_other(options.data_folder) and not state.has_run:
@@ -121,9 +121,9 @@ def _check_intended_folder(options: ServeOptions) -> None:
 
 def _check_options(options: ServeOptions) -> None:
     """Reject missing options before anything is created. After data loss, they come from the recovery kit."""
-    from cloudgrpc.serve import lost_data, settings
-    from cloudgrpc.serve.options import check_persistent
-    from cloudgrpc.serve.state import read_state
+    from cloudgrpc.host.serve import lost_data, settings
+    from cloudgrpc.host.serve.options import check_persistent
+    from cloudgrpc.host.serve.state import read_state
 
     check_persistent(options.data_folder)
     state = read_state(options.data_folder)
@@ -138,9 +138,9 @@ def _check_options(options: ServeOptions) -> None:
 
 def _prepare_data_folder(folder: Path) -> None:
     """Create the data folder, and check that the server can use it. Raises: ServeFailed, SqliteUnsupported."""
-    from cloudgrpc.meta import db
-    from cloudgrpc.serve import disks
-    from cloudgrpc.serve.options import check_persistent
+    from cloudgrpc.gateway.meta import db
+    from cloudgrpc.host.serve import disks
+    from cloudgrpc.host.serve.options import check_persistent
 
     check_persistent(folder)
     is_ours = any((folder / name).exists() for name in (deployment.STATE_FILE, deployment.RUNNING_LOCK))
@@ -159,7 +159,7 @@ def _prepare_data_folder(folder: Path) -> None:
 
 def _report_ignored_dotenv(data_folder: Path) -> None:
     """Say that the working folder's .env, which `cloudgrpc gateway` would read, has no effect here."""
-    from cloudgrpc.serve.options import report
+    from cloudgrpc.host.serve.options import report
 
     ignored = Path(".env").absolute()
     used = data_folder / ".env"
@@ -168,9 +168,9 @@ def _report_ignored_dotenv(data_folder: Path) -> None:
 
 
 def _serve(options: ServeOptions) -> None:
-    from cloudgrpc.serve.options import report
-    from cloudgrpc.serve.server import Server
-    from cloudgrpc.servers.supervisor import POLL_INTERVAL_S
+    from cloudgrpc.host.serve.options import report
+    from cloudgrpc.host.serve.server import Server
+    from cloudgrpc.host.supervisor import POLL_INTERVAL_S
 
     # Signals are only recorded, so that a second one can't interrupt the shutdown.
     received: list[int] = []

@@ -11,36 +11,45 @@ import time
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING
 
-from cloudgrpc.deployment import RUNNING_LOCK, format_command
+from cloudgrpc.base.deployment import RUNNING_LOCK, format_command
+from cloudgrpc.common import language
+from cloudgrpc.common.language import tr, translate
+from cloudgrpc.common.network import home_address, rpc
+from cloudgrpc.common.system import locks
+from cloudgrpc.common.trust.sealing_keys import SealingKeys
+from cloudgrpc.common.trust.secrets import secrets_folder
 from cloudgrpc.errors import CloudError, FolderInUse, ServeFailed, SetupFailed
-from cloudgrpc.network import home_address, rpc
-from cloudgrpc.serve import damaged_database, disks, health, last_folder, lost_data, nightly_export, settings, welcome
-from cloudgrpc.serve.nodes import LocalNodes, needs_admin
-from cloudgrpc.serve.options import report
-from cloudgrpc.serve.state import RECOVERY_LOCK, create_state, edit_state, read_state
-from cloudgrpc.servers.child_process import ChildProcess
-from cloudgrpc.servers.data_folder import LOCK_FILE
-from cloudgrpc.servers.supervisor import (
+from cloudgrpc.gateway.process.data_folder import LOCK_FILE
+from cloudgrpc.host.child_process import ChildProcess
+from cloudgrpc.host.serve import (
+    damaged_database,
+    disks,
+    health,
+    last_folder,
+    lost_data,
+    nightly_export,
+    settings,
+    welcome,
+)
+from cloudgrpc.host.serve.nodes import LocalNodes, needs_admin
+from cloudgrpc.host.serve.options import report
+from cloudgrpc.host.serve.state import RECOVERY_LOCK, create_state, edit_state, read_state
+from cloudgrpc.host.setup import local_nodes, machine, recovery_damage
+from cloudgrpc.host.supervisor import (
     EMAIL_PREFIXES,
     GATEWAY_READY,
     GATEWAY_STOP_TIMEOUT_S,
     POLL_INTERVAL_S,
     Supervisor,
 )
-from cloudgrpc.setup import local_nodes, machine, recovery_damage
-from cloudgrpc.system import locks
-from cloudgrpc.terminal import language
-from cloudgrpc.terminal.language import tr, translate
-from cloudgrpc.trust.sealing_keys import SealingKeys
-from cloudgrpc.trust.secrets import secrets_folder
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
     from pathlib import Path
 
     from cloudgrpc.config import Config
-    from cloudgrpc.serve.options import ServeOptions
-    from cloudgrpc.serve.state import ServerState
+    from cloudgrpc.host.serve.options import ServeOptions
+    from cloudgrpc.host.serve.state import ServerState
 
 UPDATE_INTERVAL_S = 1.0
 RETRY_S = 10.0

@@ -9,22 +9,23 @@ from urllib.parse import urlsplit
 
 from msgspec import json
 
-from cloudgrpc import config, deployment
+from cloudgrpc import config
+from cloudgrpc.base import deployment
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.trust import private_files
 from cloudgrpc.config.settings import is_home_url
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.meta.accounts import locales
-from cloudgrpc.network import rpc
-from cloudgrpc.setup import address_change, machine, region, server_defaults
-from cloudgrpc.setup.settings_file import SettingsFile
-from cloudgrpc.terminal.language import tr
-from cloudgrpc.trust import private_files
+from cloudgrpc.gateway.meta.accounts import locales
+from cloudgrpc.host.setup import address_change, machine, region, server_defaults
+from cloudgrpc.host.setup.settings_file import SettingsFile
 
 if TYPE_CHECKING:
     from pathlib import Path
 
     from cloudgrpc.config import Config
-    from cloudgrpc.serve.options import ServeOptions
-    from cloudgrpc.serve.state import ServerState
+    from cloudgrpc.host.serve.options import ServeOptions
+    from cloudgrpc.host.serve.state import ServerState
 
 FILE_NAME = "config.toml"
 

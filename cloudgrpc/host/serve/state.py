@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from cloudgrpc.deployment import RUNNING_LOCK, STATE_FILE, format_command
-from cloudgrpc.system import locks
-from cloudgrpc.system.files import exists
-from cloudgrpc.terminal.language import tr
-from cloudgrpc.trust import private_files
+from cloudgrpc.base.deployment import RUNNING_LOCK, STATE_FILE, format_command
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.system import locks
+from cloudgrpc.common.system.files import exists
+from cloudgrpc.common.trust import private_files
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

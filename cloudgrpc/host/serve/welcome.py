@@ -5,25 +5,25 @@ from __future__ import annotations
 import sys
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.client.terminal import qr_code, recovery_sheet
+from cloudgrpc.common.language import current_locale, tr, translate
+from cloudgrpc.common.trust import secrets_backup
+from cloudgrpc.common.trust.newer_codes import NewerCodes
+from cloudgrpc.common.trust.sealing_keys import SealingKeys
+from cloudgrpc.common.trust.secrets import ADMIN, secret_path, secrets_folder
 from cloudgrpc.core.accounts.site import INVITATION
 from cloudgrpc.core.monitoring.admin_warnings import RecoveryCodeOutdatedWarning
-from cloudgrpc.deployment import format_command
-from cloudgrpc.serve import disks
-from cloudgrpc.serve.health import open_admin_client
-from cloudgrpc.serve.options import report
-from cloudgrpc.serve.state import edit_state, read_state
-from cloudgrpc.setup.address_change import describe_kept_home_url
-from cloudgrpc.terminal import qr_code, recovery_sheet
-from cloudgrpc.terminal.language import current_locale, tr, translate
-from cloudgrpc.trust import secrets_backup
-from cloudgrpc.trust.newer_codes import NewerCodes
-from cloudgrpc.trust.sealing_keys import SealingKeys
-from cloudgrpc.trust.secrets import ADMIN, secret_path, secrets_folder
+from cloudgrpc.host.serve import disks
+from cloudgrpc.host.serve.health import open_admin_client
+from cloudgrpc.host.serve.options import report
+from cloudgrpc.host.serve.state import edit_state, read_state
+from cloudgrpc.host.setup.address_change import describe_kept_home_url
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
     from cloudgrpc.config import Config
 
 

@@ -14,23 +14,23 @@ from urllib.parse import urlsplit
 
 from msgspec.structs import replace
 
+from cloudgrpc.client.terminal import yes_no
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.network import home_address
+from cloudgrpc.common.network.local_addresses import get_own_address, is_own_address
 from cloudgrpc.config.settings import is_home_url
 from cloudgrpc.config.urls import parse_server_url
-from cloudgrpc.doctor.checks_ports import find_listening_program
 from cloudgrpc.errors import SetupFailed
-from cloudgrpc.network import home_address
-from cloudgrpc.network.local_addresses import get_own_address, is_own_address
-from cloudgrpc.setup import address_change, machine, takeover
-from cloudgrpc.setup.answers import is_yes
-from cloudgrpc.setup.service_user import HOME as SERVICES_HOME
-from cloudgrpc.setup.service_user import RECORDS, as_user
-from cloudgrpc.terminal import yes_no
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.host.doctor.checks_ports import find_listening_program
+from cloudgrpc.host.setup import address_change, machine, takeover
+from cloudgrpc.host.setup.answers import is_yes
+from cloudgrpc.host.setup.service_user import HOME as SERVICES_HOME
+from cloudgrpc.host.setup.service_user import RECORDS, as_user
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config
-    from cloudgrpc.setup.answers import SetupAnswers
-    from cloudgrpc.setup.settings_file import SettingsFile
+    from cloudgrpc.host.setup.answers import SetupAnswers
+    from cloudgrpc.host.setup.settings_file import SettingsFile
 
 HOST_NAME = re.compile(r"(?a)([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)+[a-z][a-z0-9-]{1,62}")
 # The answer that means "use this machine's current address".

@@ -5,12 +5,12 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
+from cloudgrpc.common.language import tr
 from cloudgrpc.config.settings import is_home_url
-from cloudgrpc.terminal.language import tr
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config
-    from cloudgrpc.setup.settings_file import SettingsFile
+    from cloudgrpc.host.setup.settings_file import SettingsFile
 
 
 def put_url(settings: SettingsFile, url: str, *, is_home_open: bool) -> None:

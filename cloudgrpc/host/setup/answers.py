@@ -6,11 +6,11 @@ import getpass
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text.invisible_characters import trim
+from cloudgrpc.client.terminal import terminal, yes_no
+from cloudgrpc.common.language import tr
 from cloudgrpc.errors import SetupFailed
-from cloudgrpc.setup import machine
-from cloudgrpc.terminal import terminal, yes_no
-from cloudgrpc.terminal.language import tr
-from cloudgrpc.text.invisible_characters import trim
+from cloudgrpc.host.setup import machine
 
 if TYPE_CHECKING:
     import argparse

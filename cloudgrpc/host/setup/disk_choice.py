@@ -5,16 +5,16 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING, cast
 
-from cloudgrpc.actions.backups.disk_ownership import DiskClaim, DiskOwnership, identify_owner
-from cloudgrpc.chunks.folder_reader import FolderReader
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.common.language import tr
+from cloudgrpc.gateway.actions.backups.disk_ownership import DiskClaim, DiskOwnership, identify_owner
+from cloudgrpc.node.stores.folder_reader import FolderReader
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
     from pathlib import Path
 
-    from cloudgrpc.chunks.base import ChunkStore
-    from cloudgrpc.setup.recovery_kit_secrets import RecoveryKitSecrets
+    from cloudgrpc.common.chunks.base import ChunkStore
+    from cloudgrpc.host.setup.recovery_kit_secrets import RecoveryKitSecrets
 
 
 def choose_own_folders(folders: Sequence[Path], secrets: RecoveryKitSecrets, note: Callable[[str], None]) -> list[Path]:

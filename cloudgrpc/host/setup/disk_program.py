@@ -8,11 +8,11 @@ import sys
 from functools import partial
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.language import tr
 from cloudgrpc.errors import LocalFile
-from cloudgrpc.servers.node import disk_readme
-from cloudgrpc.setup import local_nodes, machine, node
-from cloudgrpc.setup.releases import DOWNLOADS_FOLDER
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.host.setup import local_nodes, machine, node
+from cloudgrpc.host.setup.releases import DOWNLOADS_FOLDER
+from cloudgrpc.node import disk_readme
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

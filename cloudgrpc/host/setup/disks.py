@@ -13,11 +13,11 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.system.fstab_check import FSTAB
 from cloudgrpc.config import GIB, MIB
 from cloudgrpc.core.accounts.shared_quotas import FREE_SPACE_FRACTION, SYSTEM_DISK_FRACTION
-from cloudgrpc.setup import machine
-from cloudgrpc.setup.service_user import HOME
-from cloudgrpc.system.fstab_check import FSTAB
+from cloudgrpc.host.setup import machine
+from cloudgrpc.host.setup.service_user import HOME
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence

@@ -7,16 +7,16 @@ import sys
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from cloudgrpc.deployment import format_command
-from cloudgrpc.doctor.checks_public import diagnose_web_app
-from cloudgrpc.network import home_address
-from cloudgrpc.setup import address, gateways, local_nodes, machine, nightly_export, recovery_sheet
-from cloudgrpc.setup.address import ServerAccessMode
-from cloudgrpc.setup.address_change import describe_kept_home_url
-from cloudgrpc.setup.service_user import HOME, RECORDS
-from cloudgrpc.terminal import qr_code, render
-from cloudgrpc.terminal.language import format_name_list, tr
-from cloudgrpc.trust import secrets_backup
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.client.terminal import qr_code, render
+from cloudgrpc.common.language import format_name_list, tr
+from cloudgrpc.common.network import home_address
+from cloudgrpc.common.trust import secrets_backup
+from cloudgrpc.host.doctor.checks_public import diagnose_web_app
+from cloudgrpc.host.setup import address, gateways, local_nodes, machine, nightly_export, recovery_sheet
+from cloudgrpc.host.setup.address import ServerAccessMode
+from cloudgrpc.host.setup.address_change import describe_kept_home_url
+from cloudgrpc.host.setup.service_user import HOME, RECORDS
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -5,12 +5,12 @@ from __future__ import annotations
 import argparse
 from pathlib import Path
 
-from cloudgrpc.admin.flags import add_move_flags
-from cloudgrpc.terminal import language
-from cloudgrpc.terminal.flags import add_ask_nothing
-from cloudgrpc.terminal.language import tr
-from cloudgrpc.text import numbers
-from cloudgrpc.text.invisible_characters import trim
+from cloudgrpc.base.text import numbers
+from cloudgrpc.base.text.invisible_characters import trim
+from cloudgrpc.client.admin.flags import add_move_flags
+from cloudgrpc.client.terminal.flags import add_ask_nothing
+from cloudgrpc.common import language
+from cloudgrpc.common.language import tr
 
 # The value of --recover when no recovery kit is given.
 OWN_DISKS = Path("/mnt")

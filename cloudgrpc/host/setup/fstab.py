@@ -7,16 +7,16 @@ import re
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.old_formats import fstab_lines
-from cloudgrpc.setup import disks, machine
-from cloudgrpc.system.fstab_check import FSTAB
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.base.old_formats import fstab_lines
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.system.fstab_check import FSTAB
+from cloudgrpc.host.setup import disks, machine
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from cloudgrpc.setup.disks import MountedFileSystem
+    from cloudgrpc.host.setup.disks import MountedFileSystem
 
 # Let the machine boot without the disk, and mount the disk whenever it appears.
 OPTIONS = "defaults,nofail,x-systemd.device-timeout=0"

@@ -8,14 +8,14 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.system import cores
+from cloudgrpc.common.system.memory import read_usable_bytes
 from cloudgrpc.config import GIB
 from cloudgrpc.errors import SetupFailed
-from cloudgrpc.servers.gateway.proxy_readiness import idle_gateways
-from cloudgrpc.setup import machine, recovery
-from cloudgrpc.setup.service_user import RECORDS
-from cloudgrpc.system import cores
-from cloudgrpc.system.memory import read_usable_bytes
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.gateway.process.proxy_readiness import idle_gateways
+from cloudgrpc.host.setup import machine, recovery
+from cloudgrpc.host.setup.service_user import RECORDS
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -11,16 +11,16 @@ import subprocess
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
+from cloudgrpc.common import language
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.system import locks
 from cloudgrpc.errors import SetupFailed
-from cloudgrpc.meta import schema_steps
-from cloudgrpc.setup import machine, release_switch, rollback_space
-from cloudgrpc.setup.machine import RELEASES
-from cloudgrpc.setup.release_switch import GUARD_UNIT
-from cloudgrpc.setup.releases import NAME
-from cloudgrpc.setup.service_user import PROGRAM, build_process_options
-from cloudgrpc.system import locks
-from cloudgrpc.terminal import language
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.gateway.meta import schema_steps
+from cloudgrpc.host.setup import machine, release_switch, rollback_space
+from cloudgrpc.host.setup.machine import RELEASES
+from cloudgrpc.host.setup.release_switch import GUARD_UNIT
+from cloudgrpc.host.setup.releases import NAME
+from cloudgrpc.host.setup.service_user import PROGRAM, build_process_options
 
 if TYPE_CHECKING:
     import argparse

@@ -12,10 +12,10 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.setup import disks, fstab, machine
-from cloudgrpc.setup.service_user import HOME
-from cloudgrpc.system.fstab_check import FSTAB
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.system.fstab_check import FSTAB
+from cloudgrpc.host.setup import disks, fstab, machine
+from cloudgrpc.host.setup.service_user import HOME
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

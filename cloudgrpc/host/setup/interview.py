@@ -10,29 +10,39 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from cloudgrpc.client.terminal import render, yes_no
+from cloudgrpc.common.language import current_locale, tr, translate
+from cloudgrpc.common.network import home_address
 from cloudgrpc.core import database_url
 from cloudgrpc.core.accounts.site import EXAMPLE_TIERS, from_config
-from cloudgrpc.doctor import checks_database, checks_integrations
-from cloudgrpc.doctor.findings import CheckStatus
 from cloudgrpc.errors import CloudError, SetupFailed
-from cloudgrpc.integrations import alert_hooks
-from cloudgrpc.integrations.email_sender import compose_test, diagnose
-from cloudgrpc.meta.db import SQLITE_FILE
-from cloudgrpc.network import home_address
-from cloudgrpc.setup import address, disks, local_nodes, nightly_export, region, shop_setup, smtp_ports, terms, topics
-from cloudgrpc.setup.answers import NONE, SetupAnswers, ask
-from cloudgrpc.setup.service_user import HOME, USER
-from cloudgrpc.setup.topics import MAIL_FLAGS, SetupTopic
-from cloudgrpc.terminal import render, yes_no
-from cloudgrpc.terminal.language import current_locale, tr, translate
+from cloudgrpc.gateway.integrations import alert_hooks
+from cloudgrpc.gateway.integrations.email_sender import compose_test, diagnose
+from cloudgrpc.gateway.meta.db import SQLITE_FILE
+from cloudgrpc.host.doctor import checks_database, checks_integrations
+from cloudgrpc.host.doctor.findings import CheckStatus
+from cloudgrpc.host.setup import (
+    address,
+    disks,
+    local_nodes,
+    nightly_export,
+    region,
+    shop_setup,
+    smtp_ports,
+    terms,
+    topics,
+)
+from cloudgrpc.host.setup.answers import NONE, SetupAnswers, ask
+from cloudgrpc.host.setup.service_user import HOME, USER
+from cloudgrpc.host.setup.topics import MAIL_FLAGS, SetupTopic
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Callable, Iterable, Iterator
 
     from cloudgrpc.config import Config
-    from cloudgrpc.doctor.findings import DoctorFinding
-    from cloudgrpc.setup.settings_file import SettingsFile
+    from cloudgrpc.host.doctor.findings import DoctorFinding
+    from cloudgrpc.host.setup.settings_file import SettingsFile
 
 LIVE_CAMPAY_URL = "https://www.campay.net/api"
 LOCAL = "local"

@@ -12,14 +12,14 @@ from functools import partial
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.network import avahi, home_address
 from cloudgrpc.errors import SetupFailed
-from cloudgrpc.network import avahi, home_address
-from cloudgrpc.setup import address, machine, settings_file
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.host.setup import address, machine, settings_file
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config
-    from cloudgrpc.setup.settings_file import SettingsFile
+    from cloudgrpc.host.setup.settings_file import SettingsFile
 
 AVAHI = "avahi-daemon"
 SERVICE = f"{AVAHI}.service"

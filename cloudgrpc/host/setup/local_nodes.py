@@ -16,31 +16,32 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from cloudgrpc.chunks.folder_reader import FolderReader
+from cloudgrpc.client.terminal import render
+from cloudgrpc.common import language
+from cloudgrpc.common.language import format_name_list, tr
+from cloudgrpc.common.system.fstab_check import FSTAB
+from cloudgrpc.common.trust.credentials import CERTS_FOLDER, Credentials
+from cloudgrpc.common.trust.gateway_credentials import load_public_certificate
+from cloudgrpc.common.trust.identity import GATEWAY_IDENTITY
+from cloudgrpc.common.trust.join_record import IS_LOCAL_ENV_VAR, LOOPBACK
 from cloudgrpc.config import GIB
 from cloudgrpc.core.accounts.shared_quotas import MEASURED_VARIABLE, has_shared_quotas
 from cloudgrpc.core.nodes import join_code
 from cloudgrpc.core.nodes.node_registration import NODE_ID
-from cloudgrpc.doctor.checks_ports import find_listening_program
 from cloudgrpc.errors import AuthorityMissing, SetupFailed
-from cloudgrpc.setup import disks, fstab, gateways, machine, new_disks, node, recovery, smoke_test
-from cloudgrpc.setup.disk_choice import choose_own_folders
-from cloudgrpc.setup.recovery_kit_secrets import read_secrets
-from cloudgrpc.setup.service_user import HOME, UPGRADES_VARIABLE, USER, as_user
-from cloudgrpc.system.fstab_check import FSTAB
-from cloudgrpc.terminal import language, render
-from cloudgrpc.terminal.language import format_name_list, tr
-from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
-from cloudgrpc.trust.gateway_credentials import load_public_certificate
-from cloudgrpc.trust.identity import GATEWAY_IDENTITY
-from cloudgrpc.trust.join_record import IS_LOCAL_ENV_VAR, LOOPBACK
+from cloudgrpc.host.doctor.checks_ports import find_listening_program
+from cloudgrpc.host.setup import disks, fstab, gateways, machine, new_disks, node, recovery, smoke_test
+from cloudgrpc.host.setup.disk_choice import choose_own_folders
+from cloudgrpc.host.setup.recovery_kit_secrets import read_secrets
+from cloudgrpc.host.setup.service_user import HOME, UPGRADES_VARIABLE, USER, as_user
+from cloudgrpc.node.stores.folder_reader import FolderReader
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Container, Iterable, Sequence
 
     from cloudgrpc.config import Config
-    from cloudgrpc.setup.disks import CandidateDisk
-    from cloudgrpc.setup.settings_file import SettingsFile
+    from cloudgrpc.host.setup.disks import CandidateDisk
+    from cloudgrpc.host.setup.settings_file import SettingsFile
 
 # The answer that selects all the proposed disks.
 ALL = "all"

@@ -19,18 +19,19 @@ from typing import TYPE_CHECKING, Any
 
 from dotenv import dotenv_values
 
-from cloudgrpc import __version__, deployment
-from cloudgrpc.doctor.checks_setup import UNFINISHED_MARKERS
+from cloudgrpc import __version__
+from cloudgrpc.base import deployment
+from cloudgrpc.base.text import text_files
+from cloudgrpc.base.text.reasons import format_setting_error
+from cloudgrpc.client.terminal import render, terminal
+from cloudgrpc.common.language import format_name_list, tr
+from cloudgrpc.common.system import executable, files
+from cloudgrpc.common.trust import private_files
 from cloudgrpc.errors import SetupFailed
-from cloudgrpc.setup import system_files
-from cloudgrpc.setup.releases import DOWNLOADS_FOLDER, Releases
-from cloudgrpc.setup.service_user import HOME, PROGRAM, RECORDS, USER, as_user, build_process_options
-from cloudgrpc.system import executable, files
-from cloudgrpc.terminal import render, terminal
-from cloudgrpc.terminal.language import format_name_list, tr
-from cloudgrpc.text import text_files
-from cloudgrpc.text.reasons import format_setting_error
-from cloudgrpc.trust import private_files
+from cloudgrpc.host.doctor.checks_setup import UNFINISHED_MARKERS
+from cloudgrpc.host.setup import system_files
+from cloudgrpc.host.setup.releases import DOWNLOADS_FOLDER, Releases
+from cloudgrpc.host.setup.service_user import HOME, PROGRAM, RECORDS, USER, as_user, build_process_options
 
 if TYPE_CHECKING:
     import argparse

@@ -13,17 +13,17 @@ import time
 from concurrent.futures import ProcessPoolExecutor
 from typing import TYPE_CHECKING
 
-from cloudgrpc.chunks.base import ChunkData
-from cloudgrpc.chunks.remote import RemoteStore
+from cloudgrpc.common.chunks.base import ChunkData
+from cloudgrpc.common.chunks.remote import RemoteStore
+from cloudgrpc.common.language import tr, translate
+from cloudgrpc.common.trust.credentials import CERTS_FOLDER, Credentials
+from cloudgrpc.common.trust.identity import GATEWAY_IDENTITY, node_identity
+from cloudgrpc.common.trust.join_record import LOOPBACK
+from cloudgrpc.common.trust.secrets import ensure_cluster_secret
 from cloudgrpc.core.backups.node_backups import DISK_TEST_ID
 from cloudgrpc.errors import AuthorityMissing, CloudError, NodeUnavailable, SetupFailed
-from cloudgrpc.setup import machine, settings_file
-from cloudgrpc.setup.service_user import HOME, RECORDS, as_user
-from cloudgrpc.terminal.language import tr, translate
-from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
-from cloudgrpc.trust.identity import GATEWAY_IDENTITY, node_identity
-from cloudgrpc.trust.join_record import LOOPBACK
-from cloudgrpc.trust.secrets import ensure_cluster_secret
+from cloudgrpc.host.setup import machine, settings_file
+from cloudgrpc.host.setup.service_user import HOME, RECORDS, as_user
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -15,16 +15,16 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from dotenv import dotenv_values
 
-from cloudgrpc.actions.export import schedule
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.client.terminal import render
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.system.fstab_check import FSTAB
 from cloudgrpc.config import env_file
 from cloudgrpc.core.files import exported_account
-from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import SetupFailed
-from cloudgrpc.setup import disks, fstab, local_nodes, machine, node
-from cloudgrpc.setup.service_user import HOME, RECORDS, as_user
-from cloudgrpc.system.fstab_check import FSTAB
-from cloudgrpc.terminal import render
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.gateway.actions.export import schedule
+from cloudgrpc.host.setup import disks, fstab, local_nodes, machine, node
+from cloudgrpc.host.setup.service_user import HOME, RECORDS, as_user
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence

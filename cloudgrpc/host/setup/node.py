@@ -16,23 +16,31 @@ from typing import TYPE_CHECKING
 
 from dotenv import dotenv_values
 
+from cloudgrpc.base.text import numbers
+from cloudgrpc.client.terminal import render, terminal, yes_no
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.system import locks
+from cloudgrpc.common.system.flushing import flush_folder
+from cloudgrpc.common.trust.join_record import IS_LOCAL_ENV_VAR, LOOPBACK, read_join_record
 from cloudgrpc.config import GIB, env_file
 from cloudgrpc.core.accounts.shared_quotas import FREE_SPACE_FRACTION, MEASURED_VARIABLE, is_measured_capacity
 from cloudgrpc.core.nodes import join_code
 from cloudgrpc.core.nodes.node_registration import NODE_ID
-from cloudgrpc.doctor.checks_ports import find_listening_program
 from cloudgrpc.errors import JoinCodeUnreadable, SetupFailed
-from cloudgrpc.network import rpc
-from cloudgrpc.servers.node import joining, mount_check
-from cloudgrpc.setup import disks, hotplug, machine, settings_file
-from cloudgrpc.setup.service_user import HOME, PROGRAM, RECORDS, UPGRADES_VARIABLE, USER, as_user, build_process_options
-from cloudgrpc.setup.settings_file import SettingsFile
-from cloudgrpc.system import locks
-from cloudgrpc.system.flushing import flush_folder
-from cloudgrpc.terminal import render, terminal, yes_no
-from cloudgrpc.terminal.language import tr
-from cloudgrpc.text import numbers
-from cloudgrpc.trust.join_record import IS_LOCAL_ENV_VAR, LOOPBACK, read_join_record
+from cloudgrpc.host.doctor.checks_ports import find_listening_program
+from cloudgrpc.host.setup import disks, hotplug, machine, settings_file
+from cloudgrpc.host.setup.service_user import (
+    HOME,
+    PROGRAM,
+    RECORDS,
+    UPGRADES_VARIABLE,
+    USER,
+    as_user,
+    build_process_options,
+)
+from cloudgrpc.host.setup.settings_file import SettingsFile
+from cloudgrpc.node import joining, mount_check
 
 if TYPE_CHECKING:
     import argparse

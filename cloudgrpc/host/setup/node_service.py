@@ -23,8 +23,8 @@ from cloudgrpc.core.nodes import upgrades as rules
 from cloudgrpc.core.nodes.offered_release import SCRIPT
 from cloudgrpc.core.nodes.upgrades import UpgradeInstruction, UpgradeReport
 from cloudgrpc.errors import CloudError, SetupFailed
-from cloudgrpc.setup.releases import NAME, Releases
-from cloudgrpc.setup.service_user import HOME, PROGRAM, UPGRADES_VARIABLE
+from cloudgrpc.host.setup.releases import NAME, Releases
+from cloudgrpc.host.setup.service_user import HOME, PROGRAM, UPGRADES_VARIABLE
 
 if TYPE_CHECKING:
     import argparse
@@ -67,7 +67,7 @@ def run(config: Config, args: argparse.Namespace) -> None:
         _exec_kept_release(releases, failure)
 
     # This import is slow, and isn't needed if the process executes another release.
-    from cloudgrpc.servers.node import role
+    from cloudgrpc.node import role
 
     stage = _get_initial_stage(is_allowed=is_allowed, is_testing_upgrade=bool(test_folder), has_failed=bool(failure))
     upgrader = NodeUpgrader(releases, UpgradeReport(stage=stage, reason=failure), Path(test_folder))

@@ -6,10 +6,10 @@ import os
 import shutil
 from typing import TYPE_CHECKING, NamedTuple
 
-from cloudgrpc.doctor import checks_search
-from cloudgrpc.setup import machine
-from cloudgrpc.terminal import terminal
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.client.terminal import terminal
+from cloudgrpc.common.language import tr
+from cloudgrpc.host.doctor import checks_search
+from cloudgrpc.host.setup import machine
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config

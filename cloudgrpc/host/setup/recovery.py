@@ -7,16 +7,16 @@ import re
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc import deployment
-from cloudgrpc.admin.commands import node_backups, restored_access
+from cloudgrpc.base import deployment
+from cloudgrpc.client.admin.commands import node_backups, restored_access
+from cloudgrpc.client.terminal import render, terminal
+from cloudgrpc.common.language import format_name_list, tr, translate
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.trust import secrets_backup
 from cloudgrpc.core.monitoring.admin_warnings import BackupForged, DatabaseEmpty
 from cloudgrpc.errors import SetupFailed
-from cloudgrpc.network import rpc
-from cloudgrpc.setup import machine
-from cloudgrpc.setup.service_user import HOME
-from cloudgrpc.terminal import render, terminal
-from cloudgrpc.terminal.language import format_name_list, tr, translate
-from cloudgrpc.trust import secrets_backup
+from cloudgrpc.host.setup import machine
+from cloudgrpc.host.setup.service_user import HOME
 
 if TYPE_CHECKING:
     import argparse

@@ -5,13 +5,13 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from cloudgrpc.network import home_address
-from cloudgrpc.setup import address
-from cloudgrpc.terminal import terminal
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.client.terminal import terminal
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.network import home_address
+from cloudgrpc.host.setup import address
 
 if TYPE_CHECKING:
-    from cloudgrpc.setup.settings_file import SettingsFile
+    from cloudgrpc.host.setup.settings_file import SettingsFile
 
 
 def replace_lost_address(settings: SettingsFile, current: str, *, is_asking: bool) -> None:

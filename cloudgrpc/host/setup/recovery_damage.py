@@ -10,19 +10,19 @@ import time
 from typing import TYPE_CHECKING
 
 from cloudgrpc import config
-from cloudgrpc.actions.backups.corruption_monitor import DAMAGE_FILE
+from cloudgrpc.base.old_formats import encodings
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.system import files
+from cloudgrpc.common.trust import join_record, private_files
+from cloudgrpc.common.trust.credentials import CERTS_FOLDER
+from cloudgrpc.common.trust.identity import RESERVED_NODE_IDS
+from cloudgrpc.common.trust.secrets import MASTER, SECRET_NAMES, is_generated, secrets_folder
+from cloudgrpc.common.trust.secrets_backup import CA_FILES, SECRET_FILES
 from cloudgrpc.core.encryption import rotation
 from cloudgrpc.errors import SettingsWrong, SetupFailed
-from cloudgrpc.meta.backups import inspection
-from cloudgrpc.meta.db import SQLITE_FILE
-from cloudgrpc.old_formats import encodings
-from cloudgrpc.system import files
-from cloudgrpc.terminal.language import tr
-from cloudgrpc.trust import join_record, private_files
-from cloudgrpc.trust.credentials import CERTS_FOLDER
-from cloudgrpc.trust.identity import RESERVED_NODE_IDS
-from cloudgrpc.trust.secrets import MASTER, SECRET_NAMES, is_generated, secrets_folder
-from cloudgrpc.trust.secrets_backup import CA_FILES, SECRET_FILES
+from cloudgrpc.gateway.actions.backups.corruption_monitor import DAMAGE_FILE
+from cloudgrpc.gateway.meta.backups import inspection
+from cloudgrpc.gateway.meta.db import SQLITE_FILE
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping

@@ -12,22 +12,22 @@ import time
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.client.terminal import qr_code, render, terminal
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.trust.secret_files import SETTLED_S
 from cloudgrpc.core.accounts.smoke_test_account import is_smoke_test_address
 from cloudgrpc.core.monitoring import admin_warnings
-from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import SetupFailed
-from cloudgrpc.setup import machine, recovery
-from cloudgrpc.setup.recovery_damage import SETTINGS_FILE
-from cloudgrpc.setup.recovery_summary import RecoveryResult
-from cloudgrpc.terminal import qr_code, render, terminal
-from cloudgrpc.terminal.language import tr
-from cloudgrpc.trust.secret_files import SETTLED_S
+from cloudgrpc.host.setup import machine, recovery
+from cloudgrpc.host.setup.recovery_damage import SETTINGS_FILE
+from cloudgrpc.host.setup.recovery_summary import RecoveryResult
 
 if TYPE_CHECKING:
     from collections.abc import Collection
 
     from cloudgrpc.config import Config
-    from cloudgrpc.setup.recovery_settings import DataFolderUpdate
+    from cloudgrpc.host.setup.recovery_settings import DataFolderUpdate
 
 # An entry in the output of `admin recover-files --json`.
 Timeline = dict[str, Any]

@@ -5,9 +5,11 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.trust import secrets_backup
 from cloudgrpc.errors import CloudError
-from cloudgrpc.servers.data_folder import lock_data_folder
-from cloudgrpc.setup import (
+from cloudgrpc.gateway.process.data_folder import lock_data_folder
+from cloudgrpc.host.setup import (
     gateways,
     local_nodes,
     machine,
@@ -19,11 +21,9 @@ from cloudgrpc.setup import (
     server_setup,
     settings_file,
 )
-from cloudgrpc.setup.final_summary import KIT
-from cloudgrpc.setup.recovery_damage import SETTINGS_FILE
-from cloudgrpc.setup.service_user import HOME, as_user
-from cloudgrpc.terminal.language import tr
-from cloudgrpc.trust import secrets_backup
+from cloudgrpc.host.setup.final_summary import KIT
+from cloudgrpc.host.setup.recovery_damage import SETTINGS_FILE
+from cloudgrpc.host.setup.service_user import HOME, as_user
 
 if TYPE_CHECKING:
     import argparse

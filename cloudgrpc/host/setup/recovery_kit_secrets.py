@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
+from cloudgrpc.base.old_formats import encodings
+from cloudgrpc.common.trust import kit_master_keys
+from cloudgrpc.common.trust.secrets import NO_KEYS
 from cloudgrpc.core.encryption import rotation
-from cloudgrpc.old_formats import encodings
-from cloudgrpc.setup.settings_file import SettingsFile
-from cloudgrpc.trust import kit_master_keys
-from cloudgrpc.trust.secrets import NO_KEYS
+from cloudgrpc.host.setup.settings_file import SettingsFile
 
 
 @dataclass(frozen=True)

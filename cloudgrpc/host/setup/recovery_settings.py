@@ -9,16 +9,12 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from cloudgrpc.admin.secrets.code import adopt_newer_code, report_added_keys, report_replaced_secrets
-from cloudgrpc.errors import RecoveryCodeIncomplete, RecoveryCodeWrong, SettingsWrong
-from cloudgrpc.network import home_address
-from cloudgrpc.old_formats import encodings
-from cloudgrpc.setup import recovery_address, recovery_damage
-from cloudgrpc.setup.flags import OWN_DISKS
-from cloudgrpc.setup.settings_file import SettingsFile
-from cloudgrpc.terminal import recovery_kit
-from cloudgrpc.terminal.language import tr, translate
-from cloudgrpc.trust import (
+from cloudgrpc.base.old_formats import encodings
+from cloudgrpc.client.admin.secrets.code import adopt_newer_code, report_added_keys, report_replaced_secrets
+from cloudgrpc.client.terminal import recovery_kit
+from cloudgrpc.common.language import tr, translate
+from cloudgrpc.common.network import home_address
+from cloudgrpc.common.trust import (
     kit_master_keys,
     kit_secrets,
     private_files,
@@ -26,18 +22,22 @@ from cloudgrpc.trust import (
     sealed_recovery_kit,
     secrets_backup,
 )
-from cloudgrpc.trust.newer_codes import NODE_FOLDER_PREFIX, NewerCodes
-from cloudgrpc.trust.sealing_keys import SealingKeys
-from cloudgrpc.trust.secret_files import SecretFile
-from cloudgrpc.trust.secrets import CLUSTER, MASTER, secret_path, secrets_folder
+from cloudgrpc.common.trust.newer_codes import NODE_FOLDER_PREFIX, NewerCodes
+from cloudgrpc.common.trust.sealing_keys import SealingKeys
+from cloudgrpc.common.trust.secret_files import SecretFile
+from cloudgrpc.common.trust.secrets import CLUSTER, MASTER, secret_path, secrets_folder
+from cloudgrpc.errors import RecoveryCodeIncomplete, RecoveryCodeWrong, SettingsWrong
+from cloudgrpc.host.setup import recovery_address, recovery_damage
+from cloudgrpc.host.setup.flags import OWN_DISKS
+from cloudgrpc.host.setup.settings_file import SettingsFile
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable
     from contextlib import AbstractContextManager
     from pathlib import Path
 
+    from cloudgrpc.common.trust.secrets_backup import ListedDisk
     from cloudgrpc.config import Config, Key
-    from cloudgrpc.trust.secrets_backup import ListedDisk
 
 SETTINGS_FILE, ENV_FILE = secrets_backup.SETTINGS_FILES
 

@@ -7,18 +7,18 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from cloudgrpc.admin.secrets.code import create_interactively
-from cloudgrpc.setup import disks, gateways, local_nodes, machine, node, recovery_damage
-from cloudgrpc.setup.flags import OWN_DISKS
-from cloudgrpc.setup.local_nodes import COPIED_CHUNKS_FOLDER
-from cloudgrpc.setup.service_user import HOME, as_user
-from cloudgrpc.system.invocation import Invocation
-from cloudgrpc.terminal import recovery_kit
-from cloudgrpc.terminal.language import tr
-from cloudgrpc.terminal.recovery_sheet import describe_awaited_code
-from cloudgrpc.trust import secrets_backup
-from cloudgrpc.trust.sealing_keys import SealingKeys
-from cloudgrpc.trust.secrets import secrets_folder
+from cloudgrpc.client.admin.secrets.code import create_interactively
+from cloudgrpc.client.terminal import recovery_kit
+from cloudgrpc.client.terminal.recovery_sheet import describe_awaited_code
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.system.invocation import Invocation
+from cloudgrpc.common.trust import secrets_backup
+from cloudgrpc.common.trust.sealing_keys import SealingKeys
+from cloudgrpc.common.trust.secrets import secrets_folder
+from cloudgrpc.host.setup import disks, gateways, local_nodes, machine, node, recovery_damage
+from cloudgrpc.host.setup.flags import OWN_DISKS
+from cloudgrpc.host.setup.local_nodes import COPIED_CHUNKS_FOLDER
+from cloudgrpc.host.setup.service_user import HOME, as_user
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
+from cloudgrpc.common.language import tr, trn
 from cloudgrpc.errors import SetupFailed
-from cloudgrpc.terminal.language import tr, trn
 
 
 @dataclass

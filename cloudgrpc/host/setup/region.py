@@ -3,11 +3,11 @@
 import os
 lazy from collections.abc import Callable
 
+from cloudgrpc.common.language import tr
 from cloudgrpc.core.accounts import countries
 from cloudgrpc.errors import SetupFailed
-from cloudgrpc.meta.accounts import locales
-from cloudgrpc.terminal.language import tr
-lazy from cloudgrpc.setup.settings_file import SettingsFile
+from cloudgrpc.gateway.meta.accounts import locales
+lazy from cloudgrpc.host.setup.settings_file import SettingsFile
 
 
 def ask(answer: Callable[[str, str, str], str], settings: SettingsFile) -> None:

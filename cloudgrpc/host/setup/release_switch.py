@@ -22,18 +22,27 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.doctor.checks_ports import find_listening_program
+from cloudgrpc.client.terminal import render
+from cloudgrpc.common.language import size_words, tr, translate
+from cloudgrpc.common.system.files import exists
+from cloudgrpc.common.trust import private_files
 from cloudgrpc.errors import CloudError, DatabaseInUse, SetupFailed, UpgradeUndone
-from cloudgrpc.meta.backups import database_reset, snapshots
-from cloudgrpc.servers.data_folder import UPGRADE_BACKUPS, lock_data_folder
-from cloudgrpc.setup import gateways, machine, node, recovery, rollback_space, server_setup, settings_file, smoke_test
-from cloudgrpc.setup.machine import RELEASES, UNITS
-from cloudgrpc.setup.releases import NAME
-from cloudgrpc.setup.service_user import HOME, RECORDS, as_user
-from cloudgrpc.system.files import exists
-from cloudgrpc.terminal import render
-from cloudgrpc.terminal.language import size_words, tr, translate
-from cloudgrpc.trust import private_files
+from cloudgrpc.gateway.meta.backups import database_reset, snapshots
+from cloudgrpc.gateway.process.data_folder import UPGRADE_BACKUPS, lock_data_folder
+from cloudgrpc.host.doctor.checks_ports import find_listening_program
+from cloudgrpc.host.setup import (
+    gateways,
+    machine,
+    node,
+    recovery,
+    rollback_space,
+    server_setup,
+    settings_file,
+    smoke_test,
+)
+from cloudgrpc.host.setup.machine import RELEASES, UNITS
+from cloudgrpc.host.setup.releases import NAME
+from cloudgrpc.host.setup.service_user import HOME, RECORDS, as_user
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

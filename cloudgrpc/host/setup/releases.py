@@ -19,9 +19,9 @@ import zipfile
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.trust import private_files
 from cloudgrpc.errors import SetupFailed
-from cloudgrpc.terminal.language import tr
-from cloudgrpc.trust import private_files
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -31,7 +31,7 @@ NAME = "cloudgrpc"
 DOWNLOADS_FOLDER = "offered"
 
 # The file in a wheel that lists the tested versions of its dependencies, with their hashes.
-LOCK_FILE = "cloudgrpc/setup/files/packages.txt"
+LOCK_FILE = "cloudgrpc/host/setup/files/packages.txt"
 REQUIRES_PYTHON = re.compile(r"^Requires-Python: >=(\d+\.\d+)", re.MULTILINE)
 
 # Ask the system's Python, because 32-bit Raspberry Pi OS often runs on a kernel that reports 64 bits.

@@ -5,14 +5,15 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
-from cloudgrpc.deployment import format_command
-from cloudgrpc.doctor.checks_setup import UNFINISHED_MARKERS
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.base.text.reasons import describe_os_error
+from cloudgrpc.client.terminal import terminal
+from cloudgrpc.common import language
+from cloudgrpc.common.language import tr
 from cloudgrpc.errors import LocalFile, UsageWrong
-from cloudgrpc.setup import handover, machine, node, recovery_in_place, server_setup, takeover, uninstall, upgrade
-from cloudgrpc.setup.flags import OWN_DISKS
-from cloudgrpc.terminal import language, terminal
-from cloudgrpc.terminal.language import tr
-from cloudgrpc.text.reasons import describe_os_error
+from cloudgrpc.host.doctor.checks_setup import UNFINISHED_MARKERS
+from cloudgrpc.host.setup import handover, machine, node, recovery_in_place, server_setup, takeover, uninstall, upgrade
+from cloudgrpc.host.setup.flags import OWN_DISKS
 
 if TYPE_CHECKING:
     import argparse

@@ -10,10 +10,10 @@ import shutil
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.language import size_words, tr
 from cloudgrpc.errors import CloudError
-from cloudgrpc.setup.machine import RELEASES
-from cloudgrpc.setup.service_user import HOME, RECORDS
-from cloudgrpc.terminal.language import size_words, tr
+from cloudgrpc.host.setup.machine import RELEASES
+from cloudgrpc.host.setup.service_user import HOME, RECORDS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.accounts.site import INVITATION
 
 if TYPE_CHECKING:
-    from cloudgrpc.setup.settings_file import SettingsFile
+    from cloudgrpc.host.setup.settings_file import SettingsFile
 
 
 def open_cluster_port(settings: SettingsFile) -> None:

@@ -1,7 +1,7 @@
 """The `cloudgrpc move` command: make this server read-only and explain how to move it to a new machine.
 
-The gateway does the actual work, in `actions/backups/server_move.py`. This command adds the part that needs root:
-writing a fresh recovery kit.
+The gateway does the actual work, in `gateway/actions/backups/server_move.py`. This command adds the part that needs
+root: writing a fresh recovery kit.
 """
 
 from __future__ import annotations
@@ -10,14 +10,14 @@ import json
 import os
 from typing import TYPE_CHECKING
 
-from cloudgrpc.deployment import format_command
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.client.terminal import terminal
+from cloudgrpc.common.language import tr
 from cloudgrpc.errors import SetupFailed
-from cloudgrpc.servers.node import disk_readme
-from cloudgrpc.setup import gateways, local_nodes, machine, node, server_setup, settings_file
-from cloudgrpc.setup.final_summary import KIT
-from cloudgrpc.setup.releases import NAME
-from cloudgrpc.terminal import terminal
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.host.setup import gateways, local_nodes, machine, node, server_setup, settings_file
+from cloudgrpc.host.setup.final_summary import KIT
+from cloudgrpc.host.setup.releases import NAME
+from cloudgrpc.node import disk_readme
 
 if TYPE_CHECKING:
     import argparse

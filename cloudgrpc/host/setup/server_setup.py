@@ -9,12 +9,14 @@ from pathlib import Path
 from string import Template
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.doctor.checks_public import diagnose_web_app
+from cloudgrpc.client.terminal import render, terminal
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.network import home_address
 from cloudgrpc.errors import SetupFailed, UsageWrong
-from cloudgrpc.network import home_address
-from cloudgrpc.servers import unmoved_sqlite
-from cloudgrpc.servers.gateway.proxy_readiness import IN_SERVICE_PATH
-from cloudgrpc.setup import (
+from cloudgrpc.gateway.process import unmoved_sqlite
+from cloudgrpc.gateway.process.proxy_readiness import IN_SERVICE_PATH
+from cloudgrpc.host.doctor.checks_public import diagnose_web_app
+from cloudgrpc.host.setup import (
     address,
     disk_program,
     final_summary,
@@ -38,14 +40,12 @@ from cloudgrpc.setup import (
     takeover,
     time_service,
 )
-from cloudgrpc.setup.address import ServerAccessMode
-from cloudgrpc.setup.final_summary import KIT, PENDING_ACCOUNT_FILE
-from cloudgrpc.setup.proxy import RESTART_DROP_IN, RESTART_FILE, with_options, without_welcome_page
-from cloudgrpc.setup.recovery_settings import DataFolderUpdate
-from cloudgrpc.setup.service_user import HOME, RECORDS, USER, as_user
-from cloudgrpc.setup.settings_file import SettingsFile
-from cloudgrpc.terminal import render, terminal
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.host.setup.address import ServerAccessMode
+from cloudgrpc.host.setup.final_summary import KIT, PENDING_ACCOUNT_FILE
+from cloudgrpc.host.setup.proxy import RESTART_DROP_IN, RESTART_FILE, with_options, without_welcome_page
+from cloudgrpc.host.setup.recovery_settings import DataFolderUpdate
+from cloudgrpc.host.setup.service_user import HOME, RECORDS, USER, as_user
+from cloudgrpc.host.setup.settings_file import SettingsFile
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

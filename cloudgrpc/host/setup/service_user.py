@@ -11,12 +11,12 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc import deployment
+from cloudgrpc.base import deployment
+from cloudgrpc.common import language
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.system import users
+from cloudgrpc.common.system.invocation import Invocation
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.system import users
-from cloudgrpc.system.invocation import Invocation
-from cloudgrpc.terminal import language
-from cloudgrpc.terminal.language import tr
 
 if TYPE_CHECKING:
     import argparse

@@ -14,11 +14,11 @@ import tomlkit
 from tomlkit.exceptions import TOMLKitError
 
 from cloudgrpc import config
+from cloudgrpc.base.text import numbers
+from cloudgrpc.common.language import tr, translate, trn
 from cloudgrpc.config.pasted_values import clean_value
 from cloudgrpc.errors import SettingsWrong, UsageWrong
-from cloudgrpc.setup.service_user import HOME, as_user
-from cloudgrpc.terminal.language import tr, translate, trn
-from cloudgrpc.text import numbers
+from cloudgrpc.host.setup.service_user import HOME, as_user
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator

@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.terminal import yes_no
+from cloudgrpc.common.language import tr
 from cloudgrpc.config import Drive
 from cloudgrpc.core.accounts.shared_quotas import has_shared_quotas, is_shared_space_implied
 from cloudgrpc.errors import SetupFailed
-from cloudgrpc.setup import server_defaults
-from cloudgrpc.setup.answers import is_yes
-from cloudgrpc.terminal import yes_no
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.host.setup import server_defaults
+from cloudgrpc.host.setup.answers import is_yes
 
 if TYPE_CHECKING:
-    from cloudgrpc.setup.answers import SetupAnswers
-    from cloudgrpc.setup.settings_file import SettingsFile
+    from cloudgrpc.host.setup.answers import SetupAnswers
+    from cloudgrpc.host.setup.settings_file import SettingsFile
 
 
 def ask(answers: SetupAnswers, settings: SettingsFile, *, is_new: bool) -> None:

@@ -13,14 +13,14 @@ from functools import partial
 from http import HTTPStatus
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.actions.nodes.reachability import RUNS_PER_IDLE_PROBE
+from cloudgrpc.common.language import tr
 from cloudgrpc.core.accounts import smoke_test_account
 from cloudgrpc.errors import SetupFailed
-from cloudgrpc.integrations.http_transport import HttpFailure, HttpResponse, HttpTransport
-from cloudgrpc.servers.data_folder import UPGRADE_TEST_MARKER
-from cloudgrpc.setup import gateways, machine, recovery
-from cloudgrpc.setup.service_user import PROGRAM, as_user, build_process_options
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.gateway.actions.nodes.reachability import RUNS_PER_IDLE_PROBE
+from cloudgrpc.gateway.integrations.http_transport import HttpFailure, HttpResponse, HttpTransport
+from cloudgrpc.gateway.process.data_folder import UPGRADE_TEST_MARKER
+from cloudgrpc.host.setup import gateways, machine, recovery
+from cloudgrpc.host.setup.service_user import PROGRAM, as_user, build_process_options
 
 if TYPE_CHECKING:
     from collections.abc import Callable

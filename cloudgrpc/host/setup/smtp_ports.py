@@ -9,9 +9,9 @@ import socket
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
+from cloudgrpc.common.language import tr
 from cloudgrpc.config.settings import is_this_machine
 from cloudgrpc.errors import SetupFailed
-from cloudgrpc.terminal.language import tr
 
 # The encryption method for each port, in order of preference.
 SECURITY_BY_PORT = {465: "ssl", 587: "starttls", 2525: "starttls", 2465: "ssl", 2587: "starttls"}

@@ -10,9 +10,9 @@ import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.system.fstab_check import FSTAB, find_invalid_lines
 from cloudgrpc.errors import SetupFailed
-from cloudgrpc.system.fstab_check import FSTAB, find_invalid_lines
-from cloudgrpc.terminal.language import tr
 
 if TYPE_CHECKING:
     from collections.abc import Callable

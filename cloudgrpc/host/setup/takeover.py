@@ -8,11 +8,11 @@ from __future__ import annotations
 from functools import partial
 from pathlib import Path
 
-from cloudgrpc.doctor.checks_ports import find_listening_program
+from cloudgrpc.common.language import tr
 from cloudgrpc.errors import SetupFailed
-from cloudgrpc.setup import gateways, machine
-from cloudgrpc.setup.service_user import HOME, RECORDS
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.host.doctor.checks_ports import find_listening_program
+from cloudgrpc.host.setup import gateways, machine
+from cloudgrpc.host.setup.service_user import HOME, RECORDS
 
 NGINX_SITE = Path("/etc/nginx/conf.d/drive.conf")
 

@@ -2,8 +2,8 @@
 
 lazy from collections.abc import Callable
 
-from cloudgrpc.terminal.language import tr
-lazy from cloudgrpc.setup.settings_file import SettingsFile
+from cloudgrpc.common.language import tr
+lazy from cloudgrpc.host.setup.settings_file import SettingsFile
 
 
 def ask(answer: Callable[[str, str, str], str], settings: SettingsFile) -> None:

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.setup import machine
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.common.language import tr
+from cloudgrpc.host.setup import machine
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config

@@ -5,8 +5,8 @@ from __future__ import annotations
 from enum import Enum, auto
 from typing import TYPE_CHECKING
 
-from cloudgrpc.terminal import terminal
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.client.terminal import terminal
+from cloudgrpc.common.language import tr
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

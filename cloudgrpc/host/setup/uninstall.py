@@ -9,11 +9,11 @@ import shutil
 from functools import partial
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.language import tr
 from cloudgrpc.errors import SetupFailed
-from cloudgrpc.setup import gateways, hotplug, machine, release_switch, server_setup
-from cloudgrpc.setup.proxy import RESTART_FILE
-from cloudgrpc.setup.service_user import HOME, PROGRAM, RECORDS
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.host.setup import gateways, hotplug, machine, release_switch, server_setup
+from cloudgrpc.host.setup.proxy import RESTART_FILE
+from cloudgrpc.host.setup.service_user import HOME, PROGRAM, RECORDS
 
 if TYPE_CHECKING:
     import argparse

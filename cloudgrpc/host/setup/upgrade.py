@@ -8,8 +8,11 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.terminal import terminal
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.trust import secrets
 from cloudgrpc.errors import SchemaNewer, SetupFailed
-from cloudgrpc.setup import (
+from cloudgrpc.host.setup import (
     fstab,
     hotplug,
     machine,
@@ -22,14 +25,11 @@ from cloudgrpc.setup import (
     settings_file,
     upgrade_messages,
 )
-from cloudgrpc.setup.handover import hand_over, is_upgrade_due, lock_releases, read_schema_report
-from cloudgrpc.setup.machine import RELEASES
-from cloudgrpc.setup.release_switch import BACKUPS, ReleaseSwitch
-from cloudgrpc.setup.releases import NAME
-from cloudgrpc.setup.service_user import HOME, PROGRAM, as_user
-from cloudgrpc.terminal import terminal
-from cloudgrpc.terminal.language import tr
-from cloudgrpc.trust import secrets
+from cloudgrpc.host.setup.handover import hand_over, is_upgrade_due, lock_releases, read_schema_report
+from cloudgrpc.host.setup.machine import RELEASES
+from cloudgrpc.host.setup.release_switch import BACKUPS, ReleaseSwitch
+from cloudgrpc.host.setup.releases import NAME
+from cloudgrpc.host.setup.service_user import HOME, PROGRAM, as_user
 
 if TYPE_CHECKING:
     import argparse

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from cloudgrpc.meta import schema_steps
-from cloudgrpc.setup.release_switch import BACKUPS, ReleaseSwitch, get_version
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.common.language import tr
+from cloudgrpc.gateway.meta import schema_steps
+from cloudgrpc.host.setup.release_switch import BACKUPS, ReleaseSwitch, get_version
 
 
 def describe_switch(switch: ReleaseSwitch) -> list[str]:

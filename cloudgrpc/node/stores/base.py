@@ -5,16 +5,16 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Protocol
 
-from cloudgrpc.chunks.base import ChunkData, ChunkStore
+from cloudgrpc.common.chunks.base import ChunkData, ChunkStore
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
     from pathlib import Path
     from typing import TypeVar
 
-    from cloudgrpc.chunks.folder import StoreIdentity
     from cloudgrpc.core.nodes.problems import NodeProblem
     from cloudgrpc.errors import CloudError
+    from cloudgrpc.node.stores.folder import StoreIdentity
 
     Answer = TypeVar("Answer")
 

@@ -11,8 +11,8 @@ from datetime import timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from cloudgrpc.base.text.reasons import describe_os_error
 from cloudgrpc.errors import LocalFile, StoreUnusable, UsageWrong
-from cloudgrpc.text.reasons import describe_os_error
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Iterator

@@ -14,9 +14,9 @@ import socket
 
 import msgspec
 
-from cloudgrpc.chunks.bucket import Bucket, BucketError
-from cloudgrpc.chunks.folder import StoreIdentity
 from cloudgrpc.errors import NodeForeign, StoreForeign, StoreMismatch
+from cloudgrpc.node.stores.bucket import Bucket, BucketError
+from cloudgrpc.node.stores.folder import StoreIdentity
 
 IDENTITY_KEY = "identity.json"
 

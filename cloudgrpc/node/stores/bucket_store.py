@@ -17,7 +17,7 @@ import secrets
 from typing import TYPE_CHECKING, TypeVar
 from weakref import WeakValueDictionary
 
-from cloudgrpc.chunks.base import (
+from cloudgrpc.common.chunks.base import (
     CHUNK_ID,
     LAST_ID,
     ChunkData,
@@ -26,10 +26,6 @@ from cloudgrpc.chunks.base import (
     check_page_token,
     compute_checksum,
 )
-from cloudgrpc.chunks.bucket import Bucket, BucketError
-from cloudgrpc.chunks.bucket_owner import BucketOwner
-from cloudgrpc.chunks.disk import FLAGS, HEADER, MAGIC, VERSION
-from cloudgrpc.chunks.node_store import DiskUsage, FreeSpace
 from cloudgrpc.core.nodes import problems
 from cloudgrpc.errors import (
     ChunkCorrupt,
@@ -42,11 +38,15 @@ from cloudgrpc.errors import (
     NodeUnavailable,
     StoreForeign,
 )
+from cloudgrpc.node.stores.base import DiskUsage, FreeSpace
+from cloudgrpc.node.stores.bucket import Bucket, BucketError
+from cloudgrpc.node.stores.bucket_owner import BucketOwner
+from cloudgrpc.node.stores.disk import FLAGS, HEADER, MAGIC, VERSION
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterator, Sequence
 
-    from cloudgrpc.chunks.folder import StoreIdentity
+    from cloudgrpc.node.stores.folder import StoreIdentity
 
 Answer = TypeVar("Answer")
 

@@ -22,7 +22,8 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.chunks.base import (
+from cloudgrpc.base.text.reasons import describe_os_error
+from cloudgrpc.common.chunks.base import (
     CHUNK_ID,
     LAST_ID,
     ChunkData,
@@ -31,12 +32,9 @@ from cloudgrpc.chunks.base import (
     check_page_token,
     compute_checksum,
 )
-from cloudgrpc.chunks.durable_io import FULL_ERRNOS, DiskOperations, NewFile, run_sequentially, write_together
-from cloudgrpc.chunks.folder import PREFIXES, NodeFolder, StoreIdentity
-from cloudgrpc.chunks.listings import ChunkListingCache
-from cloudgrpc.chunks.node_store import DiskUsage, FreeSpace
-from cloudgrpc.chunks.read_only import ReadOnlyTracker
-from cloudgrpc.chunks.tombstones import Tombstones
+from cloudgrpc.common.system import files
+from cloudgrpc.common.system.clock import monotonic
+from cloudgrpc.common.system.durable_io import FULL_ERRNOS, DiskOperations, NewFile, run_sequentially, write_together
 from cloudgrpc.errors import (
     ChunkCorrupt,
     ChunkMissing,
@@ -47,9 +45,11 @@ from cloudgrpc.errors import (
     InvalidField,
     NodeUnavailable,
 )
-from cloudgrpc.system import files
-from cloudgrpc.system.clock import monotonic
-from cloudgrpc.text.reasons import describe_os_error
+from cloudgrpc.node.stores.base import DiskUsage, FreeSpace
+from cloudgrpc.node.stores.folder import PREFIXES, NodeFolder, StoreIdentity
+from cloudgrpc.node.stores.listings import ChunkListingCache
+from cloudgrpc.node.stores.read_only import ReadOnlyTracker
+from cloudgrpc.node.stores.tombstones import Tombstones
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence

@@ -20,15 +20,15 @@ from typing import TYPE_CHECKING
 import msgspec
 from msgspec import Struct
 
-from cloudgrpc.chunks.durable_io import NewFile, write_durably
+from cloudgrpc.base.text.reasons import describe_os_error
+from cloudgrpc.common.system import locks
+from cloudgrpc.common.system.durable_io import NewFile, write_durably
 from cloudgrpc.errors import FolderForeign, FolderInUse, LocalFile, NodeForeign
-from cloudgrpc.system import locks
-from cloudgrpc.text.reasons import describe_os_error
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from cloudgrpc.chunks.durable_io import DiskOperations
+    from cloudgrpc.common.system.durable_io import DiskOperations
 
 PREFIXES = tuple(f"{number:02x}" for number in range(256))
 # The files allowed in a folder that has no identity.json; anything else means that it belongs to another program. A

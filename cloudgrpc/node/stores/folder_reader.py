@@ -11,16 +11,16 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from cloudgrpc.chunks.base import CHUNK_ID, check_id
-from cloudgrpc.chunks.disk import HEADER, verify_chunk
-from cloudgrpc.chunks.folder import PREFIXES, StoreIdentity
+from cloudgrpc.base.text.reasons import describe_os_error
+from cloudgrpc.common.chunks.base import CHUNK_ID, check_id
 from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, DiskFailed
-from cloudgrpc.text.reasons import describe_os_error
+from cloudgrpc.node.stores.disk import HEADER, verify_chunk
+from cloudgrpc.node.stores.folder import PREFIXES, StoreIdentity
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from cloudgrpc.chunks.base import ChunkData
+    from cloudgrpc.common.chunks.base import ChunkData
 
 
 class FolderReader:

@@ -7,13 +7,13 @@ import secrets
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.chunks.durable_io import FULL_ERRNOS, DiskOperations, NewFile, lacks_inodes, write_durably
+from cloudgrpc.common.system.durable_io import FULL_ERRNOS, DiskOperations, NewFile, lacks_inodes, write_durably
 from cloudgrpc.core.nodes import problems
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from cloudgrpc.chunks.folder import NodeFolder
+    from cloudgrpc.node.stores.folder import NodeFolder
 
 log = logging.getLogger(__name__)
 

@@ -15,9 +15,9 @@ from werkzeug.utils import redirect
 from cloudgrpc.config.rules import validate_config
 from cloudgrpc.config.settings import GOOGLE_ISSUER, Config, Mail, Oidc, Web
 from cloudgrpc.core.accounts.oidc import FlowSecrets, OidcIdentity, build_identity
-from cloudgrpc.doctor import checks_oidc
-from cloudgrpc.doctor.findings import CheckStatus
-from cloudgrpc.integrations.oidc import FaultKind, OidcClient, ProviderFault
+from cloudgrpc.gateway.integrations.oidc import FaultKind, OidcClient, ProviderFault
+from cloudgrpc.host.doctor import checks_oidc
+from cloudgrpc.host.doctor.findings import CheckStatus
 from support.processes.program import HOST
 from support.servers.oidc_providers import CLIENT_ID, CLIENT_SECRET, CertifiedProvider, FakeProvider
 from support.servers.smtp import SelfSignedCertificate

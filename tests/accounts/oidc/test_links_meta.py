@@ -8,7 +8,6 @@ import secrets
 import pytest
 from msgspec.structs import replace
 
-from cloudgrpc.actions.files.files import limits_from_settings
 from cloudgrpc.config.settings import Drive
 from cloudgrpc.core.accounts.access_keys import AccessKeyOptions
 from cloudgrpc.core.accounts.oidc import AddressPolicy, NextStep, OidcIdentity, OidcTicket
@@ -24,7 +23,8 @@ from cloudgrpc.errors import (
     ProofMissing,
     SessionEnded,
 )
-from cloudgrpc.meta.accounts import (
+from cloudgrpc.gateway.actions.files.files import limits_from_settings
+from cloudgrpc.gateway.meta.accounts import (
     access_keys,
     account_admin,
     accounts,
@@ -35,9 +35,9 @@ from cloudgrpc.meta.accounts import (
     pairing,
     sessions,
 )
-from cloudgrpc.meta.accounts.models import Account, Passkey, Session
-from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-from cloudgrpc.meta.backups import backup, journal, restoring, revocation_replay
+from cloudgrpc.gateway.meta.accounts.models import Account, Passkey, Session
+from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
+from cloudgrpc.gateway.meta.backups import backup, journal, restoring, revocation_replay
 from support.metadata.backups import another_database
 from support.metadata.meta_database import session, visitor
 

@@ -9,9 +9,9 @@ import grpc
 import pytest
 from werkzeug import Response
 
+from cloudgrpc.client.terminal.sign_in import PAIRING_TYPO_HINT
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
-from cloudgrpc.terminal.sign_in import PAIRING_TYPO_HINT
 from support.clients.file_transfers import new_user
 from support.clients.grpc_user import CALL_S, rejected
 from support.clients.shell_user import ShellUser

@@ -11,7 +11,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from playwright.sync_api import expect
 
-from cloudgrpc.integrations.campay.sandbox_scenarios import SCENARIOS
+from cloudgrpc.gateway.integrations.campay.sandbox_scenarios import SCENARIOS
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.every_rpc import admin_key
 from support.clients.file_transfers import MIB, content, new_user

@@ -14,7 +14,7 @@ from PIL import ExifTags, Image
 from playwright.sync_api import expect
 from starlette.requests import Request
 
-from cloudgrpc.api.http.static_files import STATIC, StaticFiles
+from cloudgrpc.gateway.api.http.static_files import STATIC, StaticFiles
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.browser_tab import NO_FOLDER_HANDLES
 from support.clients.file_transfers import CHUNK, MIB, content, new_user

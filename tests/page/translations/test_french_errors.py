@@ -7,12 +7,12 @@ import re
 
 import pytest
 
+from cloudgrpc.base.languages.placeholders import find_names
 from cloudgrpc.core.accounts import admin_roles, site
 from cloudgrpc.core.event_kinds import AccountEvent
 from cloudgrpc.core.field_errors import FieldError
 from cloudgrpc.core.files.link_policy import LinkOptions
 from cloudgrpc.errors import CATALOGUE, InvalidField
-from cloudgrpc.languages.placeholders import find_names
 from support.processes.program import ROOT
 
 pytestmark = pytest.mark.quick

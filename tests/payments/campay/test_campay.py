@@ -32,9 +32,9 @@ from cloudgrpc.errors import (
     PhoneWrong,
     SettingsWrong,
 )
-from cloudgrpc.integrations.campay import client as module
-from cloudgrpc.integrations.campay.client import CampayClient, CollectOutcomeUnknown, CollectResult
-from cloudgrpc.integrations.campay.http import MAX_RESPONSE_BYTES
+from cloudgrpc.gateway.integrations.campay import client as module
+from cloudgrpc.gateway.integrations.campay.client import CampayClient, CollectOutcomeUnknown, CollectResult
+from cloudgrpc.gateway.integrations.campay.http import MAX_RESPONSE_BYTES
 from support.processes.program import HOST, free_port
 from support.runs.waiting import wait_until
 from support.servers.campay_sandbox import PASSWORD, USERNAME, SandboxServer

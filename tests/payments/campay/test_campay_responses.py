@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from cloudgrpc.core.payments.payment_states import CampayHistoryEntry
 from cloudgrpc.errors import AmountRefused, PaymentRefused, PhoneWrong
-from cloudgrpc.integrations.campay.responses import (
+from cloudgrpc.gateway.integrations.campay.responses import (
     extract_message,
     find_error_code,
     find_payment,
@@ -22,8 +22,8 @@ from cloudgrpc.integrations.campay.responses import (
     parse_whole_xaf,
     to_error,
 )
-from cloudgrpc.integrations.campay.sandbox_scenarios import SCENARIOS, format_table, get_scenario
-from cloudgrpc.integrations.campay.webhook import is_signed, sign_claims
+from cloudgrpc.gateway.integrations.campay.sandbox_scenarios import SCENARIOS, format_table, get_scenario
+from cloudgrpc.gateway.integrations.campay.webhook import is_signed, sign_claims
 
 pytestmark = pytest.mark.quick
 

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.config import Campay as Settings
-from cloudgrpc.integrations.campay.client import CampayClient, CollectOutcomeUnknown
-from cloudgrpc.integrations.campay.sandbox_scenarios import format_table
+from cloudgrpc.gateway.integrations.campay.client import CampayClient, CollectOutcomeUnknown
+from cloudgrpc.gateway.integrations.campay.sandbox_scenarios import format_table
 from support.processes.environment import clean_environment
 from support.processes.program import ClusterProcess, free_port
 from support.runs.waiting import wait_until

@@ -13,10 +13,6 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from cloudgrpc.actions.accounts.admin_keys import AdminKeys
-from cloudgrpc.actions.payments.payment_admin import parse_filter
-from cloudgrpc.actions.payments.payment_reconciliation import OPEN_CACHE_TTL_S
-from cloudgrpc.api.grpc.services.payment_serializers import words
 from cloudgrpc.core.accounts.site import DEFAULTS
 from cloudgrpc.core.nodes.peers import PeerInfo
 from cloudgrpc.core.payments.payment_ids import to_external_reference
@@ -47,14 +43,18 @@ from cloudgrpc.errors import (
     TooManyTries,
     Unavailable,
 )
-from cloudgrpc.integrations.campay import sandbox_scenarios
-from cloudgrpc.integrations.campay.sandbox_scenarios import SandboxReply, SandboxScenario
-from cloudgrpc.meta.accounts import account_admin, closed_accounts, exports, site
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-from cloudgrpc.meta.events import history
-from cloudgrpc.meta.payments import payment_lists, payments
-from cloudgrpc.meta.payments.models import Payment, StorageGrant
+from cloudgrpc.gateway.actions.accounts.admin_keys import AdminKeys
+from cloudgrpc.gateway.actions.payments.payment_admin import parse_filter
+from cloudgrpc.gateway.actions.payments.payment_reconciliation import OPEN_CACHE_TTL_S
+from cloudgrpc.gateway.api.grpc.services.payment_serializers import words
+from cloudgrpc.gateway.integrations.campay import sandbox_scenarios
+from cloudgrpc.gateway.integrations.campay.sandbox_scenarios import SandboxReply, SandboxScenario
+from cloudgrpc.gateway.meta.accounts import account_admin, closed_accounts, exports, site
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
+from cloudgrpc.gateway.meta.events import history
+from cloudgrpc.gateway.meta.payments import payment_lists, payments
+from cloudgrpc.gateway.meta.payments.models import Payment, StorageGrant
 from support.metadata.meta_database import HOUR
 from support.metadata.payments import ADMIN, ANONYMOUS_VISITOR, TIER, TIER_BYTES, PaymentHarness, SimulatedCrash
 from support.servers.campay_sandbox import SandboxServer
@@ -62,7 +62,7 @@ from support.servers.campay_sandbox import SandboxServer
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
     from support.metadata.meta_database import Meta
 
 pytestmark = [pytest.mark.quick, pytest.mark.lengthy]

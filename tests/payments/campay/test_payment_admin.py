@@ -13,7 +13,7 @@ import pytest
 
 from cloudgrpc import cli
 from cloudgrpc.errors import Exit
-from cloudgrpc.integrations.campay.sandbox_ledger import SandboxTransaction
+from cloudgrpc.gateway.integrations.campay.sandbox_ledger import SandboxTransaction
 from support.clients.shell_user import ShellTerminal, ShellUser
 
 if TYPE_CHECKING:

@@ -12,7 +12,7 @@ import requests
 
 from cloudgrpc.config import MIB
 from cloudgrpc.core.monitoring.admin_warnings import CountdownsCancelled
-from cloudgrpc.integrations.campay.webhook import sign_claims
+from cloudgrpc.gateway.integrations.campay.webhook import sign_claims
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import warning_codes
 from support.clients.every_rpc import admin_key

@@ -23,14 +23,14 @@ from cloudgrpc.core.clock import DAY_US, MINUTE_US, ClockState
 from cloudgrpc.core.payments.payment_ids import from_external_reference
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.errors import CloudError
-from cloudgrpc.integrations.campay import sandbox_scenarios
-from cloudgrpc.integrations.campay.sandbox_scenarios import SandboxReply, SandboxScenario
-from cloudgrpc.meta.accounts.models import Account, Pace
-from cloudgrpc.meta.clock.models import Clock
-from cloudgrpc.meta.clock.timestamp_repair import MaxDurations, TimestampRepair
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.payments import plans
-from cloudgrpc.meta.payments.models import Payment, StorageGrant
+from cloudgrpc.gateway.integrations.campay import sandbox_scenarios
+from cloudgrpc.gateway.integrations.campay.sandbox_scenarios import SandboxReply, SandboxScenario
+from cloudgrpc.gateway.meta.accounts.models import Account, Pace
+from cloudgrpc.gateway.meta.clock.models import Clock
+from cloudgrpc.gateway.meta.clock.timestamp_repair import MaxDurations, TimestampRepair
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.payments import plans
+from cloudgrpc.gateway.meta.payments.models import Payment, StorageGrant
 from support.metadata.backups import another_database, back_up, restore
 from support.metadata.payments import ADMIN, TIER, TIMED, PaymentHarness
 from support.metadata.purchases import TIMESTAMP_COLUMNS

@@ -9,13 +9,13 @@ from typing import TYPE_CHECKING
 import msgspec
 import pytest
 
-from cloudgrpc.actions.payments.restored_payments import RestoredPayments
 from cloudgrpc.core.payments.payment_ids import to_external_reference
 from cloudgrpc.core.payments.payment_states import PaymentState
-from cloudgrpc.meta.accounts import accounts
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.backups import restore_mode
-from cloudgrpc.meta.payments.models import Payment
+from cloudgrpc.gateway.actions.payments.restored_payments import RestoredPayments
+from cloudgrpc.gateway.meta.accounts import accounts
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.backups import restore_mode
+from cloudgrpc.gateway.meta.payments.models import Payment
 from support.metadata.backups import another_database, back_up, restore
 from support.metadata.payments import ADMIN, TIER, TIER_BYTES, PaymentHarness
 from support.processes.program import free_port
@@ -26,8 +26,8 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from cloudgrpc.config import Campay
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.backups.restore_mode import Reconciliation
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.backups.restore_mode import Reconciliation
     from support.metadata.meta_database import Meta
 
 pytestmark = pytest.mark.quick

@@ -14,11 +14,11 @@ import jwt
 import pytest
 import requests
 
-from cloudgrpc.api.http.webhook import MAX_BYTES, MAX_ID_CHARS, build_app
+from cloudgrpc.common.servers.http_listener import HttpListener
 from cloudgrpc.core.nodes.peers import TrustedProxies
 from cloudgrpc.errors import DatabaseUnavailable, PortInUse
-from cloudgrpc.integrations.campay.webhook import sign_claims
-from cloudgrpc.servers.http_listener import HttpListener
+from cloudgrpc.gateway.api.http.webhook import MAX_BYTES, MAX_ID_CHARS, build_app
+from cloudgrpc.gateway.integrations.campay.webhook import sign_claims
 from support.processes.program import HOST
 from support.runs.waiting import wait_until
 from support.servers.campay_sandbox import WEBHOOK_KEY, SandboxServer, serving

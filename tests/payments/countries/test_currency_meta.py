@@ -8,11 +8,11 @@ import pytest
 
 from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.core.payments.payment_states import CampayHistoryEntry
-from cloudgrpc.meta.accounts import site
-from cloudgrpc.meta.backups import money_replay
-from cloudgrpc.meta.monitoring import cluster_totals, overview
-from cloudgrpc.meta.payments import payment_lists, payment_rebuild, payments, shop_report, vouchers
-from cloudgrpc.meta.payments.models import Payment, Voucher
+from cloudgrpc.gateway.meta.accounts import site
+from cloudgrpc.gateway.meta.backups import money_replay
+from cloudgrpc.gateway.meta.monitoring import cluster_totals, overview
+from cloudgrpc.gateway.meta.payments import payment_lists, payment_rebuild, payments, shop_report, vouchers
+from cloudgrpc.gateway.meta.payments.models import Payment, Voucher
 from support.metadata.backups import another_database, back_up, journal_records, restore
 from support.metadata.payments import GENEROUS_POLICY
 from support.metadata.purchases import MONTH, buy

@@ -16,7 +16,7 @@ from cloudgrpc.core.payments import phone
 from cloudgrpc.core.payments.money import check_client_currency
 from cloudgrpc.core.payments.plans import PlanPurchase, build_timeline
 from cloudgrpc.errors import CurrencyChanged, CurrencyUnsupported, InvalidField, PhoneWrong, SettingsWrong
-from cloudgrpc.meta.accounts.locales import is_known_zone
+from cloudgrpc.gateway.meta.accounts.locales import is_known_zone
 from support.processes.program import ROOT
 
 pytestmark = pytest.mark.quick
@@ -146,7 +146,7 @@ def test_remaining_days_in_other_currency_are_converted_by_size_not_price():
 @pytest.mark.lengthy
 def test_babel_and_phonenumbers_are_not_imported_for_cameroon():
     code = (
-        "import sys, cloudgrpc.servers.gateway.components, cloudgrpc.shell.payments.checkout as checkout;"
+        "import sys, cloudgrpc.gateway.process.components, cloudgrpc.client.shell.payments.checkout as checkout;"
         "checkout.normalise('670000001'); print({'babel', 'phonenumbers'} & set(sys.modules))"
     )
     result = subprocess.run([sys.executable, "-c", code], cwd=ROOT, capture_output=True, text=True, check=True)

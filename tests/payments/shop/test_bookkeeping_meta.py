@@ -7,21 +7,29 @@ from dataclasses import replace
 
 import pytest
 
-from cloudgrpc.actions.accounts.site import SiteAdmin
 from cloudgrpc.config import Config
 from cloudgrpc.core.accounts.site import make_change_tokens
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments.voucher_codes import hash_code
 from cloudgrpc.errors import PreconditionFailed, VoucherUnknown
-from cloudgrpc.meta import schema
-from cloudgrpc.meta.accounts import account_admin, accounts
-from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-from cloudgrpc.meta.backups import journal, money_replay
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.monitoring import overview
-from cloudgrpc.meta.payments import claims, free_storage, payment_admin, payment_lists, payments, shop_report, vouchers
-from cloudgrpc.meta.payments.claims import ClaimConfirmation
-from cloudgrpc.meta.payments.payment_lists import PaymentListFilter
+from cloudgrpc.gateway.actions.accounts.site import SiteAdmin
+from cloudgrpc.gateway.meta import schema
+from cloudgrpc.gateway.meta.accounts import account_admin, accounts
+from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
+from cloudgrpc.gateway.meta.backups import journal, money_replay
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.monitoring import overview
+from cloudgrpc.gateway.meta.payments import (
+    claims,
+    free_storage,
+    payment_admin,
+    payment_lists,
+    payments,
+    shop_report,
+    vouchers,
+)
+from cloudgrpc.gateway.meta.payments.claims import ClaimConfirmation
+from cloudgrpc.gateway.meta.payments.payment_lists import PaymentListFilter
 from support.metadata.meta_database import opened, session, visitor
 from support.metadata.payments import ADMIN, GENEROUS_POLICY
 from support.metadata.purchases import MONTH, advance_days, buy, order_transfer

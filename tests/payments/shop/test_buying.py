@@ -5,6 +5,10 @@ from __future__ import annotations
 import pytest
 
 from cloudgrpc.client.payments import find_by_prefix
+from cloudgrpc.client.shell.payments.checkout import PurchaseOptions, detect_network, parse_tier_choice
+from cloudgrpc.client.shell.payments.payment_polling import poll, raise_unless_paid
+from cloudgrpc.client.terminal import countdown
+from cloudgrpc.client.terminal.money import describe_mode
 from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.errors import (
     CloudError,
@@ -18,10 +22,6 @@ from cloudgrpc.errors import (
     UsageWrong,
 )
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.shell.payments.checkout import PurchaseOptions, detect_network, parse_tier_choice
-from cloudgrpc.shell.payments.payment_polling import poll, raise_unless_paid
-from cloudgrpc.terminal import countdown
-from cloudgrpc.terminal.money import describe_mode
 
 pytestmark = pytest.mark.quick
 

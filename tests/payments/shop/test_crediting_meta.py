@@ -11,9 +11,9 @@ from cloudgrpc.core.accounts.notifications import OVER_QUOTA, GiftReceipt, Payme
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments import reasons
 from cloudgrpc.errors import NotRefundable, PaymentEnded, VoucherUnknown, VoucherUsed
-from cloudgrpc.meta.accounts import closed_accounts
-from cloudgrpc.meta.payments import payment_admin, payments, vouchers
-from cloudgrpc.meta.payments.models import Countdown
+from cloudgrpc.gateway.meta.accounts import closed_accounts
+from cloudgrpc.gateway.meta.payments import payment_admin, payments, vouchers
+from cloudgrpc.gateway.meta.payments.models import Countdown
 from support.metadata.meta_database import visitor
 from support.metadata.payments import GENEROUS_POLICY
 from support.metadata.purchases import MONTH, begin, buy

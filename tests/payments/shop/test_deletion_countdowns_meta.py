@@ -9,11 +9,11 @@ import pytest
 from cloudgrpc.core.accounts.notifications import IDLE, OVER_QUOTA
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.event_kinds import ExcessDeleted
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import changes
-from cloudgrpc.meta.payments import claims, deletion_countdowns
-from cloudgrpc.meta.payments.models import Countdown
-from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import changes
+from cloudgrpc.gateway.meta.payments import claims, deletion_countdowns
+from cloudgrpc.gateway.meta.payments.models import Countdown
+from cloudgrpc.gateway.meta.sharing import sharing
 from support.metadata.backup_keys import add_backup_key
 from support.metadata.meta_database import visitor
 from support.metadata.purchases import begin, order_transfer

@@ -12,10 +12,10 @@ from cloudgrpc.core.payments import payment_ids
 from cloudgrpc.core.payments.offers import StorageOffer, build_offer
 from cloudgrpc.core.payments.payment_states import CampayHistoryEntry
 from cloudgrpc.errors import NoGiftToSend, PaymentUnknown, SoldOut, TransactionClaimed, VoucherUnknown, VoucherUsed
-from cloudgrpc.meta.accounts import account_admin, overcommit
-from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-from cloudgrpc.meta.backups import money_replay
-from cloudgrpc.meta.payments import (
+from cloudgrpc.gateway.meta.accounts import account_admin, overcommit
+from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
+from cloudgrpc.gateway.meta.backups import money_replay
+from cloudgrpc.gateway.meta.payments import (
     claim_lists,
     claims,
     gifts,
@@ -28,7 +28,7 @@ from cloudgrpc.meta.payments import (
     shop_report,
     vouchers,
 )
-from cloudgrpc.meta.payments.claims import ClaimConfirmation
+from cloudgrpc.gateway.meta.payments.claims import ClaimConfirmation
 from support.metadata.backups import another_database, back_up, journal_records, restore
 from support.metadata.meta_database import visitor
 from support.metadata.payments import GENEROUS_POLICY

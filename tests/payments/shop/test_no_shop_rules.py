@@ -3,13 +3,13 @@
 import pytest
 
 from cloudgrpc import errors
-from cloudgrpc.admin.dashboard import header
+from cloudgrpc.client.admin.dashboard import header
+from cloudgrpc.common.network import rpc
 from cloudgrpc.config import Config, Payments
 from cloudgrpc.core.accounts import notification_texts, notifications, terms
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.core.monitoring import admin_warnings
-from cloudgrpc.network import rpc
 from support.payments.shop_words import find_shop_words
 
 pytestmark = pytest.mark.quick

@@ -10,10 +10,10 @@ import pytest
 
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments.offers import StorageOffer
-from cloudgrpc.meta.accounts import account_admin
-from cloudgrpc.meta.backups import money_replay
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.payments import gifts, payment_admin, payments, plans, vouchers
+from cloudgrpc.gateway.meta.accounts import account_admin
+from cloudgrpc.gateway.meta.backups import money_replay
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.payments import gifts, payment_admin, payments, plans, vouchers
 from support.metadata.backups import another_database, back_up, journal_records, restore
 from support.metadata.meta_database import visitor
 from support.metadata.payments import GENEROUS_POLICY

@@ -12,11 +12,11 @@ from cloudgrpc.core.accounts.notifications import OVER_QUOTA
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments import reasons
 from cloudgrpc.errors import PreconditionFailed, RefundNeedsGiftPurchase, SoldOut
-from cloudgrpc.meta.accounts import account_admin, overcommit, users
-from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-from cloudgrpc.meta.backups import money_replay
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.payments import (
+from cloudgrpc.gateway.meta.accounts import account_admin, overcommit, users
+from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
+from cloudgrpc.gateway.meta.backups import money_replay
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.payments import (
     claims,
     deletion_countdowns,
     gifts,
@@ -27,9 +27,9 @@ from cloudgrpc.meta.payments import (
     rejected_sales,
     vouchers,
 )
-from cloudgrpc.meta.payments.claims import ClaimConfirmation
-from cloudgrpc.meta.payments.models import Countdown, Payment, StorageGrant
-from cloudgrpc.meta.payments.payment_lists import PaymentListFilter
+from cloudgrpc.gateway.meta.payments.claims import ClaimConfirmation
+from cloudgrpc.gateway.meta.payments.models import Countdown, Payment, StorageGrant
+from cloudgrpc.gateway.meta.payments.payment_lists import PaymentListFilter
 from support.metadata.backups import another_database, back_up, journal_records, restore
 from support.metadata.meta_database import visitor
 from support.metadata.payments import GENEROUS_POLICY
@@ -193,7 +193,7 @@ def test_upgrade_recognises_free_accounts_from_before_the_free_quota_was_lowered
     *_, raised, _ = [database.enroll(size_bytes) for size_bytes in (100, 100, 1, 500)]
     set_total(database, raised, 100)
     database.sql("UPDATE account SET is_quota_set_by_admin = NULL")
-    for statement in import_module("cloudgrpc.meta.migrations.0030_paid_storage").FILL_STATEMENTS:
+    for statement in import_module("cloudgrpc.gateway.meta.migrations.0030_paid_storage").FILL_STATEMENTS:
         database.sql(statement)
     assert database.read(overcommit.compute_sellable_bytes, replace(SOLD_OUT, new_account_bytes=10)) == -600
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from cloudgrpc.meta.backups import money_replay
-from cloudgrpc.meta.payments import payments
+from cloudgrpc.gateway.meta.backups import money_replay
+from cloudgrpc.gateway.meta.payments import payments
 from support.metadata.backups import another_database, back_up, journal_records, restore
 from support.metadata.purchases import begin
 

@@ -11,14 +11,14 @@ import grpc
 import pytest
 
 from cloudgrpc.client.session import Gateway, Session
+from cloudgrpc.client.shell.payments import checkout
+from cloudgrpc.client.shell.payments.checkout import Checkout, PurchaseOptions
+from cloudgrpc.client.shell.prompt.completer import Completer
+from cloudgrpc.client.shell.shell import Shell
+from cloudgrpc.client.terminal.terminal import StdinPrompts
 from cloudgrpc.errors import CloudError, Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
-from cloudgrpc.shell.payments import checkout
-from cloudgrpc.shell.payments.checkout import Checkout, PurchaseOptions
-from cloudgrpc.shell.prompt.completer import Completer
-from cloudgrpc.shell.shell import Shell
-from cloudgrpc.terminal.terminal import StdinPrompts
 from support.clients.admin_cli import admin, admin_json
 from support.clients.grpc_user import CALL_S
 from support.clients.shell_user import ShellUser

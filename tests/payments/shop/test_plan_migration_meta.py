@@ -11,9 +11,9 @@ from peewee import Table
 from cloudgrpc import config
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments.plans import PlanPurchase, build_timeline
-from cloudgrpc.meta import schema
-from cloudgrpc.meta.models import DATABASE
-from cloudgrpc.meta.payments import plans
+from cloudgrpc.gateway.meta import schema
+from cloudgrpc.gateway.meta.models import DATABASE
+from cloudgrpc.gateway.meta.payments import plans
 from support.metadata.meta_database import database_settings, opened
 
 pytestmark = [pytest.mark.quick, pytest.mark.lengthy]

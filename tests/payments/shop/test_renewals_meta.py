@@ -11,8 +11,8 @@ from cloudgrpc.core.accounts.notifications import OVER_QUOTA
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments import reasons
 from cloudgrpc.errors import InvalidField, SoldOut
-from cloudgrpc.meta.payments import payments, plans, rejected_sales, vouchers
-from cloudgrpc.meta.payments.models import Countdown
+from cloudgrpc.gateway.meta.payments import payments, plans, rejected_sales, vouchers
+from cloudgrpc.gateway.meta.payments.models import Countdown
 from support.metadata.payments import GENEROUS_POLICY
 from support.metadata.purchases import MONTH, advance_days, begin, buy, order_transfer
 

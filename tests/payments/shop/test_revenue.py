@@ -8,7 +8,14 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cloudgrpc.admin.views.payment_view import CHART_DAYS, FULL, _show_totals, draw_bar, draw_chart, fill_missing_days
+from cloudgrpc.client.admin.views.payment_view import (
+    CHART_DAYS,
+    FULL,
+    _show_totals,
+    draw_bar,
+    draw_chart,
+    fill_missing_days,
+)
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 pytestmark = pytest.mark.quick

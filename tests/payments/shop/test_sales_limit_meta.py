@@ -8,9 +8,9 @@ import pytest
 
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.errors import SoldOut
-from cloudgrpc.meta.accounts import account_admin, overcommit
-from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-from cloudgrpc.meta.payments import payments, plans, vouchers
+from cloudgrpc.gateway.meta.accounts import account_admin, overcommit
+from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
+from cloudgrpc.gateway.meta.payments import payments, plans, vouchers
 from support.metadata.meta_database import GB, visitor
 from support.metadata.payments import GENEROUS_POLICY
 from support.metadata.purchases import MONTH, begin, buy, order_transfer

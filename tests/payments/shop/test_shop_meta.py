@@ -15,7 +15,7 @@ from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments.offers import StorageOffer
 from cloudgrpc.errors import InvalidField, NotInvited, PoolPromised, QuotaExceeded, SoldOut, VoucherUsed
-from cloudgrpc.meta.accounts import (
+from cloudgrpc.gateway.meta.accounts import (
     account_admin,
     accounts,
     email_change,
@@ -24,12 +24,12 @@ from cloudgrpc.meta.accounts import (
     notifications,
     overcommit,
 )
-from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-from cloudgrpc.meta.backups import money_replay
-from cloudgrpc.meta.clock.timestamp_repair import MaxDurations, TimestampRepair
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.migrations import backfills
-from cloudgrpc.meta.payments import (
+from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
+from cloudgrpc.gateway.meta.backups import money_replay
+from cloudgrpc.gateway.meta.clock.timestamp_repair import MaxDurations, TimestampRepair
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.migrations import backfills
+from cloudgrpc.gateway.meta.payments import (
     deletion_countdowns,
     payment_admin,
     payments,
@@ -38,7 +38,7 @@ from cloudgrpc.meta.payments import (
     shop_report,
     vouchers,
 )
-from cloudgrpc.meta.payments.models import Payment
+from cloudgrpc.gateway.meta.payments.models import Payment
 from support.metadata.backups import another_database, back_up, find_faults, journal_records, read_records, restore
 from support.metadata.meta_database import session, visitor
 from support.metadata.payments import GENEROUS_POLICY

@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from cloudgrpc.actions.payments.statement_files import extract_text
 from cloudgrpc.core.payments.statements.entries import StatementEntryKind
 from cloudgrpc.core.payments.statements.statement_parser import read_statement
 from cloudgrpc.errors import StatementLocked, StatementNotText, StatementTooLong, WorkbookEncrypted
+from cloudgrpc.gateway.actions.payments.statement_files import extract_text
 from support.payments.statement_files import build_pdf, build_workbook, sheet_xml
 
 MPESA = [

@@ -10,11 +10,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cloudgrpc.actions.payments import statement_files
 from cloudgrpc.core.payments.incoming.matching import ClaimedPayment, MatchVerdict, reconcile
 from cloudgrpc.core.payments.statements.statement_parser import count_rounded_ids, read_statement
 from cloudgrpc.core.payments.transaction_ids import make_key
 from cloudgrpc.errors import StatementNotText, StatementTooLong
+from cloudgrpc.gateway.actions.payments import statement_files
 
 pytestmark = pytest.mark.quick
 

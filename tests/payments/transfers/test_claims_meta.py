@@ -26,12 +26,12 @@ from cloudgrpc.errors import (
     TransactionClaimed,
     TransactionUsed,
 )
-from cloudgrpc.meta.accounts import closed_accounts, overcommit
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-from cloudgrpc.meta.backups import money_replay, restore_mode
-from cloudgrpc.meta.payments import claim_lists, claims, deletion_countdowns, payment_numbers, payments, plans
-from cloudgrpc.meta.payments.claims import ClaimConfirmation
+from cloudgrpc.gateway.meta.accounts import closed_accounts, overcommit
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
+from cloudgrpc.gateway.meta.backups import money_replay, restore_mode
+from cloudgrpc.gateway.meta.payments import claim_lists, claims, deletion_countdowns, payment_numbers, payments, plans
+from cloudgrpc.gateway.meta.payments.claims import ClaimConfirmation
 from support.metadata.backups import another_database, back_up, find_faults, journal_records, restore
 from support.metadata.meta_database import visitor
 from support.metadata.purchases import MONTH, TILL, buy, order_transfer

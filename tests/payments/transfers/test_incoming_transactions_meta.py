@@ -10,13 +10,13 @@ import pytest
 
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.errors import ClaimChanged, ForwarderKeyWrong, TransactionUsed
-from cloudgrpc.meta.accounts import closed_accounts
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.backups import money_replay, restore_mode, revocation_replay
-from cloudgrpc.meta.payments import claims, payment_admin
-from cloudgrpc.meta.payments.claims import ClaimConfirmation
-from cloudgrpc.meta.payments.incoming import forwarder, transactions
-from cloudgrpc.meta.payments.matching import alarms, auto_confirm
+from cloudgrpc.gateway.meta.accounts import closed_accounts
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.backups import money_replay, restore_mode, revocation_replay
+from cloudgrpc.gateway.meta.payments import claims, payment_admin
+from cloudgrpc.gateway.meta.payments.claims import ClaimConfirmation
+from cloudgrpc.gateway.meta.payments.incoming import forwarder, transactions
+from cloudgrpc.gateway.meta.payments.matching import alarms, auto_confirm
 from support.clients.seller_phone import FakeMpesaAccount
 from support.metadata.backups import another_database, back_up, read_records, restore
 from support.metadata.meta_database import visitor

@@ -9,11 +9,11 @@ import pytest
 
 from cloudgrpc.core.payments.transfers import CLAIMS_PER_DAY
 from cloudgrpc.errors import TooManyPayments
-from cloudgrpc.meta.accounts import closed_accounts
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.payments import claims, payment_lists, payments
-from cloudgrpc.meta.payments.incoming import transactions
-from cloudgrpc.meta.payments.matching import alarms, auto_confirm
+from cloudgrpc.gateway.meta.accounts import closed_accounts
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.payments import claims, payment_lists, payments
+from cloudgrpc.gateway.meta.payments.incoming import transactions
+from cloudgrpc.gateway.meta.payments.matching import alarms, auto_confirm
 from support.clients.seller_phone import JANE
 from support.metadata.meta_database import visitor
 from support.metadata.purchases import MONTH, order_transfer

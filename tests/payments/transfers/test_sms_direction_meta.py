@@ -8,9 +8,9 @@ import pytest
 
 from cloudgrpc.core.payments.incoming.forwarder import hash_key
 from cloudgrpc.core.payments.statements.sms_readings import scan
-from cloudgrpc.meta.payments import claims
-from cloudgrpc.meta.payments.incoming import wallets
-from cloudgrpc.meta.payments.matching import auto_confirm
+from cloudgrpc.gateway.meta.payments import claims
+from cloudgrpc.gateway.meta.payments.incoming import wallets
+from cloudgrpc.gateway.meta.payments.matching import auto_confirm
 from support.clients.seller_phone import JANE, UNKNOWN_DEBITS, UNKNOWN_RECEIPTS, FakeMpesaAccount
 from support.metadata.meta_database import visitor
 from support.metadata.seller import PRICE, SellerHarness

@@ -12,11 +12,11 @@ from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments.incoming.balances import MAX_GUESSES, PLACEHOLDER_PREFIX
 from cloudgrpc.core.payments.incoming.forwarder import hash_key
 from cloudgrpc.errors import TransactionUnknown, TransactionUsed
-from cloudgrpc.meta.backups import money_replay, restore_mode, revocation_replay
-from cloudgrpc.meta.payments import claims, payments
-from cloudgrpc.meta.payments.incoming import learning, transactions
-from cloudgrpc.meta.payments.matching import auto_confirm
-from cloudgrpc.meta.payments.models import IncomingTransaction, Payment, Wallet
+from cloudgrpc.gateway.meta.backups import money_replay, restore_mode, revocation_replay
+from cloudgrpc.gateway.meta.payments import claims, payments
+from cloudgrpc.gateway.meta.payments.incoming import learning, transactions
+from cloudgrpc.gateway.meta.payments.matching import auto_confirm
+from cloudgrpc.gateway.meta.payments.models import IncomingTransaction, Payment, Wallet
 from support.clients.seller_phone import JANE, UNKNOWN_DEBITS, UNKNOWN_RECEIPTS, FakeMpesaAccount
 from support.metadata.backups import another_database, back_up, read_records, restore
 from support.metadata.meta_database import visitor

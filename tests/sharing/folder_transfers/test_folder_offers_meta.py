@@ -17,11 +17,11 @@ from cloudgrpc.errors import (
     OwnerOnly,
     PreconditionFailed,
 )
-from cloudgrpc.meta.accounts import access_keys, account_admin, closed_accounts
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import changes
-from cloudgrpc.meta.links import albums, links
-from cloudgrpc.meta.sharing import dependent_folders, folder_offers, folder_transfers, sharing
+from cloudgrpc.gateway.meta.accounts import access_keys, account_admin, closed_accounts
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import changes
+from cloudgrpc.gateway.meta.links import albums, links
+from cloudgrpc.gateway.meta.sharing import dependent_folders, folder_offers, folder_transfers, sharing
 from support.metadata.meta_database import HOUR, INVALID_IDS, LIMITS, visitor
 from support.metadata.office import LINK_POLICY
 

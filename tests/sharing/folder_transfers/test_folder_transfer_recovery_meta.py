@@ -8,11 +8,11 @@ import io
 import pytest
 
 from cloudgrpc.errors import FolderTransferRunning, Missing
-from cloudgrpc.meta.backups import restored_access, revocation_replay
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import changes, rewinding, tree
-from cloudgrpc.meta.links import links
-from cloudgrpc.meta.sharing import folder_offers, folder_transfers, sharing
+from cloudgrpc.gateway.meta.backups import restored_access, revocation_replay
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import changes, rewinding, tree
+from cloudgrpc.gateway.meta.links import links
+from cloudgrpc.gateway.meta.sharing import folder_offers, folder_transfers, sharing
 from support.metadata.backup_keys import add_backup_key
 from support.metadata.backups import another_database, back_up, find_faults, journal_records, restore
 from support.metadata.meta_database import LIMITS

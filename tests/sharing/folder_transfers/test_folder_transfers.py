@@ -6,7 +6,7 @@ import pytest
 import requests
 
 from cloudgrpc.errors import Exit
-from cloudgrpc.meta.sharing.folder_transfer_plans import MAX_GRANTS
+from cloudgrpc.gateway.meta.sharing.folder_transfer_plans import MAX_GRANTS
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin
 from support.clients.app_client import SyncAppClient

@@ -19,15 +19,15 @@ from cloudgrpc.errors import (
     QuotaExceeded,
     ShareUnknown,
 )
-from cloudgrpc.meta.accounts import access_keys, account_admin, accounts, closed_accounts
-from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import auto_free, changes, copying, favourites, files, folder_copies, trash, tree
-from cloudgrpc.meta.links import access_check, albums, invitation_links, links, reports, visits
-from cloudgrpc.meta.photos import hidden_photos, timeline
-from cloudgrpc.meta.sharing import contacts, folder_offers, folder_transfers, sharing
-from cloudgrpc.meta.transfers import revoked_uploads
-from cloudgrpc.meta.webdav import properties
+from cloudgrpc.gateway.meta.accounts import access_keys, account_admin, accounts, closed_accounts
+from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import auto_free, changes, copying, favourites, files, folder_copies, trash, tree
+from cloudgrpc.gateway.meta.links import access_check, albums, invitation_links, links, reports, visits
+from cloudgrpc.gateway.meta.photos import hidden_photos, timeline
+from cloudgrpc.gateway.meta.sharing import contacts, folder_offers, folder_transfers, sharing
+from cloudgrpc.gateway.meta.transfers import revoked_uploads
+from cloudgrpc.gateway.meta.webdav import properties
 from photos.test_received_photos_meta import list_searchable, receive
 from support.metadata.meta_database import HOUR, LIMITS, put_file, session, visitor
 from support.metadata.office import HANDOVER, LINK_POLICY

@@ -9,11 +9,11 @@ import pytest
 
 from cloudgrpc.core.files.link_secrets import hash_token
 from cloudgrpc.errors import LinkEnded, Missing, NotAnEditor, PreconditionFailed, RemovedFromFolder
-from cloudgrpc.meta.backups import revocation_replay
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.links import invitation_links, links
-from cloudgrpc.meta.sharing import dependent_folders, folder_offers, sharing
+from cloudgrpc.gateway.meta.backups import revocation_replay
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.links import invitation_links, links
+from cloudgrpc.gateway.meta.sharing import dependent_folders, folder_offers, sharing
 from support.metadata.backups import another_database, back_up, journal_records, restore
 from support.metadata.meta_database import HOUR
 from support.metadata.office import LINK_KEY

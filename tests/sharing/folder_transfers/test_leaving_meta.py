@@ -11,12 +11,12 @@ from cloudgrpc.core.accounts.notifications import from_stored
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES
 from cloudgrpc.errors import DavRefused, Missing, ShareEnded
-from cloudgrpc.meta.accounts import access_keys, account_admin, closed_accounts, notification_lists
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.files import changes, favourites, file_search, tree
-from cloudgrpc.meta.sharing import dependent_folders, folder_transfers, past_transfers, sharing
-from cloudgrpc.meta.webdav import write_operations
-from cloudgrpc.meta.webdav.path_lookup import DavRequest
+from cloudgrpc.gateway.meta.accounts import access_keys, account_admin, closed_accounts, notification_lists
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.files import changes, favourites, file_search, tree
+from cloudgrpc.gateway.meta.sharing import dependent_folders, folder_transfers, past_transfers, sharing
+from cloudgrpc.gateway.meta.webdav import write_operations
+from cloudgrpc.gateway.meta.webdav.path_lookup import DavRequest
 from support.metadata.backups import another_database, back_up, restore
 from support.metadata.meta_database import LIMITS, visitor
 from support.metadata.migrations import backdate_backup

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any
 from axe_playwright_python.sync_playwright import Axe  # type: ignore[import-untyped]
 from playwright.sync_api import expect, sync_playwright
 
-from cloudgrpc.languages.folders import FOLDER
-from cloudgrpc.languages.translations import read, to_forms
+from cloudgrpc.base.languages.folders import FOLDER
+from cloudgrpc.base.languages.translations import read, to_forms
 from support.processes.program import HOST, PATIENCE_S, ROOT
 
 if TYPE_CHECKING:

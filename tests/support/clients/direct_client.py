@@ -8,10 +8,10 @@ from http.client import HTTPConnection
 from io import BytesIO
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.chunks.base import compute_checksum
 from cloudgrpc.client.session import Gateway, Session
 from cloudgrpc.client.transfers.file_download import Extent
 from cloudgrpc.client.transfers.transfer import Transfers
+from cloudgrpc.common.chunks.base import compute_checksum
 from cloudgrpc.core.encryption.sealing import TAG_BYTES, ContentCipher
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, count_chunks
 from cloudgrpc.core.transfers.content import hash_chunk_ids
@@ -24,7 +24,7 @@ from support.servers.tcp_proxy import TcpProxy
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from cloudgrpc.network.rpc import Tls
+    from cloudgrpc.common.network.rpc import Tls
     from support.clients.grpc_user import GrpcUser
 
 DATA = os.urandom(2 * CHUNK_BYTES + 5)

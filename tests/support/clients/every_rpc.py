@@ -16,14 +16,14 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 
-from cloudgrpc.actions.accounts.notification_lists import NotificationLists
-from cloudgrpc.chunks.base import compute_checksum
+from cloudgrpc.common.chunks.base import compute_checksum
+from cloudgrpc.common.network import rpc
 from cloudgrpc.core.accounts import server_proof
 from cloudgrpc.core.accounts.device_links import Challenge, DeviceLinks, DeviceRequest
 from cloudgrpc.core.accounts.email_topics import SHARES
 from cloudgrpc.core.accounts.oidc import OidcIdentity, OidcTicket
 from cloudgrpc.core.payments import voucher_codes
-from cloudgrpc.network import rpc
+from cloudgrpc.gateway.actions.accounts.notification_lists import NotificationLists
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.authenticator import Authenticator
 from support.clients.grpc_user import CALL_S, GrpcUser, upload_messages

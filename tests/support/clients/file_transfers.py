@@ -14,7 +14,7 @@ import grpc
 import psycopg2
 from blake3 import blake3
 
-from cloudgrpc.network import rpc
+from cloudgrpc.common.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import FileServiceStub, UploadServiceStub
 from support.clients.grpc_user import CALL_S, GrpcUser

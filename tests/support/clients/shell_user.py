@@ -15,8 +15,8 @@ import pexpect
 from pexpect.fdpexpect import fdspawn
 
 from cloudgrpc.client.session import Gateway, SessionStore, SignIn
+from cloudgrpc.client.shell.shell import Shell
 from cloudgrpc.errors import Exit
-from cloudgrpc.shell.shell import Shell
 from support.processes import forked
 from support.processes.program import PATIENCE_S
 

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 import grpc
 
-from cloudgrpc.chunks.base import compute_checksum
+from cloudgrpc.common.chunks.base import compute_checksum
 from support.clients.admin_cli import admin
 from support.clients.grpc_user import rejected
 from support.processes.program import PATIENCE_S

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from cryptography import x509
 
-from cloudgrpc.trust.identity import CertificateIdentity, get_identity, serial_hex
+from cloudgrpc.common.trust.identity import CertificateIdentity, get_identity, serial_hex
 
 
 def identity_from_pem(pem: bytes) -> CertificateIdentity | None:

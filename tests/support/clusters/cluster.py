@@ -25,8 +25,8 @@ import grpc
 import psycopg2
 
 from cloudgrpc import config
+from cloudgrpc.common.network import rpc
 from cloudgrpc.core.backups.node_backups import is_piece
-from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
 from support.clients.grpc_user import CALL_S, GrpcUser

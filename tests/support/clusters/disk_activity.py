@@ -8,8 +8,8 @@ import struct
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.trust import sealed_recovery_kit
 from cloudgrpc.core.replication.scrub import PROOFS_FOR_FULL_SHARE
-from cloudgrpc.trust import sealed_recovery_kit
 from support.faults.backdating import execute
 
 if TYPE_CHECKING:

@@ -14,7 +14,7 @@ import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.meta.db import SQLITE_FILE
+from cloudgrpc.gateway.meta.db import SQLITE_FILE
 from support.processes.program import ROOT
 
 if TYPE_CHECKING:
@@ -24,7 +24,7 @@ MIGRATE = """
 import json, sys
 from pathlib import Path
 from cloudgrpc import config
-from cloudgrpc.meta import db, schema
+from cloudgrpc.gateway.meta import db, schema
 
 database = db.open_database(config.Database(**json.loads(sys.argv[2])), Path(sys.argv[1]))
 database.call(schema.migrate)

@@ -13,8 +13,8 @@ import signal
 import weakref
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.system import clock
-from cloudgrpc.system.machine_clocks import MachineClocks
+from cloudgrpc.common.system import clock
+from cloudgrpc.common.system.machine_clocks import MachineClocks
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import json
 
-from cloudgrpc.actions.backups.log_maintenance import BUSY_INTERVAL_RUNS
 from cloudgrpc.core.backups.node_backups import is_piece
+from cloudgrpc.gateway.actions.backups.log_maintenance import BUSY_INTERVAL_RUNS
 from support.clients.admin_cli import admin, admin_json
 from support.clients.authenticator import PAGE
 from support.clusters.settings import LOGGED, UNHURRIED

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import grpc
 
-from cloudgrpc.network import rpc
+from cloudgrpc.common.network import rpc
 from support.clients.every_rpc import with_fields
 
 if TYPE_CHECKING:

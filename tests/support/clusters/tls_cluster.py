@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 
-from cloudgrpc.network import rpc
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.trust.certificate_authority import CertificateAuthority
+from cloudgrpc.common.trust.credentials import CERTS_FOLDER, Credentials
+from cloudgrpc.common.trust.gateway_credentials import LOOPBACK_NAMES, certify
+from cloudgrpc.common.trust.identity import GATEWAY_IDENTITY, CertificateIdentity, node_identity
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.trust.certificate_authority import CertificateAuthority
-from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
-from cloudgrpc.trust.gateway_credentials import LOOPBACK_NAMES, certify
-from cloudgrpc.trust.identity import GATEWAY_IDENTITY, CertificateIdentity, node_identity
 from support.clients.admin_cli import admin_key
 from support.clients.grpc_user import CALL_S
 from support.clusters.cluster import LocalCluster

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc import arguments
-from cloudgrpc.admin import role as admin_role
-from cloudgrpc.admin.certs import role as certs_role
-from cloudgrpc.admin.flags import DATABASE_SUBCOMMANDS
-from cloudgrpc.admin.secrets import role as secrets_role
-from cloudgrpc.admin.views import selection
+from cloudgrpc.cli import arguments
+from cloudgrpc.client.admin import role as admin_role
+from cloudgrpc.client.admin.certs import role as certs_role
+from cloudgrpc.client.admin.flags import DATABASE_SUBCOMMANDS
+from cloudgrpc.client.admin.secrets import role as secrets_role
+from cloudgrpc.client.admin.views import selection
 from cloudgrpc.client.session import Gateway, SessionStore
+from cloudgrpc.client.shell.shell import Shell
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.shell.shell import Shell
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -25,12 +25,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc import cli
-from cloudgrpc.chunks.remote import RemoteStore
-from cloudgrpc.chunks.replicated import ReplicatedStore
-from cloudgrpc.integrations.campay.client import CampayClient
-from cloudgrpc.meta.backups import node_backups, restoring
-from cloudgrpc.meta.db import Database
-from cloudgrpc.meta.transfers import commit_versions
+from cloudgrpc.common.chunks.remote import RemoteStore
+from cloudgrpc.gateway.chunks.replicated import ReplicatedStore
+from cloudgrpc.gateway.integrations.campay.client import CampayClient
+from cloudgrpc.gateway.meta.backups import node_backups, restoring
+from cloudgrpc.gateway.meta.db import Database
+from cloudgrpc.gateway.meta.transfers import commit_versions
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -8,8 +8,8 @@ from __future__ import annotations
 import runpy
 from pathlib import Path
 
-from cloudgrpc.actions.replication import audit as pace
-from cloudgrpc.meta.replication import audit
+from cloudgrpc.gateway.actions.replication import audit as pace
+from cloudgrpc.gateway.meta.replication import audit
 
 audit.RANGE_ROWS = 2
 pace.MAX_OVERDUE_RANGES = 200

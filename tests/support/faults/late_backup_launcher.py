@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from cloudgrpc import cli
-from cloudgrpc.servers.gateway.components import GatewayComponents
+from cloudgrpc.gateway.process.components import GatewayComponents
 
 original_init = GatewayComponents.__init__
 

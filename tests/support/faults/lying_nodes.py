@@ -7,8 +7,8 @@ import threading
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
-from cloudgrpc.chunks.base import compute_checksum
-from cloudgrpc.chunks.disk import FLAGS, HEADER, MAGIC, VERSION
+from cloudgrpc.common.chunks.base import compute_checksum
+from cloudgrpc.node.stores.disk import FLAGS, HEADER, MAGIC, VERSION
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator

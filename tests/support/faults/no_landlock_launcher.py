@@ -1,7 +1,7 @@
 """Run the program as on a kernel without Landlock, where its system call doesn't exist."""
 
 from cloudgrpc import cli
-from cloudgrpc.decoder import confinement
+from cloudgrpc.gateway.decoder import confinement
 
 confinement._CREATE_RULESET = -1
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from cloudgrpc import cli
-from cloudgrpc.actions.events import event_feed
+from cloudgrpc.gateway.actions.events import event_feed
 
 event_feed.MAX_READ_INTERVAL_S = 3600
 

@@ -12,8 +12,8 @@ import pypdfium2
 import pytest
 from PIL import Image, ImageChops, ImageFilter
 
+from cloudgrpc.base.text.collation import fold
 from cloudgrpc.core.search.word_lists import split_words
-from cloudgrpc.text.collation import fold
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -4,9 +4,9 @@ from dataclasses import replace
 
 from cloudgrpc.core.accounts.access_keys import AccessKeyOptions, KeyScope
 from cloudgrpc.core.accounts.eviction import MAX_KEPT_US
-from cloudgrpc.meta.accounts import access_keys
-from cloudgrpc.meta.files import kept_overwrites, kept_restores, spare_space, tree, versions
-from cloudgrpc.meta.models import new_id
+from cloudgrpc.gateway.meta.accounts import access_keys
+from cloudgrpc.gateway.meta.files import kept_overwrites, kept_restores, spare_space, tree, versions
+from cloudgrpc.gateway.meta.models import new_id
 from support.metadata.meta_database import LIMITS
 
 

@@ -11,13 +11,13 @@ from cloudgrpc import config
 from cloudgrpc.core.backups.backup_format import BackupDigestCheck
 from cloudgrpc.core.clock import ClockState
 from cloudgrpc.core.payments.payment_states import PaymentState
-from cloudgrpc.meta import schema
-from cloudgrpc.meta.backups import backup, journal, restoring
-from cloudgrpc.meta.clock.models import Clock
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.models import DATABASE, new_id
-from cloudgrpc.meta.payments.models import Payment, StorageGrant
-from cloudgrpc.meta.replication import consistency
+from cloudgrpc.gateway.meta import schema
+from cloudgrpc.gateway.meta.backups import backup, journal, restoring
+from cloudgrpc.gateway.meta.clock.models import Clock
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.models import DATABASE, new_id
+from cloudgrpc.gateway.meta.payments.models import Payment, StorageGrant
+from cloudgrpc.gateway.meta.replication import consistency
 from support.metadata.meta_database import Meta, database_settings, opened
 
 if TYPE_CHECKING:
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
     import pytest
 
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 CONSISTENCY_CHECKS = (
     consistency.check_accounts,

@@ -8,8 +8,8 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.files.name_patterns import NamePattern
-from cloudgrpc.meta.accounts import users
-from cloudgrpc.meta.files import (
+from cloudgrpc.gateway.meta.accounts import users
+from cloudgrpc.gateway.meta.files import (
     auto_free,
     brief_lists,
     changes,
@@ -20,18 +20,18 @@ from cloudgrpc.meta.files import (
     mass_changes,
     storage_use,
 )
-from cloudgrpc.meta.files.file_search import SearchFilter
-from cloudgrpc.meta.migrations import backfills
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.photos import timeline
-from cloudgrpc.meta.photos.timeline import PhotoFilter
+from cloudgrpc.gateway.meta.files.file_search import SearchFilter
+from cloudgrpc.gateway.meta.migrations import backfills
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.photos import timeline
+from cloudgrpc.gateway.meta.photos.timeline import PhotoFilter
 from support.metadata import generated
 from support.metadata.meta_database import put_file
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
     from support.metadata.meta_database import Meta
 
 NODES = 3

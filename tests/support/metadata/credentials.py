@@ -1,6 +1,6 @@
 """Store credentials directly in the metadata, for testing the operations that delete them."""
 
-from cloudgrpc.meta.accounts.models import AccessKey, Passkey
+from cloudgrpc.gateway.meta.accounts.models import AccessKey, Passkey
 
 
 def add_credentials(database, person):

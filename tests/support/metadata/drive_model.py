@@ -35,7 +35,7 @@ from cloudgrpc.errors import (
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from cloudgrpc.meta.files.tree import DriveLimits
+    from cloudgrpc.gateway.meta.files.tree import DriveLimits
 
 RANK = {"": 0, "read": 1, "write": 2, "own": 3}
 

@@ -6,11 +6,11 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import AutoField, ForeignKeyField
 
-from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.backups.backup import get_table_name
-from cloudgrpc.meta.models import Table, get_fields
-from cloudgrpc.meta.tables import TABLES
+from cloudgrpc.gateway.meta.accounts import quota
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.backups.backup import get_table_name
+from cloudgrpc.gateway.meta.models import Table, get_fields
+from cloudgrpc.gateway.meta.tables import TABLES
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

@@ -8,18 +8,18 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc import config
-from cloudgrpc.meta import schema
-from cloudgrpc.meta.db import SQLITE_FILE
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.models import DATABASE
-from cloudgrpc.meta.tables import TABLES
+from cloudgrpc.gateway.meta import schema
+from cloudgrpc.gateway.meta.db import SQLITE_FILE
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.models import DATABASE
+from cloudgrpc.gateway.meta.tables import TABLES
 from support.metadata.meta_database import MASTER_KEYS, Meta, database_settings, fresh_meta, opened
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
     from support.servers.postgres import Postgres
 
 

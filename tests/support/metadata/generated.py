@@ -8,10 +8,10 @@ from __future__ import annotations
 import hashlib
 from typing import Any
 
-from cloudgrpc.meta import bulk
-from cloudgrpc.meta.db import disable_timeouts, is_postgres
-from cloudgrpc.meta.models import DATABASE
-from cloudgrpc.meta.sqlite_writer import WRITER_CACHE_KIB
+from cloudgrpc.gateway.meta import bulk
+from cloudgrpc.gateway.meta.db import disable_timeouts, is_postgres
+from cloudgrpc.gateway.meta.models import DATABASE
+from cloudgrpc.gateway.meta.sqlite_writer import WRITER_CACHE_KIB
 
 FILE_BYTES, CHUNKS, FOLDER_FILES = 9_999_999, 3, 100  # CHUNKS is per file
 

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Any
 
 from psycopg2.extras import execute_values
 
-from cloudgrpc.meta.files.models import Entry, Extent, Version
-from cloudgrpc.meta.models import get_fields, new_id
-from cloudgrpc.meta.photos.models import Media
-from cloudgrpc.text.collation import sort_key
+from cloudgrpc.base.text.collation import sort_key
+from cloudgrpc.gateway.meta.files.models import Entry, Extent, Version
+from cloudgrpc.gateway.meta.models import get_fields, new_id
+from cloudgrpc.gateway.meta.photos.models import Media
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

@@ -9,31 +9,31 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 
 from cloudgrpc import config
-from cloudgrpc.actions.jobs import Jobs
-from cloudgrpc.actions.large_operations import LargeOperations
+from cloudgrpc.base.text.collation import sort_key
 from cloudgrpc.core.encryption.rotation import MasterKeys
 from cloudgrpc.core.nodes.node_registration import NodeRegistration
 from cloudgrpc.core.nodes.peers import PeerInfo
-from cloudgrpc.meta import db as meta_db
-from cloudgrpc.meta import schema
-from cloudgrpc.meta.accounts import accounts
-from cloudgrpc.meta.accounts.accounts import Caller, NewSession
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.files import changes, large_deletions, purging, totals, tree
-from cloudgrpc.meta.files.models import Entry, Extent, Version
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.nodes import nodes
-from cloudgrpc.meta.postgres_slots import MAX_CONNECTIONS
-from cloudgrpc.meta.replication import consistency, copies, orphans, spread
-from cloudgrpc.meta.replication.models import Chunk, Copy
-from cloudgrpc.meta.transfers import upload_commit, upload_start, uploads
-from cloudgrpc.meta.transfers.models import Upload
-from cloudgrpc.meta.transfers.uploads import PlannedChunk, StoredChunk, UploadRequest
-from cloudgrpc.text.collation import sort_key
+from cloudgrpc.gateway.actions.jobs import Jobs
+from cloudgrpc.gateway.actions.large_operations import LargeOperations
+from cloudgrpc.gateway.meta import db as meta_db
+from cloudgrpc.gateway.meta import schema
+from cloudgrpc.gateway.meta.accounts import accounts
+from cloudgrpc.gateway.meta.accounts.accounts import Caller, NewSession
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.events.models import Event
+from cloudgrpc.gateway.meta.files import changes, large_deletions, purging, totals, tree
+from cloudgrpc.gateway.meta.files.models import Entry, Extent, Version
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.nodes import nodes
+from cloudgrpc.gateway.meta.postgres_slots import MAX_CONNECTIONS
+from cloudgrpc.gateway.meta.replication import consistency, copies, orphans, spread
+from cloudgrpc.gateway.meta.replication.models import Chunk, Copy
+from cloudgrpc.gateway.meta.transfers import upload_commit, upload_start, uploads
+from cloudgrpc.gateway.meta.transfers.models import Upload
+from cloudgrpc.gateway.meta.transfers.uploads import PlannedChunk, StoredChunk, UploadRequest
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -42,9 +42,9 @@ if TYPE_CHECKING:
     import pytest
 
     from cloudgrpc.core.replication.repair import UnderReplicatedChunk
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.folder_copies import Draft
-    from cloudgrpc.meta.transfers.uploads import UploadResult
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.files.folder_copies import Draft
+    from cloudgrpc.gateway.meta.transfers.uploads import UploadResult
     from support.servers.postgres import Database as PostgresDatabase
     from support.servers.postgres import Postgres
 

@@ -12,13 +12,13 @@ from playhouse.migrations import Runner
 
 from cloudgrpc.core.backups import backup_format
 from cloudgrpc.core.backups.backup_format import BackupTableHeading, TableRows
-from cloudgrpc.meta import schema_steps
-from cloudgrpc.meta.backups import restoring
-from cloudgrpc.meta.models import DATABASE
+from cloudgrpc.gateway.meta import schema_steps
+from cloudgrpc.gateway.meta.backups import restoring
+from cloudgrpc.gateway.meta.models import DATABASE
 
 
 def run_fill(database, migration):
-    module = importlib.import_module(f"cloudgrpc.meta.migrations.{migration}")
+    module = importlib.import_module(f"cloudgrpc.gateway.meta.migrations.{migration}")
     database.run(lambda: module.fill(DATABASE.obj))
 
 

@@ -6,30 +6,30 @@ import asyncio
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.actions.jobs import Jobs
-from cloudgrpc.actions.large_operations import LargeOperations
-from cloudgrpc.actions.links.links import generate_token
-from cloudgrpc.actions.sharing.folder_transfers import FolderTransfers
-from cloudgrpc.actions.sharing.sharing import ShareManager
 from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.core.files.link_policy import LinkPolicy
 from cloudgrpc.core.files.link_secrets import LinkKey
 from cloudgrpc.core.sharing.consent import ACCEPTED
-from cloudgrpc.meta.files import copying, files, folder_copies
-from cloudgrpc.meta.links import links, reports
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.sharing import contacts, folder_offers, folder_transfer_previews, folder_transfers, sharing
-from cloudgrpc.meta.sharing.transferred_access import HandoverOptions
+from cloudgrpc.gateway.actions.jobs import Jobs
+from cloudgrpc.gateway.actions.large_operations import LargeOperations
+from cloudgrpc.gateway.actions.links.links import generate_token
+from cloudgrpc.gateway.actions.sharing.folder_transfers import FolderTransfers
+from cloudgrpc.gateway.actions.sharing.sharing import ShareManager
+from cloudgrpc.gateway.meta.files import copying, files, folder_copies
+from cloudgrpc.gateway.meta.links import links, reports
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.sharing import contacts, folder_offers, folder_transfer_previews, folder_transfers, sharing
+from cloudgrpc.gateway.meta.sharing.transferred_access import HandoverOptions
 from support.metadata.meta_database import LIMITS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.files.folder_copies import Draft
-    from cloudgrpc.meta.files.tree import AccessibleEntry
-    from cloudgrpc.meta.sharing.folder_transfer_previews import FolderTransferPreview
-    from cloudgrpc.meta.sharing.folder_transfers import FolderTransferRun
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.files.folder_copies import Draft
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry
+    from cloudgrpc.gateway.meta.sharing.folder_transfer_previews import FolderTransferPreview
+    from cloudgrpc.gateway.meta.sharing.folder_transfers import FolderTransferRun
     from support.metadata.meta_database import Meta
 
 LINK_POLICY = LinkPolicy(default_days=0, max_days=0, upload_bytes=1000)

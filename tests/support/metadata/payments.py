@@ -9,23 +9,23 @@ import asyncio
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.actions.payments.payment_admin import PaymentAdmin
-from cloudgrpc.actions.payments.payment_reconciliation import PaymentReconciler
-from cloudgrpc.actions.payments.payments import CustomerPayments
-from cloudgrpc.actions.payments.shop import Shop as ShopActions
 from cloudgrpc.config import Config, Limits, Tier
 from cloudgrpc.config import Payments as PaymentSettings
 from cloudgrpc.core.accounts.admin_roles import AdminIdentity, AdminRole
 from cloudgrpc.core.accounts.site import from_config
 from cloudgrpc.core.nodes.peers import CURRENT_PEER, PeerInfo
-from cloudgrpc.integrations.campay.client import CampayClient
-from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
+from cloudgrpc.gateway.actions.payments.payment_admin import PaymentAdmin
+from cloudgrpc.gateway.actions.payments.payment_reconciliation import PaymentReconciler
+from cloudgrpc.gateway.actions.payments.payments import CustomerPayments
+from cloudgrpc.gateway.actions.payments.shop import Shop as ShopActions
+from cloudgrpc.gateway.integrations.campay.client import CampayClient
+from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
 
 if TYPE_CHECKING:
     from collections.abc import Coroutine
 
     from cloudgrpc.config import Campay as CampaySettings
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.meta.db import Database
 
 TIER = "starter"
 PER_HOUR = 100_000  # high enough that no test reaches the limit

@@ -8,8 +8,8 @@ from cloudgrpc.core.payments.offers import StorageOffer
 from cloudgrpc.core.payments.payment_numbers import PaymentNumber
 from cloudgrpc.core.payments.phone import mask
 from cloudgrpc.core.payments.plans import build_timeline, compute_converts_before
-from cloudgrpc.meta.payments import payments, plans
-from cloudgrpc.meta.payments.payments import PaymentOrder
+from cloudgrpc.gateway.meta.payments import payments, plans
+from cloudgrpc.gateway.meta.payments.payments import PaymentOrder
 from support.metadata.meta_database import visitor
 from support.metadata.payments import GENEROUS_POLICY
 

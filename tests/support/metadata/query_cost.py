@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.meta.db import is_postgres, prefer_indexes
-from cloudgrpc.meta.models import DATABASE
+from cloudgrpc.gateway.meta.db import is_postgres, prefer_indexes
+from cloudgrpc.gateway.meta.models import DATABASE
 
 if TYPE_CHECKING:
     from collections.abc import Callable

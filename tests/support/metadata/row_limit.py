@@ -13,19 +13,19 @@ import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.meta.db import Database, is_postgres
-from cloudgrpc.meta.models import DATABASE
-from cloudgrpc.meta.sqlite_writer import MAX_CHANGED_ROWS
+from cloudgrpc.gateway.meta.db import Database, is_postgres
+from cloudgrpc.gateway.meta.models import DATABASE
+from cloudgrpc.gateway.meta.sqlite_writer import MAX_CHANGED_ROWS
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
 # Migrations, restores and the change log have to be atomic, and no user's request starts them.
 EXEMPT_MODULES = (
-    "cloudgrpc.actions.backups.",
-    "cloudgrpc.meta.backups.",
-    "cloudgrpc.meta.schema",
-    "cloudgrpc.servers.database.",
+    "cloudgrpc.gateway.actions.backups.",
+    "cloudgrpc.gateway.meta.backups.",
+    "cloudgrpc.gateway.meta.schema",
+    "cloudgrpc.host.database.",
 )
 
 

@@ -8,21 +8,21 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.core.files.search_words import SearchWords
 from cloudgrpc.core.search.places import pack_place
 from cloudgrpc.core.search.word_lists import build_word_list, pack_text
-from cloudgrpc.decoder import towns
 from cloudgrpc.errors import CloudError
-from cloudgrpc.meta.files import files, tree, word_search
-from cloudgrpc.meta.files.file_search import SearchFilter, SearchPage
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.files.search_scopes import WordQuery
-from cloudgrpc.meta.links import access_check, takedowns
-from cloudgrpc.meta.photos import hidden_photos
-from cloudgrpc.meta.search import content_search, index_rows
-from cloudgrpc.meta.sharing import sharing
-from cloudgrpc.meta.sharing.sharing import Terms
+from cloudgrpc.gateway.decoder import towns
+from cloudgrpc.gateway.meta.files import files, tree, word_search
+from cloudgrpc.gateway.meta.files.file_search import SearchFilter, SearchPage
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.files.search_scopes import WordQuery
+from cloudgrpc.gateway.meta.links import access_check, takedowns
+from cloudgrpc.gateway.meta.photos import hidden_photos
+from cloudgrpc.gateway.meta.search import content_search, index_rows
+from cloudgrpc.gateway.meta.sharing import sharing
+from cloudgrpc.gateway.meta.sharing.sharing import Terms
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.files.tree import Principal
     from support.metadata.meta_database import Meta
 
 WEB_APP_FILTER = SearchFilter(None, "", "", None, None, without_hidden_photos=True)

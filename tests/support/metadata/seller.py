@@ -8,10 +8,10 @@ from functools import partial
 from cloudgrpc.core.payments.incoming.forwarder import ForwarderRules, SmsEnvelope, hash_key
 from cloudgrpc.core.payments.statements import sms_readings, statement_parser
 from cloudgrpc.core.payments.transfers import AmountDifferenceAction
-from cloudgrpc.meta.payments import claim_lists, claims, payments
-from cloudgrpc.meta.payments.claims import ClaimConfirmation
-from cloudgrpc.meta.payments.incoming import forwarder, transactions
-from cloudgrpc.meta.payments.matching import alarms, auto_confirm, deliveries, intake
+from cloudgrpc.gateway.meta.payments import claim_lists, claims, payments
+from cloudgrpc.gateway.meta.payments.claims import ClaimConfirmation
+from cloudgrpc.gateway.meta.payments.incoming import forwarder, transactions
+from cloudgrpc.gateway.meta.payments.matching import alarms, auto_confirm, deliveries, intake
 from support.clients.seller_phone import SENDER, FakeMpesaAccount
 from support.metadata.meta_database import visitor
 from support.metadata.purchases import MONTH, order_transfer

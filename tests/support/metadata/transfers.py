@@ -11,23 +11,8 @@ from typing import TYPE_CHECKING, Any
 from blake3 import blake3
 
 from cloudgrpc import config
-from cloudgrpc.actions.files.trash import Trash
-from cloudgrpc.actions.nodes.node_stats import NodeStats
-from cloudgrpc.actions.nodes.nodes import NodeRegistry
-from cloudgrpc.actions.replication.garbage_collection import GarbageCollector
-from cloudgrpc.actions.replication.reclaiming import SpaceReclaimer
-from cloudgrpc.actions.transfers.budget import MEMORY_PER_BYTE, MemoryBudget
-from cloudgrpc.actions.transfers.chunk_writer import ChunkWriter
-from cloudgrpc.actions.transfers.downloads import Downloads
-from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
-from cloudgrpc.actions.transfers.small_uploads import SmallUploads
-from cloudgrpc.actions.transfers.upload_receiver import TransferContext
-from cloudgrpc.actions.transfers.upload_sessions import UploadSessions
-from cloudgrpc.actions.transfers.uploads import Uploads
-from cloudgrpc.actions.visitors.access_check import DownloadAccessCheck
-from cloudgrpc.actions.visitors.meter import PublicDownloadMeter
-from cloudgrpc.chunks.cache import ChunkCache
-from cloudgrpc.chunks.connection_monitor import ConnectionMonitor
+from cloudgrpc.common.chunks.connection_monitor import ConnectionMonitor
+from cloudgrpc.common.system.meters import ProcessMetrics
 from cloudgrpc.core.nodes.maintenance_limits import MaintenanceLimits
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import (
@@ -35,8 +20,23 @@ from cloudgrpc.errors import (
     CloudError,
     NodeUnavailable,
 )
-from cloudgrpc.meta.nodes import nodes
-from cloudgrpc.system.meters import ProcessMetrics
+from cloudgrpc.gateway.actions.files.trash import Trash
+from cloudgrpc.gateway.actions.nodes.node_stats import NodeStats
+from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+from cloudgrpc.gateway.actions.replication.garbage_collection import GarbageCollector
+from cloudgrpc.gateway.actions.replication.reclaiming import SpaceReclaimer
+from cloudgrpc.gateway.actions.transfers.budget import MEMORY_PER_BYTE, MemoryBudget
+from cloudgrpc.gateway.actions.transfers.chunk_writer import ChunkWriter
+from cloudgrpc.gateway.actions.transfers.downloads import Downloads
+from cloudgrpc.gateway.actions.transfers.small_downloads import SmallDownloads
+from cloudgrpc.gateway.actions.transfers.small_uploads import SmallUploads
+from cloudgrpc.gateway.actions.transfers.upload_receiver import TransferContext
+from cloudgrpc.gateway.actions.transfers.upload_sessions import UploadSessions
+from cloudgrpc.gateway.actions.transfers.uploads import Uploads
+from cloudgrpc.gateway.actions.visitors.access_check import DownloadAccessCheck
+from cloudgrpc.gateway.actions.visitors.meter import PublicDownloadMeter
+from cloudgrpc.gateway.chunks.cache import ChunkCache
+from cloudgrpc.gateway.meta.nodes import nodes
 from support.metadata.meta_database import Meta, node_registration, upload_request
 from support.runs.waiting import async_wait_until
 from support.servers.memory_store import MemoryStore
@@ -44,12 +44,12 @@ from support.servers.memory_store import MemoryStore
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 
-    from cloudgrpc.chunks.base import ChunkData
+    from cloudgrpc.common.chunks.base import ChunkData
     from cloudgrpc.core.replication.scrub import ExpectedChunk, VerificationResult
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.transfers.upload_sessions import Session
-    from cloudgrpc.meta.transfers.uploads import UploadResult
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.transfers.upload_sessions import Session
+    from cloudgrpc.gateway.meta.transfers.uploads import UploadResult
 
 PIECE_BYTES = 1 << 20
 FILM = random.Random(1).randbytes(3 * CHUNK_BYTES + 5)  # four chunks

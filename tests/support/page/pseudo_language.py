@@ -42,7 +42,7 @@ def build_copy(copy: Path) -> Path:
     for path in filter(Path.is_file, ROOT.glob("[!.]*")):
         shutil.copy(path, copy)
     (copy / ".venv").symlink_to(ROOT / ".venv")
-    folder = copy / "cloudgrpc" / "languages" / CODE
+    folder = copy / "cloudgrpc" / "base" / "languages" / CODE
 
     _run(copy, f"import languages; languages.main(['--new', '{CODE}'])")
     _translate(folder / "customers.po")

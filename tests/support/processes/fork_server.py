@@ -40,7 +40,7 @@ def import_role(role: str) -> None:
     if role == "node":
         # Preload the translation catalogues. Every node needs them at start-up, to write the README that it leaves on
         # its disk for the admin's heirs.
-        importlib.import_module("cloudgrpc.servers.node.disk_readme").build_content()
+        importlib.import_module("cloudgrpc.node.disk_readme").build_content()
     gc.freeze()
 
 

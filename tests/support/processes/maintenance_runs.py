@@ -15,7 +15,7 @@ import socket
 import traceback
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.actions.maintenance import MaintenanceScheduler
+from cloudgrpc.gateway.actions.maintenance import MaintenanceScheduler
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 
-from cloudgrpc.network import rpc
+from cloudgrpc.common.network import rpc
 from support.clusters import moved_clock
 from support.processes import forked, launcher
 from support.processes.environment import ROOT

@@ -7,8 +7,8 @@ import subprocess
 import tarfile
 from typing import IO, TYPE_CHECKING, cast
 
-from cloudgrpc.meta import schema_steps
-from cloudgrpc.meta.db import SQLITE_FILE
+from cloudgrpc.gateway.meta import schema_steps
+from cloudgrpc.gateway.meta.db import SQLITE_FILE
 from support.processes.program import ROOT
 from upgrades.saved_archives import HERE, archive_path
 

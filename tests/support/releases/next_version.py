@@ -35,9 +35,9 @@ def copy_source(folder: Path) -> Path:
 @contextmanager
 def add_next_migration(folder: Path) -> Iterator[Path]:
     """Temporarily turn a copy of the source into the later version."""
-    migration = folder / f"cloudgrpc/meta/migrations/{NEXT_STEP}.py"
+    migration = folder / f"cloudgrpc/gateway/meta/migrations/{NEXT_STEP}.py"
     migration.write_text(MIGRATION)
-    table_list = folder / "cloudgrpc/meta/backups/database_reset.py"
+    table_list = folder / "cloudgrpc/gateway/meta/backups/database_reset.py"
     original = table_list.read_text()
     table_list.write_text(f'{original}OWN_TABLES.append("pet")\n')
     yield folder

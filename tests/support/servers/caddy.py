@@ -9,9 +9,9 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc import config
-from cloudgrpc.servers.gateway.proxy_readiness import IN_SERVICE_PATH
-from cloudgrpc.setup import server_setup
-from cloudgrpc.setup.proxy import with_options
+from cloudgrpc.gateway.process.proxy_readiness import IN_SERVICE_PATH
+from cloudgrpc.host.setup import server_setup
+from cloudgrpc.host.setup.proxy import with_options
 from support.processes.installed_programs import installed, search_path
 from support.processes.program import HOST, free_port
 from support.servers.smtp import SelfSignedCertificate

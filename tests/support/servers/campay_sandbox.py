@@ -7,9 +7,9 @@ import threading
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
+from cloudgrpc.common.servers.http_listener import HttpListener
 from cloudgrpc.config import Campay
-from cloudgrpc.integrations.campay.sandbox import TOKEN_LIFETIME_S, CampaySandbox
-from cloudgrpc.servers.http_listener import HttpListener
+from cloudgrpc.gateway.integrations.campay.sandbox import TOKEN_LIFETIME_S, CampaySandbox
 from support.processes.program import HOST, PATIENCE_S
 
 if TYPE_CHECKING:

@@ -11,20 +11,20 @@ from typing import TYPE_CHECKING, Any, cast
 
 import grpc
 
-from cloudgrpc.actions.nodes.node_disk import NodeDisk
-from cloudgrpc.api.grpc.services.node import NodeService
-from cloudgrpc.api.grpc.services.node_disk import NodeReadyInterceptor, add_node_disk
-from cloudgrpc.chunks.base import ChunkData, compute_checksum
-from cloudgrpc.chunks.disk import DiskStore
-from cloudgrpc.chunks.remote import RemoteStore
-from cloudgrpc.network import rpc
-from cloudgrpc.network.shared_memory import SharedMemoryServer
-from cloudgrpc.network.tunnels import Tunnels
+from cloudgrpc.common.chunks.base import ChunkData, compute_checksum
+from cloudgrpc.common.chunks.remote import RemoteStore
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.network.shared_memory import SharedMemoryServer
+from cloudgrpc.common.network.tunnels import Tunnels
+from cloudgrpc.common.servers.interceptors import ClusterSecretInterceptor, ErrorInterceptor
+from cloudgrpc.common.system.meters import ProcessMetrics
+from cloudgrpc.common.trust.secrets import SharedSecret
+from cloudgrpc.gateway.api.grpc.services.node import NodeService
+from cloudgrpc.node.node_disk import NodeDisk
+from cloudgrpc.node.service import NodeReadyInterceptor, add_node_disk
+from cloudgrpc.node.stores.disk import DiskStore
+from cloudgrpc.node.tunnel_dialer import TunnelDialer
 from cloudgrpc.pb.cloud_storage_pb2_grpc import add_NodeServiceServicer_to_server
-from cloudgrpc.servers.interceptors import ClusterSecretInterceptor, ErrorInterceptor
-from cloudgrpc.servers.node.tunnel_dialer import TunnelDialer
-from cloudgrpc.system.meters import ProcessMetrics
-from cloudgrpc.trust.secrets import SharedSecret
 from support.processes.program import HOST, PATIENCE_S
 
 if TYPE_CHECKING:

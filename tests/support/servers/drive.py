@@ -17,7 +17,7 @@ PATIENCE_S = 600
 HALFWAY = "/var/lib/cloudgrpc/halfway"
 CRASHES_AFTER_MIGRATING = """
 if sys.argv[1:] == ["gateway"]:
-    from cloudgrpc.servers.gateway import role
+    from cloudgrpc.gateway.process import role
     role.build_services = None
 """
 HANGS_DURING_CHECK = f"""

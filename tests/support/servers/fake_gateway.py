@@ -13,10 +13,10 @@ from blake3 import blake3
 
 from cloudgrpc.client.progress import Unwatched
 from cloudgrpc.client.session import Gateway, Session
+from cloudgrpc.common.network import rpc
 from cloudgrpc.core import version_check
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import InvalidField, PartSizeWrong, UploadDiffers, UploadEnded
-from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
 

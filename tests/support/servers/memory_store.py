@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.chunks.base import ChunkData, check_chunk, check_id, check_page_token, compute_checksum
+from cloudgrpc.common.chunks.base import ChunkData, check_chunk, check_id, check_page_token, compute_checksum
 from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, ChunkRefused
 
 if TYPE_CHECKING:

@@ -7,8 +7,8 @@ import subprocess
 import sys
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.trust import recovery_kit_sealing, sealed_recovery_kit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.trust import recovery_kit_sealing, sealed_recovery_kit
 from support.clients.every_rpc import admin_key
 from support.clients.grpc_user import CALL_S
 from support.processes.environment import clean_environment

@@ -16,8 +16,8 @@ from dataclasses import dataclass
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.chunks.bucket import Bucket
 from cloudgrpc.config import Store
+from cloudgrpc.node.stores.bucket import Bucket
 from support.processes.program import HOST
 
 if TYPE_CHECKING:

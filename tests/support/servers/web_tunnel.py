@@ -9,7 +9,7 @@ from contextlib import closing, contextmanager
 import requests
 
 from cloudgrpc.core.nodes import join_code
-from cloudgrpc.integrations.address_probe import RECORD_FILENAME
+from cloudgrpc.gateway.integrations.address_probe import RECORD_FILENAME
 from support.clients.android import AndroidAppModel, CameraFile
 from support.processes.installed_programs import installed, search_path
 from support.runs.waiting import wait_until

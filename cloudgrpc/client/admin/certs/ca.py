@@ -10,24 +10,24 @@ import sys
 import time
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.commands import common
-from cloudgrpc.admin.key import load_admin_key
-from cloudgrpc.admin.role import connect_to_gateway
-from cloudgrpc.deployment import format_command
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.client.admin.commands import common
+from cloudgrpc.client.admin.key import load_admin_key
+from cloudgrpc.client.admin.role import connect_to_gateway
+from cloudgrpc.client.terminal import render, terminal
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.trust import private_files
+from cloudgrpc.common.trust.ca_bundle import CA_FILE
+from cloudgrpc.common.trust.credentials import CERTS_FOLDER
+from cloudgrpc.common.trust.gateway_credentials import open_authority
 from cloudgrpc.errors import AuthorityInUse, AuthorityMissing, AuthorityUnknown, CloudError, RemovalUnchecked
-from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.terminal import render, terminal
-from cloudgrpc.trust import private_files
-from cloudgrpc.trust.ca_bundle import CA_FILE
-from cloudgrpc.trust.credentials import CERTS_FOLDER
-from cloudgrpc.trust.gateway_credentials import open_authority
 
 if TYPE_CHECKING:
     import argparse
 
+    from cloudgrpc.common.trust.certificate_authority import CertificateAuthority, TrustedCa
     from cloudgrpc.config import Config
-    from cloudgrpc.trust.certificate_authority import CertificateAuthority, TrustedCa
 
 PROG = "cloudgrpc certs"
 

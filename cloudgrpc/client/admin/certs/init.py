@@ -8,17 +8,16 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.deployment import format_command
-from cloudgrpc.errors import CloudError, LocalFile, UsageWrong
-from cloudgrpc.languages import placeholders
-from cloudgrpc.network import rpc
-from cloudgrpc.terminal import render, terminal
-from cloudgrpc.trust import secrets_backup
-from cloudgrpc.trust.certificate_authority import CertificateAuthority, to_general_name
-from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
-from cloudgrpc.trust.gateway_credentials import certify, list_default_names, open_authority
-from cloudgrpc.trust.identity import GATEWAY_IDENTITY
-from cloudgrpc.trust.secrets import (
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.base.languages import placeholders
+from cloudgrpc.client.terminal import render, terminal
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.trust import secrets_backup
+from cloudgrpc.common.trust.certificate_authority import CertificateAuthority, to_general_name
+from cloudgrpc.common.trust.credentials import CERTS_FOLDER, Credentials
+from cloudgrpc.common.trust.gateway_credentials import certify, list_default_names, open_authority
+from cloudgrpc.common.trust.identity import GATEWAY_IDENTITY
+from cloudgrpc.common.trust.secrets import (
     ADMIN,
     CLUSTER,
     DIGEST,
@@ -27,6 +26,7 @@ from cloudgrpc.trust.secrets import (
     ensure_shared_secret,
     is_generated,
 )
+from cloudgrpc.errors import CloudError, LocalFile, UsageWrong
 
 if TYPE_CHECKING:
     import argparse

@@ -6,18 +6,18 @@ import ipaddress
 import sys
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.commands import common
-from cloudgrpc.admin.key import load_admin_key
-from cloudgrpc.admin.role import connect_to_gateway
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.client.admin.commands import common
+from cloudgrpc.client.admin.key import load_admin_key
+from cloudgrpc.client.admin.role import connect_to_gateway
+from cloudgrpc.client.terminal import render, terminal
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.network import home_address
+from cloudgrpc.common.trust import private_files
 from cloudgrpc.core.nodes import join_code
 from cloudgrpc.core.nodes.offered_release import SCRIPT
-from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import CertificateUnknown, NameTaken
-from cloudgrpc.network import home_address
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.terminal import render, terminal
-from cloudgrpc.terminal.language import tr
-from cloudgrpc.trust import private_files
 
 if TYPE_CHECKING:
     import argparse

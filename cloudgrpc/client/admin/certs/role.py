@@ -6,13 +6,13 @@ import importlib
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.commands import common
-from cloudgrpc.admin.commands.accounts import parse_absolute_size
+from cloudgrpc.client.admin.commands import common
+from cloudgrpc.client.admin.commands.accounts import parse_absolute_size
+from cloudgrpc.client.terminal import render
+from cloudgrpc.client.terminal.flags import add_yes
+from cloudgrpc.client.terminal.parser import CommandParser
+from cloudgrpc.client.terminal.subcommands import SubcommandSet
 from cloudgrpc.errors import CloudError, Exit
-from cloudgrpc.terminal import render
-from cloudgrpc.terminal.flags import add_yes
-from cloudgrpc.terminal.parser import CommandParser
-from cloudgrpc.terminal.subcommands import SubcommandSet
 
 if TYPE_CHECKING:
     import argparse
@@ -27,7 +27,7 @@ def run(config: Config, args: argparse.Namespace) -> int:
     try:
         options = build_parser().parse_args(args.words or ["--help"])
         # Each subcommand's parser specifies its module and function, so only that module needs to be imported.
-        module = importlib.import_module(f"cloudgrpc.admin.certs.{options.module}")
+        module = importlib.import_module(f"cloudgrpc.client.admin.certs.{options.module}")
         code: int | None = getattr(module, options.handler)(config, options, args)
     except CloudError as error:
         render.print_failure(error)

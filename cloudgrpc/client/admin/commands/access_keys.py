@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.commands import common
-from cloudgrpc.terminal import key_text
-from cloudgrpc.terminal.flags import add_yes
-from cloudgrpc.terminal.parser import CommandParser
-from cloudgrpc.terminal.subcommands import SubcommandSet
+from cloudgrpc.client.admin.commands import common
+from cloudgrpc.client.terminal import key_text
+from cloudgrpc.client.terminal.flags import add_yes
+from cloudgrpc.client.terminal.parser import CommandParser
+from cloudgrpc.client.terminal.subcommands import SubcommandSet
 
 if TYPE_CHECKING:
     import argparse
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
 
 PROG = "cloudgrpc admin access-key"
 ADD_EXAMPLE = f"{PROG} add scanner@example.org office --folder /scans"

@@ -4,19 +4,19 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.commands import common, folder_offers, sign_in_links
-from cloudgrpc.admin.views.user_text import describe_closing, format_user, format_view_command
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.client.admin.commands import common, folder_offers, sign_in_links
+from cloudgrpc.client.admin.views.user_text import describe_closing, format_user, format_view_command
+from cloudgrpc.client.terminal import render, terminal
+from cloudgrpc.client.terminal.client_names import format_client_name
 from cloudgrpc.core.accounts.sign_in_links import has_no_mailbox
 from cloudgrpc.core.units import format_size
-from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import NotAllowed
-from cloudgrpc.terminal import render, terminal
-from cloudgrpc.terminal.client_names import format_client_name
 
 if TYPE_CHECKING:
     import argparse
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 

@@ -7,23 +7,23 @@ import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.commands import account_status, common, folder_offers, sign_in_links
-from cloudgrpc.admin.views.user_text import format_user, format_view_command
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.base.languages import placeholders
+from cloudgrpc.base.text.invisible_characters import clean_number
+from cloudgrpc.client.admin.commands import account_status, common, folder_offers, sign_in_links
+from cloudgrpc.client.admin.views.user_text import format_user, format_view_command
+from cloudgrpc.client.terminal import dependents, render, terminal
+from cloudgrpc.client.terminal.flags import add_yes
+from cloudgrpc.client.terminal.parser import CommandParser
+from cloudgrpc.client.terminal.sizes import MAX_SIZE_BYTES, parse_size
+from cloudgrpc.client.terminal.subcommands import SubcommandSet
 from cloudgrpc.core.units import format_size
-from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.languages import placeholders
-from cloudgrpc.terminal import dependents, render, terminal
-from cloudgrpc.terminal.flags import add_yes
-from cloudgrpc.terminal.parser import CommandParser
-from cloudgrpc.terminal.sizes import MAX_SIZE_BYTES, parse_size
-from cloudgrpc.terminal.subcommands import SubcommandSet
-from cloudgrpc.text.invisible_characters import clean_number
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 QUOTA = "quota"

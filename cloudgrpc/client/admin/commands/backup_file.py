@@ -11,12 +11,12 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text.reasons import describe_os_error
+from cloudgrpc.common.system.files import is_replaceable, write_private
+from cloudgrpc.common.system.flushing import flush_folder
 from cloudgrpc.core.backups import backup_format
 from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.errors import BackupUnreadable, LocalFile, NameTaken
-from cloudgrpc.system.files import is_replaceable, write_private
-from cloudgrpc.system.flushing import flush_folder
-from cloudgrpc.text.reasons import describe_os_error
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator

@@ -10,9 +10,12 @@ import sys
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.client import PaymentFilter
-from cloudgrpc.admin.commands import common
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.client.admin.client import PaymentFilter
+from cloudgrpc.client.admin.commands import common
 from cloudgrpc.client.payments import short
+from cloudgrpc.client.terminal import receipt, render
+from cloudgrpc.client.terminal.flags import add_yes
 from cloudgrpc.core.payments import transaction_ids
 from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.core.payments.offers import MAX_PRICE_XAF, TRANSFER
@@ -21,18 +24,15 @@ from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.core.payments.statements import amounts
 from cloudgrpc.core.payments.transfers import AmountDifferenceAction
 from cloudgrpc.core.units import format_size
-from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import PaymentUnknown, RivalClaims, UsageWrong
-from cloudgrpc.terminal import receipt, render
-from cloudgrpc.terminal.flags import add_yes
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Iterable
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
+    from cloudgrpc.client.terminal.subcommands import SubcommandSet
     from cloudgrpc.pb import cloud_storage_pb2 as pb
-    from cloudgrpc.terminal.subcommands import SubcommandSet
 
 PROG = "cloudgrpc admin payment"
 STATEMENT_WARNING = "Check your own statement. Never rely on the customer's SMS, because anyone can forge one."

@@ -4,21 +4,21 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.commands import common
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.client.admin.commands import common
+from cloudgrpc.client.terminal import render
+from cloudgrpc.client.terminal.flags import add_yes
+from cloudgrpc.client.terminal.parser import CommandParser
+from cloudgrpc.common.system.machine_clocks import MachineClocks
 from cloudgrpc.core.clock import TOLERANCE_US
 from cloudgrpc.core.units import format_minute, parse_timestamp_us
-from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import ClockDiffers, UsageWrong
-from cloudgrpc.system.machine_clocks import MachineClocks
-from cloudgrpc.terminal import render
-from cloudgrpc.terminal.flags import add_yes
-from cloudgrpc.terminal.parser import CommandParser
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Sequence
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
 
 
 def parse_arguments(words: Sequence[str]) -> argparse.Namespace:

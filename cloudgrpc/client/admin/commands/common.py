@@ -6,14 +6,14 @@ import sys
 import time
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.terminal import render, terminal
 from cloudgrpc.errors import CareLeft, TooMany, TooSlow, Unavailable
-from cloudgrpc.terminal import render, terminal
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Callable, Sequence
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
 
     # A handler returns the exit code, or None for success.
     Handler = Callable[[AdminClient, argparse.Namespace], int | None]

@@ -11,21 +11,21 @@ from collections import Counter
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.commands import backup_file, common, restored_access
-from cloudgrpc.admin.views import node_text, status_text
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.base.languages import placeholders
+from cloudgrpc.client.admin.commands import backup_file, common, restored_access
+from cloudgrpc.client.admin.views import node_text, status_text
+from cloudgrpc.client.terminal import render, terminal
+from cloudgrpc.client.terminal.flags import add_yes
+from cloudgrpc.client.terminal.parser import CommandParser
+from cloudgrpc.client.terminal.progress_bar import show_progress
 from cloudgrpc.core.units import format_size
-from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import DriveReplaced, Exit, Unexpected, UsageWrong
-from cloudgrpc.languages import placeholders
-from cloudgrpc.terminal import render, terminal
-from cloudgrpc.terminal.flags import add_yes
-from cloudgrpc.terminal.parser import CommandParser
-from cloudgrpc.terminal.progress_bar import show_progress
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 CHECK = "check"

@@ -8,26 +8,27 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.folder_import import file_upload, report, skipped, source, space
-from cloudgrpc.admin.folder_import.imported_metadata import MetadataImporter
+from cloudgrpc.client.admin.folder_import import file_upload, report, skipped, source, space
+from cloudgrpc.client.admin.folder_import.imported_metadata import MetadataImporter
 from cloudgrpc.client.outages import OutageWaiter
 from cloudgrpc.client.patient_session import RetryingSession
+from cloudgrpc.client.terminal import render, terminal
+from cloudgrpc.client.terminal.flags import add_ask_nothing
+from cloudgrpc.client.terminal.parser import CommandParser
 from cloudgrpc.client.transfers import merge_plan
+from cloudgrpc.common import language
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.trust.secrets import DIGEST, ensure_shared_secret, secret_path
 from cloudgrpc.core.accounts import server_proof
 from cloudgrpc.core.files.import_rules import make_valid_name
 from cloudgrpc.errors import CloudError, Exit, QuotaExceeded, ServerSecretsNeeded, UserUnknown
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.terminal import language, render, terminal
-from cloudgrpc.terminal.flags import add_ask_nothing
-from cloudgrpc.terminal.language import tr
-from cloudgrpc.terminal.parser import CommandParser
-from cloudgrpc.trust.secrets import DIGEST, ensure_shared_secret, secret_path
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Iterable, Iterator
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
     from cloudgrpc.client.session import Session
 
 PROG = "cloudgrpc admin import"

@@ -4,23 +4,23 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.commands import common, sign_in_links
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.base.languages import placeholders
+from cloudgrpc.client.admin.commands import common, sign_in_links
+from cloudgrpc.client.terminal import render, typed_text
+from cloudgrpc.client.terminal.flags import add_yes
+from cloudgrpc.client.terminal.parser import CommandParser
+from cloudgrpc.client.terminal.subcommands import SubcommandSet
 from cloudgrpc.core.accounts.otp import check_email
 from cloudgrpc.core.accounts.sign_in_links import has_no_mailbox
 from cloudgrpc.core.accounts.site import MAX_INVITATIONS_PER_REQUEST, OPEN
 from cloudgrpc.core.sharing import email_lists
-from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import InvalidField, UsageWrong
-from cloudgrpc.languages import placeholders
-from cloudgrpc.terminal import render, typed_text
-from cloudgrpc.terminal.flags import add_yes
-from cloudgrpc.terminal.parser import CommandParser
-from cloudgrpc.terminal.subcommands import SubcommandSet
 
 if TYPE_CHECKING:
     import argparse
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 PROG = "cloudgrpc admin invite"

@@ -4,21 +4,21 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.commands import common, database
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.client.admin.commands import common, database
+from cloudgrpc.client.terminal import render, terminal
+from cloudgrpc.client.terminal.flags import add_yes
+from cloudgrpc.client.terminal.parser import CommandParser
+from cloudgrpc.common.language import tr
 from cloudgrpc.core.monitoring.admin_warnings import BackupForged
 from cloudgrpc.core.units import format_size
-from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import NoBackupFound, NodesTooFew, UsageWrong
-from cloudgrpc.terminal import render, terminal
-from cloudgrpc.terminal.flags import add_yes
-from cloudgrpc.terminal.language import tr
-from cloudgrpc.terminal.parser import CommandParser
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Collection
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 NEWEST = "newest"

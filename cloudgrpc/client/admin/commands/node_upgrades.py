@@ -8,19 +8,19 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.commands import common
-from cloudgrpc.admin.views import node_text
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.client.admin.commands import common
+from cloudgrpc.client.admin.views import node_text
+from cloudgrpc.client.terminal.flags import add_yes
 from cloudgrpc.core.nodes.upgrades import ALLOWED, FAILED, RUNNING
-from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import Exit, UsageWrong
-from cloudgrpc.terminal.flags import add_yes
 
 if TYPE_CHECKING:
     import argparse
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
+    from cloudgrpc.client.terminal.subcommands import SubcommandSet
     from cloudgrpc.pb import cloud_storage_pb2 as pb
-    from cloudgrpc.terminal.subcommands import SubcommandSet
 
 # How long a node can go without a heartbeat before `--wait` gives up on it. A node may send none for the whole time
 # that it's testing a new release.

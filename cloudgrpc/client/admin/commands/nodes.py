@@ -4,24 +4,24 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.commands import common, node_upgrades
-from cloudgrpc.admin.commands.accounts import parse_absolute_size
-from cloudgrpc.admin.views import node_text, status_text
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.base.languages import placeholders
+from cloudgrpc.client.admin.commands import common, node_upgrades
+from cloudgrpc.client.admin.commands.accounts import parse_absolute_size
+from cloudgrpc.client.admin.views import node_text, status_text
+from cloudgrpc.client.terminal import render, terminal
+from cloudgrpc.client.terminal.flags import add_yes
+from cloudgrpc.client.terminal.parser import CommandParser
+from cloudgrpc.client.terminal.subcommands import SubcommandSet
 from cloudgrpc.core.units import format_size
-from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import NodeNotEmpty
-from cloudgrpc.languages import placeholders
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.terminal import render, terminal
-from cloudgrpc.terminal.flags import add_yes
-from cloudgrpc.terminal.parser import CommandParser
-from cloudgrpc.terminal.subcommands import SubcommandSet
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Sequence
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
 
 NODE = "node"
 REPAIR = "repair"

@@ -4,20 +4,20 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.commands import common
-from cloudgrpc.deployment import format_command
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.client.admin.commands import common
+from cloudgrpc.client.terminal import render
+from cloudgrpc.client.terminal.flags import add_yes
+from cloudgrpc.client.terminal.money import format_payment_number, payment_number_to_json
+from cloudgrpc.client.terminal.parser import CommandParser
+from cloudgrpc.client.terminal.subcommands import SubcommandSet
 from cloudgrpc.errors import PlaceUnknown
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.terminal import render
-from cloudgrpc.terminal.flags import add_yes
-from cloudgrpc.terminal.money import format_payment_number, payment_number_to_json
-from cloudgrpc.terminal.parser import CommandParser
-from cloudgrpc.terminal.subcommands import SubcommandSet
 
 if TYPE_CHECKING:
     import argparse
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
 
 PROG = "cloudgrpc admin places"
 NO_ALERTS_WARNING = (

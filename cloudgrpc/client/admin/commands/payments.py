@@ -8,24 +8,24 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.client import PaymentFilter
-from cloudgrpc.admin.commands import claims, common
+from cloudgrpc.client.admin.client import PaymentFilter
+from cloudgrpc.client.admin.commands import claims, common
 from cloudgrpc.client.payments import short
+from cloudgrpc.client.terminal import receipt, render, terminal
+from cloudgrpc.client.terminal.flags import add_yes
+from cloudgrpc.client.terminal.parser import CommandParser
+from cloudgrpc.client.terminal.subcommands import SubcommandSet
 from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.core.payments.payment_ids import SHORT_ID_DIGITS
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import RefundNeedsGiftPurchase
-from cloudgrpc.terminal import receipt, render, terminal
-from cloudgrpc.terminal.flags import add_yes
-from cloudgrpc.terminal.parser import CommandParser
-from cloudgrpc.terminal.subcommands import SubcommandSet
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Callable
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
     Change = Callable[[AdminClient, pb.PaymentRecord, argparse.Namespace], None]

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.terminal.parser import CommandParser
+from cloudgrpc.client.terminal.parser import CommandParser
 
 if TYPE_CHECKING:
     import argparse
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
 
 
 def build_parser(subcommand: str) -> CommandParser:

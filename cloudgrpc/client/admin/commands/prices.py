@@ -4,25 +4,25 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.admin.commands import common
-from cloudgrpc.admin.commands.accounts import parse_absolute_size
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.client.admin.commands import common
+from cloudgrpc.client.admin.commands.accounts import parse_absolute_size
+from cloudgrpc.client.terminal import render
+from cloudgrpc.client.terminal.flags import add_yes
+from cloudgrpc.client.terminal.money import format_validity
+from cloudgrpc.client.terminal.parser import CommandParser
+from cloudgrpc.client.terminal.subcommands import SubcommandSet
 from cloudgrpc.config import MIB, Tier
 from cloudgrpc.core.accounts.site import EXAMPLE_TIERS
 from cloudgrpc.core.payments.money import DEFAULT_CURRENCY, format_money
 from cloudgrpc.core.units import format_size
-from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import TierUnknown, UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.terminal import render
-from cloudgrpc.terminal.flags import add_yes
-from cloudgrpc.terminal.money import format_validity
-from cloudgrpc.terminal.parser import CommandParser
-from cloudgrpc.terminal.subcommands import SubcommandSet
 
 if TYPE_CHECKING:
     import argparse
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
 
 PROG = "cloudgrpc admin price"
 

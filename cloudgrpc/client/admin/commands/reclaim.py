@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.commands import common
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.client.admin.commands import common
+from cloudgrpc.client.terminal import render
+from cloudgrpc.client.terminal.flags import add_yes
+from cloudgrpc.client.terminal.parser import CommandParser
 from cloudgrpc.core.units import format_size
-from cloudgrpc.deployment import format_command
-from cloudgrpc.terminal import render
-from cloudgrpc.terminal.flags import add_yes
-from cloudgrpc.terminal.parser import CommandParser
 
 if TYPE_CHECKING:
     import argparse
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 UNRESTORABLE_WARNING = (

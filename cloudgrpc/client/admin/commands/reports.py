@@ -6,16 +6,16 @@ from typing import TYPE_CHECKING
 
 from google.protobuf.json_format import MessageToDict
 
-from cloudgrpc.admin.commands import common
+from cloudgrpc.client.admin.commands import common
+from cloudgrpc.client.terminal import render
+from cloudgrpc.client.terminal.parser import CommandParser
+from cloudgrpc.client.terminal.subcommands import SubcommandSet
 from cloudgrpc.core.units import format_size
-from cloudgrpc.terminal import render
-from cloudgrpc.terminal.parser import CommandParser
-from cloudgrpc.terminal.subcommands import SubcommandSet
 
 if TYPE_CHECKING:
     import argparse
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 PROG = "cloudgrpc admin reports"

@@ -7,21 +7,21 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.commands import backup_file, common
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.base.languages import placeholders
+from cloudgrpc.client.admin.commands import backup_file, common
+from cloudgrpc.client.terminal import render, terminal
+from cloudgrpc.client.terminal.flags import add_yes
+from cloudgrpc.client.terminal.parser import CommandParser
+from cloudgrpc.client.terminal.progress_bar import show_progress
 from cloudgrpc.core.backups.revocations import SIGN_UP_RULE, RevocationKind
-from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.languages import placeholders
-from cloudgrpc.terminal import render, terminal
-from cloudgrpc.terminal.flags import add_yes
-from cloudgrpc.terminal.parser import CommandParser
-from cloudgrpc.terminal.progress_bar import show_progress
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Mapping
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 PROG = "cloudgrpc admin restored-access"

@@ -5,18 +5,18 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.commands import common
-from cloudgrpc.deployment import format_command
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.client.admin.commands import common
+from cloudgrpc.client.terminal import render
+from cloudgrpc.client.terminal.flags import add_yes
+from cloudgrpc.client.terminal.parser import CommandParser
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.terminal import render
-from cloudgrpc.terminal.flags import add_yes
-from cloudgrpc.terminal.parser import CommandParser
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Sequence
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 # For each setting: what its loss count counts, and the effect of a lower value.

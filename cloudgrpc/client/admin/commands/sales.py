@@ -6,19 +6,19 @@ import csv
 import sys
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.admin.client import PaymentFilter
-from cloudgrpc.admin.commands import common
-from cloudgrpc.admin.views import payment_view
+from cloudgrpc.client.admin.client import PaymentFilter
+from cloudgrpc.client.admin.commands import common
+from cloudgrpc.client.admin.views import payment_view
+from cloudgrpc.client.terminal import render
+from cloudgrpc.client.terminal.parser import CommandParser
 from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.core.units import format_size
-from cloudgrpc.terminal import render
-from cloudgrpc.terminal.parser import CommandParser
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Sequence
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 PROG = "cloudgrpc admin sales"

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.commands import common
-from cloudgrpc.admin.flags import add_move_flags
-from cloudgrpc.terminal import render
-from cloudgrpc.terminal.parser import CommandParser
+from cloudgrpc.client.admin.commands import common
+from cloudgrpc.client.admin.flags import add_move_flags
+from cloudgrpc.client.terminal import render
+from cloudgrpc.client.terminal.parser import CommandParser
 
 if TYPE_CHECKING:
     import argparse
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
 
 
 # The confirmation prompt for each of the RPC's actions.

@@ -5,14 +5,14 @@ from __future__ import annotations
 import sys
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.commands import common
-from cloudgrpc.terminal import qr_code, render
-from cloudgrpc.terminal.parser import CommandParser
+from cloudgrpc.client.admin.commands import common
+from cloudgrpc.client.terminal import qr_code, render
+from cloudgrpc.client.terminal.parser import CommandParser
 
 if TYPE_CHECKING:
     import argparse
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 PROG = "cloudgrpc admin sign-in-link"

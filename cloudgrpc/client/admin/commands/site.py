@@ -5,7 +5,14 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.admin.commands import common
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.base.languages import placeholders
+from cloudgrpc.base.text.reasons import describe_os_error
+from cloudgrpc.client.admin.commands import common
+from cloudgrpc.client.terminal import render, typed_text
+from cloudgrpc.client.terminal.flags import add_yes
+from cloudgrpc.client.terminal.parser import CommandParser
+from cloudgrpc.client.terminal.subcommands import SubcommandSet
 from cloudgrpc.core.accounts import custom_texts
 from cloudgrpc.core.accounts.site import (
     CONTACT_FIELDS,
@@ -16,19 +23,12 @@ from cloudgrpc.core.accounts.site import (
     SELLER_FIELDS,
     detect_logo_type,
 )
-from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import LocalFile, UsageWrong
-from cloudgrpc.languages import placeholders
-from cloudgrpc.terminal import render, typed_text
-from cloudgrpc.terminal.flags import add_yes
-from cloudgrpc.terminal.parser import CommandParser
-from cloudgrpc.terminal.subcommands import SubcommandSet
-from cloudgrpc.text.reasons import describe_os_error
 
 if TYPE_CHECKING:
     import argparse
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 PROG = "cloudgrpc admin site"

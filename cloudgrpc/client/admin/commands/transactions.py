@@ -7,21 +7,21 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.commands import common
-from cloudgrpc.admin.commands.claims import describe_hold, print_earlier_uses
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.base.text import text_files
+from cloudgrpc.client.admin.commands import common
+from cloudgrpc.client.admin.commands.claims import describe_hold, print_earlier_uses
 from cloudgrpc.client.payments import short
-from cloudgrpc.deployment import format_command
+from cloudgrpc.client.terminal import render, terminal
+from cloudgrpc.client.terminal.parser import CommandParser
+from cloudgrpc.client.terminal.subcommands import SubcommandSet
 from cloudgrpc.errors import LocalFile, StatementLocked
-from cloudgrpc.terminal import render, terminal
-from cloudgrpc.terminal.parser import CommandParser
-from cloudgrpc.terminal.subcommands import SubcommandSet
-from cloudgrpc.text import text_files
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Sequence
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 PROG = "cloudgrpc admin transactions"

@@ -4,22 +4,22 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.commands import common
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.client.admin.commands import common
+from cloudgrpc.client.terminal import render
+from cloudgrpc.client.terminal.flags import add_yes
+from cloudgrpc.client.terminal.money import format_validity
+from cloudgrpc.client.terminal.parser import CommandParser, parse_positive_int32
+from cloudgrpc.client.terminal.subcommands import SubcommandSet
 from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.core.payments.payment_ids import SHORT_ID_DIGITS
 from cloudgrpc.core.units import format_size
-from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import VoucherUnknown
-from cloudgrpc.terminal import render
-from cloudgrpc.terminal.flags import add_yes
-from cloudgrpc.terminal.money import format_validity
-from cloudgrpc.terminal.parser import CommandParser, parse_positive_int32
-from cloudgrpc.terminal.subcommands import SubcommandSet
 
 if TYPE_CHECKING:
     import argparse
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 PROG = "cloudgrpc admin voucher"

@@ -14,10 +14,10 @@ from textual.screen import ModalScreen
 from textual.widgets import Input, OptionList, Static
 from textual.widgets.option_list import Option
 
-from cloudgrpc.admin.dashboard.actions import ChoiceStep, InputStep, Step
-from cloudgrpc.admin.dashboard.dialogs import CSS
+from cloudgrpc.client.admin.dashboard.actions import ChoiceStep, InputStep, Step
+from cloudgrpc.client.admin.dashboard.dialogs import CSS
+from cloudgrpc.client.terminal.render import printable
 from cloudgrpc.errors import CloudError
-from cloudgrpc.terminal.render import printable
 
 if TYPE_CHECKING:
     from collections.abc import Callable

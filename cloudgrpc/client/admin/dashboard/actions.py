@@ -10,16 +10,16 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.commands import account_status, accounts, nodes, payments
-from cloudgrpc.admin.views.node_text import OFFLINE
+from cloudgrpc.client.admin.commands import account_status, accounts, nodes, payments
+from cloudgrpc.client.admin.views.node_text import OFFLINE
+from cloudgrpc.client.terminal import receipt
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.errors import NodeNotEmpty
-from cloudgrpc.terminal import receipt
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
     ActionMenu = Callable[[AdminClient], "Step"]

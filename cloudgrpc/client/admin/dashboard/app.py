@@ -13,10 +13,10 @@ from textual.binding import Binding
 from textual.message import Message
 from textual.widgets import ContentSwitcher
 
-from cloudgrpc.admin.dashboard.action_dialog import ActionDialog
-from cloudgrpc.admin.dashboard.dialogs import AskWho, Help
-from cloudgrpc.admin.dashboard.events_page import EventsPage
-from cloudgrpc.admin.dashboard.header import (
+from cloudgrpc.client.admin.dashboard.action_dialog import ActionDialog
+from cloudgrpc.client.admin.dashboard.dialogs import AskWho, Help
+from cloudgrpc.client.admin.dashboard.events_page import EventsPage
+from cloudgrpc.client.admin.dashboard.header import (
     PAYMENTS_KEY,
     HeaderData,
     Link,
@@ -24,11 +24,11 @@ from cloudgrpc.admin.dashboard.header import (
     format_header,
     format_warnings,
 )
-from cloudgrpc.admin.dashboard.home_page import HomePage
-from cloudgrpc.admin.dashboard.nodes_page import NodePage, NodesPage
-from cloudgrpc.admin.dashboard.page import Drawn, Page
-from cloudgrpc.admin.dashboard.payments_page import PaymentsPage
-from cloudgrpc.admin.dashboard.poller import (
+from cloudgrpc.client.admin.dashboard.home_page import HomePage
+from cloudgrpc.client.admin.dashboard.nodes_page import NodePage, NodesPage
+from cloudgrpc.client.admin.dashboard.page import Drawn, Page
+from cloudgrpc.client.admin.dashboard.payments_page import PaymentsPage
+from cloudgrpc.client.admin.dashboard.poller import (
     ClusterSnapshot,
     ConnectionLost,
     Poller,
@@ -38,7 +38,7 @@ from cloudgrpc.admin.dashboard.poller import (
     PollResponse,
     PollResult,
 )
-from cloudgrpc.admin.dashboard.users_page import UserPage, UsersPage
+from cloudgrpc.client.admin.dashboard.users_page import UserPage, UsersPage
 from cloudgrpc.errors import CloudError, Unexpected
 
 if TYPE_CHECKING:
@@ -48,7 +48,7 @@ if TYPE_CHECKING:
     from textual.binding import BindingType
     from textual.events import Resize
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
 
 EVENTS_INTERVAL_S = 0.25
 CLOCK_INTERVAL_S = 1.0

@@ -10,8 +10,8 @@ from textual.containers import Vertical
 from textual.screen import ModalScreen
 from textual.widgets import Input, Static
 
-from cloudgrpc.admin.dashboard.text import LABEL, WARN, join_lines
-from cloudgrpc.terminal.render import printable
+from cloudgrpc.client.admin.dashboard.text import LABEL, WARN, join_lines
+from cloudgrpc.client.terminal.render import printable
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

@@ -11,13 +11,13 @@ from textual.containers import VerticalScroll
 from textual.suggester import SuggestFromList
 from textual.widgets import Input
 
-from cloudgrpc.admin.client import EventSelection
-from cloudgrpc.admin.dashboard.page import Drawn, Page, Title
-from cloudgrpc.admin.dashboard.poller import MAX_EVENTS_KEPT, PollRequest
-from cloudgrpc.admin.dashboard.text import FAINT, format_event_line, join_lines
-from cloudgrpc.admin.views.event_text import merge_runs
+from cloudgrpc.client.admin.client import EventSelection
+from cloudgrpc.client.admin.dashboard.page import Drawn, Page, Title
+from cloudgrpc.client.admin.dashboard.poller import MAX_EVENTS_KEPT, PollRequest
+from cloudgrpc.client.admin.dashboard.text import FAINT, format_event_line, join_lines
+from cloudgrpc.client.admin.views.event_text import merge_runs
+from cloudgrpc.client.terminal import render
 from cloudgrpc.core.event_kinds import KINDS
-from cloudgrpc.terminal import render
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -25,8 +25,8 @@ if TYPE_CHECKING:
     from textual.app import ComposeResult
     from textual.binding import BindingType
 
-    from cloudgrpc.admin.client import AdminClient
-    from cloudgrpc.admin.views.event_text import Run
+    from cloudgrpc.client.admin.client import AdminClient
+    from cloudgrpc.client.admin.views.event_text import Run
     from cloudgrpc.errors import CloudError
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 

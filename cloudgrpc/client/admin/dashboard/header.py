@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 
 from rich.text import Text
 
-from cloudgrpc.admin.dashboard.text import BAD, FAINT, GOOD, LABEL, STATE_LABELS, WARN, join_lines, truncate
-from cloudgrpc.admin.views import status_text
-from cloudgrpc.terminal.render import printable
+from cloudgrpc.client.admin.dashboard.text import BAD, FAINT, GOOD, LABEL, STATE_LABELS, WARN, join_lines, truncate
+from cloudgrpc.client.admin.views import status_text
+from cloudgrpc.client.terminal.render import printable
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.dashboard.home_text import TextSize, format_page
-from cloudgrpc.admin.dashboard.page import Drawn, Page
-from cloudgrpc.admin.dashboard.poller import MAX_EVENTS_KEPT
-from cloudgrpc.admin.views.event_text import merge_runs
+from cloudgrpc.client.admin.dashboard.home_text import TextSize, format_page
+from cloudgrpc.client.admin.dashboard.page import Drawn, Page
+from cloudgrpc.client.admin.dashboard.poller import MAX_EVENTS_KEPT
+from cloudgrpc.client.admin.views.event_text import merge_runs
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -15,8 +15,8 @@ if TYPE_CHECKING:
     from textual.app import ComposeResult
     from textual.events import Resize
 
-    from cloudgrpc.admin.dashboard.poller import ClusterSnapshot
-    from cloudgrpc.admin.views.event_text import Run
+    from cloudgrpc.client.admin.dashboard.poller import ClusterSnapshot
+    from cloudgrpc.client.admin.views.event_text import Run
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 

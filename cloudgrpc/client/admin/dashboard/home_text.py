@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from rich.text import Text
 
-from cloudgrpc.admin.dashboard.text import (
+from cloudgrpc.client.admin.dashboard.text import (
     BAD,
     DOWN,
     FAINT,
@@ -21,13 +21,13 @@ from cloudgrpc.admin.dashboard.text import (
     join_lines,
     truncate,
 )
-from cloudgrpc.admin.views import charts, node_text, status_text
+from cloudgrpc.client.admin.views import charts, node_text, status_text
 from cloudgrpc.core.units import format_percent
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.admin.views.event_text import Run
+    from cloudgrpc.client.admin.views.event_text import Run
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 # The terminal width at which the speeds appear next to the statistics instead of below them.

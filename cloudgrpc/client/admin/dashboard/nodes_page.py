@@ -10,10 +10,16 @@ from rich.text import Text
 from textual.containers import VerticalScroll
 from textual.message import Message
 
-from cloudgrpc.admin.dashboard import actions
-from cloudgrpc.admin.dashboard.page import Drawn, Page, Table, Title
-from cloudgrpc.admin.dashboard.text import WARN, draw_section, format_event_line, format_labelled_lines, join_lines
-from cloudgrpc.admin.views import node_text
+from cloudgrpc.client.admin.dashboard import actions
+from cloudgrpc.client.admin.dashboard.page import Drawn, Page, Table, Title
+from cloudgrpc.client.admin.dashboard.text import (
+    WARN,
+    draw_section,
+    format_event_line,
+    format_labelled_lines,
+    join_lines,
+)
+from cloudgrpc.client.admin.views import node_text
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -21,7 +27,7 @@ if TYPE_CHECKING:
     from textual.app import ComposeResult
     from textual.widgets import DataTable
 
-    from cloudgrpc.admin.dashboard.poller import ClusterSnapshot
+    from cloudgrpc.client.admin.dashboard.poller import ClusterSnapshot
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 REASON_COLUMN = "Reason"

@@ -9,14 +9,14 @@ from textual.containers import Vertical
 from textual.message import Message
 from textual.widgets import DataTable, Static
 
-from cloudgrpc.admin.dashboard import actions
-from cloudgrpc.admin.dashboard.text import WARN
-from cloudgrpc.terminal.stream_table import display_width
+from cloudgrpc.client.admin.dashboard import actions
+from cloudgrpc.client.admin.dashboard.text import WARN
+from cloudgrpc.client.terminal.stream_table import display_width
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
 
-    from cloudgrpc.admin.dashboard.poller import ClusterSnapshot, PollRequest
+    from cloudgrpc.client.admin.dashboard.poller import ClusterSnapshot, PollRequest
     from cloudgrpc.errors import CloudError
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 

@@ -10,25 +10,32 @@ from typing import TYPE_CHECKING
 from rich.text import Text
 from textual.containers import VerticalScroll
 
-from cloudgrpc.admin.client import PaymentFilter
-from cloudgrpc.admin.dashboard import actions
-from cloudgrpc.admin.dashboard.page import Drawn, Page, Title
-from cloudgrpc.admin.dashboard.poller import PollRequest
-from cloudgrpc.admin.dashboard.text import FAINT, WARN, draw_section, draw_table, format_labelled_lines, join_lines
-from cloudgrpc.admin.views.payment_view import SALES_OFF_MESSAGE
+from cloudgrpc.client.admin.client import PaymentFilter
+from cloudgrpc.client.admin.dashboard import actions
+from cloudgrpc.client.admin.dashboard.page import Drawn, Page, Title
+from cloudgrpc.client.admin.dashboard.poller import PollRequest
+from cloudgrpc.client.admin.dashboard.text import (
+    FAINT,
+    WARN,
+    draw_section,
+    draw_table,
+    format_labelled_lines,
+    join_lines,
+)
+from cloudgrpc.client.admin.views.payment_view import SALES_OFF_MESSAGE
 from cloudgrpc.client.payments import short
+from cloudgrpc.client.terminal import receipt, render
+from cloudgrpc.client.terminal.money import TEST_MODE_LABELS
 from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.core.units import format_size
-from cloudgrpc.terminal import receipt, render
-from cloudgrpc.terminal.money import TEST_MODE_LABELS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from textual.app import ComposeResult
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 # The polling interval. It's long because each request makes the gateway fetch the balance from Campay.

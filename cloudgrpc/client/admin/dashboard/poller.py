@@ -8,14 +8,14 @@ from collections import deque
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.client import EventSelection, EventStreamStart
-from cloudgrpc.admin.feed import RETRY_S, TRANSIENT_ERRORS, follow
+from cloudgrpc.client.admin.client import EventSelection, EventStreamStart
+from cloudgrpc.client.admin.feed import RETRY_S, TRANSIENT_ERRORS, follow
 from cloudgrpc.errors import CloudError, InvalidField, Unexpected
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 POLL_INTERVAL_S = 2.0

@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING
 
 from rich.text import Text
 
-from cloudgrpc.admin.views import charts, event_text
-from cloudgrpc.admin.views.event_text import EventSeverity
-from cloudgrpc.admin.views.status_text import ClusterState
-from cloudgrpc.terminal.render import printable
+from cloudgrpc.client.admin.views import charts, event_text
+from cloudgrpc.client.admin.views.event_text import EventSeverity
+from cloudgrpc.client.admin.views.status_text import ClusterState
+from cloudgrpc.client.terminal.render import printable
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Sequence

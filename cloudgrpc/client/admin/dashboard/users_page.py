@@ -12,10 +12,10 @@ from textual.containers import VerticalScroll
 from textual.message import Message
 from textual.widgets import Input
 
-from cloudgrpc.admin.dashboard import actions
-from cloudgrpc.admin.dashboard.page import Drawn, Page, Table, Title
-from cloudgrpc.admin.dashboard.poller import PollRequest
-from cloudgrpc.admin.dashboard.text import (
+from cloudgrpc.client.admin.dashboard import actions
+from cloudgrpc.client.admin.dashboard.page import Drawn, Page, Table, Title
+from cloudgrpc.client.admin.dashboard.poller import PollRequest
+from cloudgrpc.client.admin.dashboard.text import (
     WARN,
     draw_section,
     draw_table,
@@ -23,17 +23,17 @@ from cloudgrpc.admin.dashboard.text import (
     format_labelled_lines,
     join_lines,
 )
-from cloudgrpc.admin.views import user_text, user_view
+from cloudgrpc.client.admin.views import user_text, user_view
+from cloudgrpc.client.terminal import receipt, render
 from cloudgrpc.core.units import format_size
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.terminal import receipt, render
 
 if TYPE_CHECKING:
     from textual.app import ComposeResult
     from textual.binding import BindingType
     from textual.widgets import DataTable
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
     from cloudgrpc.errors import CloudError
 
 # The maximum number of users listed. The rest can be found by searching.

@@ -7,10 +7,10 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.folder_import.source import check_inside
+from cloudgrpc.client.admin.folder_import.source import check_inside
+from cloudgrpc.client.terminal.progress_bar import show_progress
 from cloudgrpc.client.transfers.folder_upload import TreeUpload
 from cloudgrpc.client.transfers.transfer import Transfers
-from cloudgrpc.terminal.progress_bar import show_progress
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -5,15 +5,15 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
-from cloudgrpc.terminal.language import size_words, tr, translate, translate_advice, trn
+from cloudgrpc.common.language import size_words, tr, translate, translate_advice, trn
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
     from pathlib import Path
 
-    from cloudgrpc.admin.folder_import.file_upload import ImportResult
-    from cloudgrpc.admin.folder_import.skipped import SkippedItem
-    from cloudgrpc.admin.folder_import.space import ImportSpace
+    from cloudgrpc.client.admin.folder_import.file_upload import ImportResult
+    from cloudgrpc.client.admin.folder_import.skipped import SkippedItem
+    from cloudgrpc.client.admin.folder_import.space import ImportSpace
     from cloudgrpc.client.transfers.merge_plan import MergePlan
     from cloudgrpc.core.files.exported_account import ExportedAccount
 

@@ -12,11 +12,11 @@ from cloudgrpc.client.transfers import local_tree
 from cloudgrpc.client.transfers.excludes import ExcludePatterns
 from cloudgrpc.client.transfers.local_files import local_fault
 from cloudgrpc.client.transfers.local_tree import LocalFolder, LocalTree
+from cloudgrpc.common.language import tr
 from cloudgrpc.core.files import exported_account
 from cloudgrpc.core.files.exported_account import EARLIER_FOLDER, INCOMPLETE_FOLDER, STATE_FOLDER, ExportedAccount
 from cloudgrpc.core.files.import_rules import is_system_file
 from cloudgrpc.errors import LocalFile, SystemUnsupported, UsageWrong
-from cloudgrpc.terminal.language import tr
 
 if TYPE_CHECKING:
     from collections.abc import Collection

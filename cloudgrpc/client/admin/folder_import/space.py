@@ -10,7 +10,7 @@ from cloudgrpc.core.replication.pool import compute_uploadable_bytes, compute_zo
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
     from cloudgrpc.client.session import Session
     from cloudgrpc.client.transfers.merge_plan import MergePlan
 

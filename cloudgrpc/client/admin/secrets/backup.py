@@ -5,17 +5,17 @@ from __future__ import annotations
 import shlex
 from typing import TYPE_CHECKING
 
-from cloudgrpc.deployment import format_command
-from cloudgrpc.terminal import recovery_kit, render
-from cloudgrpc.trust import secrets_backup
-from cloudgrpc.trust.secrets import MASTER, describe_secret_source, secret_path
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.client.terminal import recovery_kit, render
+from cloudgrpc.common.trust import secrets_backup
+from cloudgrpc.common.trust.secrets import MASTER, describe_secret_source, secret_path
 
 if TYPE_CHECKING:
     import argparse
     from pathlib import Path
 
+    from cloudgrpc.common.system.invocation import Invocation
     from cloudgrpc.config import Config
-    from cloudgrpc.system.invocation import Invocation
 
 # Permission bits for everyone except the owner.
 NON_OWNER_PERMISSIONS = 0o077

@@ -6,22 +6,22 @@ import sys
 from contextlib import redirect_stdout
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.secrets.backup import write_for_admin
-from cloudgrpc.deployment import format_command
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.client.admin.secrets.backup import write_for_admin
+from cloudgrpc.client.terminal import recovery_kit, recovery_sheet, render, terminal
+from cloudgrpc.common.language import tr
+from cloudgrpc.common.trust import first_kit, held_kits, secrets_backup
+from cloudgrpc.common.trust.newer_codes import NewerCodes
+from cloudgrpc.common.trust.sealing_keys import SealingKeys
+from cloudgrpc.common.trust.secrets import MASTER, secret_path, secrets_folder
 from cloudgrpc.errors import Exit, NameTaken, RecoveryCodeWrong, UsageWrong
-from cloudgrpc.terminal import recovery_kit, recovery_sheet, render, terminal
-from cloudgrpc.terminal.language import tr
-from cloudgrpc.trust import first_kit, held_kits, secrets_backup
-from cloudgrpc.trust.newer_codes import NewerCodes
-from cloudgrpc.trust.sealing_keys import SealingKeys
-from cloudgrpc.trust.secrets import MASTER, secret_path, secrets_folder
 
 if TYPE_CHECKING:
     import argparse
     from pathlib import Path
 
+    from cloudgrpc.common.system.invocation import Invocation
     from cloudgrpc.config import Config
-    from cloudgrpc.system.invocation import Invocation
 
 
 def create(config: Config, args: argparse.Namespace, role_args: argparse.Namespace) -> int:

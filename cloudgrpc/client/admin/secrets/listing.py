@@ -5,21 +5,21 @@ from __future__ import annotations
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.commands import common
-from cloudgrpc.admin.views import charts
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.client.admin.commands import common
+from cloudgrpc.client.admin.views import charts
+from cloudgrpc.client.terminal import render
+from cloudgrpc.common.trust.sealing_keys import SealingKeys
+from cloudgrpc.common.trust.secret_files import list_statuses
+from cloudgrpc.common.trust.secrets import secrets_folder
+from cloudgrpc.common.trust.secrets_backup import read_last_backup, read_saved_fingerprints, read_sealed_fingerprints
 from cloudgrpc.core.units import format_rfc3339
-from cloudgrpc.deployment import format_command
-from cloudgrpc.terminal import render
-from cloudgrpc.trust.sealing_keys import SealingKeys
-from cloudgrpc.trust.secret_files import list_statuses
-from cloudgrpc.trust.secrets import secrets_folder
-from cloudgrpc.trust.secrets_backup import read_last_backup, read_saved_fingerprints, read_sealed_fingerprints
 
 if TYPE_CHECKING:
     import argparse
 
+    from cloudgrpc.common.trust.secret_files import SecretStatus
     from cloudgrpc.config import Config
-    from cloudgrpc.trust.secret_files import SecretStatus
 
 TITLES = ["Name", "In use", "Also accepted", "Changed", "Saved", "Where"]
 MICROS_PER_SECOND = 1_000_000

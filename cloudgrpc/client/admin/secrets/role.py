@@ -6,12 +6,13 @@ import importlib
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.commands import common
+from cloudgrpc.client.admin.commands import common
+from cloudgrpc.client.terminal import render
+from cloudgrpc.client.terminal.flags import add_yes
+from cloudgrpc.client.terminal.parser import CommandParser
+from cloudgrpc.client.terminal.subcommands import SubcommandSet
+from cloudgrpc.common import language
 from cloudgrpc.errors import CloudError, Exit
-from cloudgrpc.terminal import language, render
-from cloudgrpc.terminal.flags import add_yes
-from cloudgrpc.terminal.parser import CommandParser
-from cloudgrpc.terminal.subcommands import SubcommandSet
 
 if TYPE_CHECKING:
     import argparse
@@ -27,7 +28,7 @@ def run(config: Config, args: argparse.Namespace) -> int:
     try:
         options = build_parser().parse_args(args.words or ["--help"])
         # Each subcommand's parser specifies its module and function, so we only import the module we need.
-        module = importlib.import_module(f"cloudgrpc.admin.secrets.{options.module}")
+        module = importlib.import_module(f"cloudgrpc.client.admin.secrets.{options.module}")
         code: int | None = getattr(module, options.handler)(config, options, args)
     except CloudError as error:
         render.print_failure(error)

@@ -8,13 +8,19 @@ import sys
 import time
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.client import AdminClient
-from cloudgrpc.admin.commands import common
-from cloudgrpc.admin.key import load_admin_key
-from cloudgrpc.admin.role import connect_to_gateway
-from cloudgrpc.admin.secrets.code import offer_replacement
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.base.text import text_files
+from cloudgrpc.base.text.reasons import describe_os_error, format_setting_error
+from cloudgrpc.client.admin.client import AdminClient
+from cloudgrpc.client.admin.commands import common
+from cloudgrpc.client.admin.key import load_admin_key
+from cloudgrpc.client.admin.role import connect_to_gateway
+from cloudgrpc.client.admin.secrets.code import offer_replacement
+from cloudgrpc.client.terminal import recovery_kit, render
+from cloudgrpc.common.trust import held_kits, kit_master_keys
+from cloudgrpc.common.trust.newer_codes import NewerCodes
+from cloudgrpc.common.trust.secret_files import SecretFile
 from cloudgrpc.core.encryption import rotation
-from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import (
     CloudError,
     FilesNotRecovered,
@@ -24,20 +30,14 @@ from cloudgrpc.errors import (
     SecretInUse,
     UsageWrong,
 )
-from cloudgrpc.terminal import recovery_kit, render
-from cloudgrpc.text import text_files
-from cloudgrpc.text.reasons import describe_os_error, format_setting_error
-from cloudgrpc.trust import held_kits, kit_master_keys
-from cloudgrpc.trust.newer_codes import NewerCodes
-from cloudgrpc.trust.secret_files import SecretFile
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Sequence
     from pathlib import Path
 
+    from cloudgrpc.common.system.invocation import Invocation
     from cloudgrpc.config import Config
-    from cloudgrpc.system.invocation import Invocation
 
 PROG = "cloudgrpc secrets"
 MASTER = "master"

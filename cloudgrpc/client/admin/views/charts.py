@@ -6,8 +6,8 @@ import itertools
 from datetime import datetime
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.terminal.stream_table import display_width
 from cloudgrpc.core.units import format_percent, format_size
-from cloudgrpc.terminal.stream_table import display_width
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence

@@ -7,8 +7,8 @@ from datetime import datetime
 from enum import Enum
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.terminal.render import printable
 from cloudgrpc.core.event_kinds import KINDS, REJECTION_PREFIX, ClusterEvent
-from cloudgrpc.terminal.render import printable
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence

@@ -8,17 +8,17 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.client import EventSelection, EventStreamStart
-from cloudgrpc.admin.views import event_text
-from cloudgrpc.admin.views.event_text import EventSeverity
+from cloudgrpc.client.admin.client import EventSelection, EventStreamStart
+from cloudgrpc.client.admin.views import event_text
+from cloudgrpc.client.admin.views.event_text import EventSeverity
+from cloudgrpc.client.terminal import dates, render
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.terminal import dates, render
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Iterable
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 DEFAULT_LINES = 50

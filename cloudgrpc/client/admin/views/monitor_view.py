@@ -7,16 +7,16 @@ import sys
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.client import EventStreamStart
-from cloudgrpc.admin.feed import follow
-from cloudgrpc.admin.views import event_text, events_view
-from cloudgrpc.terminal import render
+from cloudgrpc.client.admin.client import EventStreamStart
+from cloudgrpc.client.admin.feed import follow
+from cloudgrpc.client.admin.views import event_text, events_view
+from cloudgrpc.client.terminal import render
 
 if TYPE_CHECKING:
     import argparse
     from datetime import datetime
 
-    from cloudgrpc.admin.client import AdminClient, EventSelection
+    from cloudgrpc.client.admin.client import AdminClient, EventSelection
     from cloudgrpc.errors import CloudError
 
 

@@ -5,14 +5,14 @@ from __future__ import annotations
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.views import charts, node_text
-from cloudgrpc.terminal import render
-from cloudgrpc.terminal.render import BOLD, DIM, styled
+from cloudgrpc.client.admin.views import charts, node_text
+from cloudgrpc.client.terminal import render
+from cloudgrpc.client.terminal.render import BOLD, DIM, styled
 
 if TYPE_CHECKING:
     import argparse
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 # ANSI styles

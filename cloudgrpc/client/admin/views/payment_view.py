@@ -6,22 +6,22 @@ from dataclasses import dataclass
 from datetime import UTC, date, datetime, timedelta
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.client import PaymentFilter
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.client.admin.client import PaymentFilter
 from cloudgrpc.client.payments import short
+from cloudgrpc.client.terminal import dates, receipt, render
+from cloudgrpc.client.terminal.money import TEST_MODE_LABELS
+from cloudgrpc.client.terminal.stream_table import StreamTable, terminal_width
 from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
 from cloudgrpc.core.units import format_size
-from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.terminal import dates, receipt, render
-from cloudgrpc.terminal.money import TEST_MODE_LABELS
-from cloudgrpc.terminal.stream_table import StreamTable, terminal_width
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Iterable, Mapping, Sequence
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 LABEL_WIDTH = 15

@@ -5,7 +5,9 @@ from __future__ import annotations
 from enum import Enum
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.views import charts
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.client.admin.views import charts
+from cloudgrpc.client.terminal.render import count
 from cloudgrpc.core.monitoring.admin_warnings import (
     MasterKeyMissingWarning,
     NodeDiskFailed,
@@ -15,9 +17,7 @@ from cloudgrpc.core.monitoring.admin_warnings import (
 from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.core.units import format_percent, format_size
-from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import Exit
-from cloudgrpc.terminal.render import count
 
 if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb

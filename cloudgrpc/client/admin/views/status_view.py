@@ -8,18 +8,18 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.views import charts, status_text
-from cloudgrpc.admin.views.status_text import ClusterState
+from cloudgrpc.client.admin.views import charts, status_text
+from cloudgrpc.client.admin.views.status_text import ClusterState
+from cloudgrpc.client.terminal import render
 from cloudgrpc.core.monitoring.admin_warnings import DatabaseBehind, ServerReplaced
 from cloudgrpc.core.monitoring.cluster_health import RISK_MESSAGES
 from cloudgrpc.core.units import format_percent, format_size
-from cloudgrpc.terminal import render
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Iterator
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 LABEL_WIDTH = 14

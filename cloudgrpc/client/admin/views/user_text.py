@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.views import charts
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.client.admin.views import charts
+from cloudgrpc.client.terminal.render import count, local_time, printable
 from cloudgrpc.core.units import format_percent, format_size
-from cloudgrpc.deployment import format_command
-from cloudgrpc.terminal.render import count, local_time, printable
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

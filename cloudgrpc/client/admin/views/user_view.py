@@ -6,18 +6,18 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.views import charts, event_text, payment_view, user_text
+from cloudgrpc.client.admin.views import charts, event_text, payment_view, user_text
+from cloudgrpc.client.terminal import receipt, render
+from cloudgrpc.client.terminal.client_names import format_client_name
+from cloudgrpc.client.terminal.render import BOLD, styled
+from cloudgrpc.client.terminal.stream_table import StreamTable
 from cloudgrpc.core.units import format_size
-from cloudgrpc.terminal import receipt, render
-from cloudgrpc.terminal.client_names import format_client_name
-from cloudgrpc.terminal.render import BOLD, styled
-from cloudgrpc.terminal.stream_table import StreamTable
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Sequence
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 LABEL_WIDTH = 14

@@ -7,14 +7,14 @@ from datetime import UTC, datetime
 from itertools import islice
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.views import user_text
-from cloudgrpc.terminal import render
-from cloudgrpc.terminal.stream_table import StreamTable
+from cloudgrpc.client.admin.views import user_text
+from cloudgrpc.client.terminal import render
+from cloudgrpc.client.terminal.stream_table import StreamTable
 
 if TYPE_CHECKING:
     import argparse
 
-    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.client.admin.client import AdminClient
 
 PAGE = 200
 

@@ -9,22 +9,22 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client import account
 from cloudgrpc.client.payments import is_without_purchases, tiers
+from cloudgrpc.client.shell import connected_apps
+from cloudgrpc.client.terminal import dependents, render
+from cloudgrpc.client.terminal.key_text import BACKUP_KEY_EFFECT
+from cloudgrpc.client.terminal.parser import Command, CommandParser
+from cloudgrpc.client.terminal.subcommands import SubcommandSet, run_action
+from cloudgrpc.common.system.files import is_replaceable, write_private
 from cloudgrpc.core.accounts.otp import check_email
 from cloudgrpc.errors import AccountClosed, InvalidField, LocalFile, NameTaken
-from cloudgrpc.shell import connected_apps
-from cloudgrpc.system.files import is_replaceable, write_private
-from cloudgrpc.terminal import dependents, render
-from cloudgrpc.terminal.key_text import BACKUP_KEY_EFFECT
-from cloudgrpc.terminal.parser import Command, CommandParser
-from cloudgrpc.terminal.subcommands import SubcommandSet, run_action
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Callable, Iterator
 
     from cloudgrpc.client.session import Session
+    from cloudgrpc.client.terminal.sign_in import SignInFlow, SignInPrompts
     from cloudgrpc.pb import cloud_storage_pb2 as pb
-    from cloudgrpc.terminal.sign_in import SignInFlow, SignInPrompts
 
 CLOSE_WARNING = (
     "You're about to close the account for {email}:",

@@ -6,11 +6,11 @@ import sys
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.address import address_of
+from cloudgrpc.client.shell.files.bulk_operations import BulkOperation
+from cloudgrpc.client.terminal import render, streams
+from cloudgrpc.client.terminal.completion_hints import REMOTE, REMOTE_FOLDER
+from cloudgrpc.client.terminal.parser import Command, CommandParser, SizeListingParser, parse_whole_number
 from cloudgrpc.errors import Missing, UsageWrong
-from cloudgrpc.shell.files.bulk_operations import BulkOperation
-from cloudgrpc.terminal import render, streams
-from cloudgrpc.terminal.completion_hints import REMOTE, REMOTE_FOLDER
-from cloudgrpc.terminal.parser import Command, CommandParser, SizeListingParser, parse_whole_number
 
 if TYPE_CHECKING:
     import argparse
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.client.places import Places, RemotePlace
     from cloudgrpc.client.session import Session
-    from cloudgrpc.shell.files.folder_tree import FolderTreePrinter, TreeBranch
+    from cloudgrpc.client.shell.files.folder_tree import FolderTreePrinter, TreeBranch
 
 PREVIOUS_FOLDER = "-"
 ASCII_LINES = str.maketrans("├└│─", "|`|-")
@@ -161,7 +161,7 @@ class BrowseCommands:
         print(render.printable(self._places().working.path))
 
     def _ls(self, args: argparse.Namespace) -> None:
-        from cloudgrpc.shell.files.listing import FolderLister, ListOptions
+        from cloudgrpc.client.shell.files.listing import FolderLister, ListOptions
 
         listing = FolderLister(self._places(), ListOptions(args.long, args.recursive, args.deleted))
         paths = args.paths or ["."]
@@ -171,7 +171,7 @@ class BrowseCommands:
             listing.show(paths)
 
     def _tree(self, args: argparse.Namespace) -> None:
-        from cloudgrpc.shell.files.folder_tree import FolderTreePrinter
+        from cloudgrpc.client.shell.files.folder_tree import FolderTreePrinter
 
         places = self._places()
         top = places.find(args.path)
@@ -184,7 +184,7 @@ class BrowseCommands:
             _print_tree(tree, top)
 
     def _stat(self, args: argparse.Namespace) -> None:
-        from cloudgrpc.shell.files.details import EntryDetailsPrinter
+        from cloudgrpc.client.shell.files.details import EntryDetailsPrinter
 
         places = self._places()
         details = EntryDetailsPrinter(self._session(), places)
@@ -200,7 +200,7 @@ class BrowseCommands:
         operation.finish("found")
 
     def _cat(self, args: argparse.Namespace) -> None:
-        from cloudgrpc.shell.files.printing import print_file
+        from cloudgrpc.client.shell.files.printing import print_file
 
         operation = BulkOperation()
         for place in operation.resolve(self._places(), args.paths):
@@ -239,6 +239,6 @@ def _tree_to_json(branches: Iterator[TreeBranch]) -> Iterator[dict[str, object]]
 
     Each item has the fields of `entries.to_json` plus "depth", which is 1 for direct children of the listed folder.
     """
-    from cloudgrpc.shell.files.entries import to_json
+    from cloudgrpc.client.shell.files.entries import to_json
 
     return ({**to_json(branch.place), "depth": branch.depth} for branch in branches)

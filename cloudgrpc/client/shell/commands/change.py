@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.shell.files.changes import ShellFileOperations
-from cloudgrpc.shell.files.removal import EntryRemover, RemoveOptions
-from cloudgrpc.terminal.completion_hints import REMOTE
-from cloudgrpc.terminal.parser import Command, CommandParser, add_if_version
+from cloudgrpc.client.shell.files.changes import ShellFileOperations
+from cloudgrpc.client.shell.files.removal import EntryRemover, RemoveOptions
+from cloudgrpc.client.terminal.completion_hints import REMOTE
+from cloudgrpc.client.terminal.parser import Command, CommandParser, add_if_version
 
 if TYPE_CHECKING:
     import argparse

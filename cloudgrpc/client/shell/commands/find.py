@@ -7,23 +7,23 @@ import sys
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text.collation import fold, path_key
 from cloudgrpc.client.address import ID, SHARED
+from cloudgrpc.client.shell.files.bulk_operations import BulkOperation
+from cloudgrpc.client.terminal import dates, render
+from cloudgrpc.client.terminal.completion_hints import REMOTE, REMOTE_FOLDER, suggest
+from cloudgrpc.client.terminal.parser import Command, CommandParser, SizeListingParser, parse_whole_number
+from cloudgrpc.client.terminal.sizes import parse_size
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.shell.files.bulk_operations import BulkOperation
-from cloudgrpc.terminal import dates, render
-from cloudgrpc.terminal.completion_hints import REMOTE, REMOTE_FOLDER, suggest
-from cloudgrpc.terminal.parser import Command, CommandParser, SizeListingParser, parse_whole_number
-from cloudgrpc.terminal.sizes import parse_size
-from cloudgrpc.text.collation import fold, path_key
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
     from cloudgrpc.client.places import Places, RemotePlace
     from cloudgrpc.client.session import Session
-    from cloudgrpc.shell.files.usage import FolderSizeTotals
+    from cloudgrpc.client.shell.files.usage import FolderSizeTotals
 
 KINDS = {"file": "file", "f": "file", "folder": "folder", "d": "folder"}
 TYPES = {
@@ -168,7 +168,7 @@ class FindCommands:
         request.words = " ".join([*args.terms, *map(quote_phrase, args.contents)])
         request.with_shares = bool(args.terms or args.contents) and searched.path == "/"
         if args.contents:
-            from cloudgrpc.shell.files.word_results import print_word_results
+            from cloudgrpc.client.shell.files.word_results import print_word_results
 
             results = search_with_contents(self._session(), searched, request)
             print_word_results(results, self._places(), as_json=args.json)
@@ -229,7 +229,7 @@ class FindCommands:
         A search with no criteria returns everything under the folder, which avoids listing each subfolder.
         """
         from cloudgrpc.client.search import search
-        from cloudgrpc.shell.files.usage import FolderSizeTotals
+        from cloudgrpc.client.shell.files.usage import FolderSizeTotals
 
         totals = FolderSizeTotals(place.path, depth)
         if place.file:
@@ -299,14 +299,19 @@ def _is_folder_argument(word: str) -> bool:
 
 
 def _items_to_json(items: list[RemotePlace]) -> Iterator[dict[str, object]]:
-    from cloudgrpc.shell.files.entries import to_json
+    from cloudgrpc.client.shell.files.entries import to_json
 
     return map(to_json, items)
 
 
 def _print_table(items: list[RemotePlace], places: Places) -> None:
-    from cloudgrpc.shell.files.entries import format_modified_cell, format_name_cell, format_size_cell, name_style
-    from cloudgrpc.terminal.stream_table import StreamTable
+    from cloudgrpc.client.shell.files.entries import (
+        format_modified_cell,
+        format_name_cell,
+        format_size_cell,
+        name_style,
+    )
+    from cloudgrpc.client.terminal.stream_table import StreamTable
 
     if not items:
         print("No matches found.")

@@ -6,11 +6,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.terminal import render
+from cloudgrpc.client.terminal.parser import Command, CommandParser
+from cloudgrpc.client.terminal.subcommands import SubcommandSet, run_action
 from cloudgrpc.client.trusted_gateways import KnownGateways
 from cloudgrpc.errors import GatewayUnknown
-from cloudgrpc.terminal import render
-from cloudgrpc.terminal.parser import Command, CommandParser
-from cloudgrpc.terminal.subcommands import SubcommandSet, run_action
 
 if TYPE_CHECKING:
     import argparse

@@ -6,16 +6,16 @@ from argparse import SUPPRESS
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.client import history
+from cloudgrpc.client.shell.commands.change import add_yes
+from cloudgrpc.client.shell.files import rewinding
+from cloudgrpc.client.shell.files.trash import ShellTrash
+from cloudgrpc.client.shell.files.trash_restore import RestoreOptions, TrashRestorer
+from cloudgrpc.client.shell.files.versions import ShellVersions
+from cloudgrpc.client.terminal import dates
+from cloudgrpc.client.terminal.completion_hints import REMOTE, REMOTE_FOLDER, TRASH
+from cloudgrpc.client.terminal.parser import Command, CommandParser, add_if_version, parse_version_number
+from cloudgrpc.client.terminal.subcommands import SubcommandSet, run_action
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.shell.commands.change import add_yes
-from cloudgrpc.shell.files import rewinding
-from cloudgrpc.shell.files.trash import ShellTrash
-from cloudgrpc.shell.files.trash_restore import RestoreOptions, TrashRestorer
-from cloudgrpc.shell.files.versions import ShellVersions
-from cloudgrpc.terminal import dates
-from cloudgrpc.terminal.completion_hints import REMOTE, REMOTE_FOLDER, TRASH
-from cloudgrpc.terminal.parser import Command, CommandParser, add_if_version, parse_version_number
-from cloudgrpc.terminal.subcommands import SubcommandSet, run_action
 
 if TYPE_CHECKING:
     import argparse

@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client import account
-from cloudgrpc.terminal import key_text, render
-from cloudgrpc.terminal.parser import Command, CommandParser
-from cloudgrpc.terminal.subcommands import SubcommandSet, run_action
+from cloudgrpc.client.terminal import key_text, render
+from cloudgrpc.client.terminal.parser import Command, CommandParser
+from cloudgrpc.client.terminal.subcommands import SubcommandSet, run_action
 
 if TYPE_CHECKING:
     import argparse

@@ -7,15 +7,15 @@ import getpass
 import sys
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text import text_files
+from cloudgrpc.client.shell.files.audience import add_reveal_flag, confirm_revealing_uploads
+from cloudgrpc.client.shell.files.links import ShellLinks
+from cloudgrpc.client.terminal import dates, sizes, terminal
+from cloudgrpc.client.terminal.completion_hints import REMOTE
+from cloudgrpc.client.terminal.parser import Command, CommandParser
+from cloudgrpc.client.terminal.subcommands import SubcommandSet, run_action
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.shell.files.audience import add_reveal_flag, confirm_revealing_uploads
-from cloudgrpc.shell.files.links import ShellLinks
-from cloudgrpc.terminal import dates, sizes, terminal
-from cloudgrpc.terminal.completion_hints import REMOTE
-from cloudgrpc.terminal.parser import Command, CommandParser
-from cloudgrpc.terminal.subcommands import SubcommandSet, run_action
-from cloudgrpc.text import text_files
 
 if TYPE_CHECKING:
     from collections.abc import Callable

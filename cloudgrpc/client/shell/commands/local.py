@@ -9,12 +9,12 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.terminal import render
+from cloudgrpc.client.terminal.completion_hints import LOCAL_FOLDER
+from cloudgrpc.client.terminal.home_paths import expand_home
+from cloudgrpc.client.terminal.parser import Command, CommandParser
+from cloudgrpc.common.system import console
 from cloudgrpc.errors import LocalCommandFailed, LocalFile, UsageWrong
-from cloudgrpc.system import console
-from cloudgrpc.terminal import render
-from cloudgrpc.terminal.completion_hints import LOCAL_FOLDER
-from cloudgrpc.terminal.home_paths import expand_home
-from cloudgrpc.terminal.parser import Command, CommandParser
 
 if TYPE_CHECKING:
     import argparse

@@ -9,10 +9,10 @@ from cloudgrpc.client import account
 from cloudgrpc.client.history import iter_event_pages
 from cloudgrpc.client.payments import tiers
 from cloudgrpc.client.storage import get_storage_info, get_storage_usage, set_auto_free
+from cloudgrpc.client.terminal import render
+from cloudgrpc.client.terminal.completion_hints import REMOTE_FOLDER
+from cloudgrpc.client.terminal.parser import Command, CommandParser, parse_whole_number
 from cloudgrpc.errors import SessionNeeded
-from cloudgrpc.terminal import render
-from cloudgrpc.terminal.completion_hints import REMOTE_FOLDER
-from cloudgrpc.terminal.parser import Command, CommandParser, parse_whole_number
 
 if TYPE_CHECKING:
     import argparse
@@ -83,8 +83,8 @@ class OverviewCommands:
         If --auto-free is given, first update that setting. It controls whether the oldest trash items and previous
         versions are deleted when an upload doesn't fit.
         """
-        from cloudgrpc.shell.files import storage_bar
-        from cloudgrpc.shell.payments import quota_breakdown
+        from cloudgrpc.client.shell.files import storage_bar
+        from cloudgrpc.client.shell.payments import quota_breakdown
 
         session = self._session()
         if args.auto_free:
@@ -115,7 +115,7 @@ class OverviewCommands:
 
 
 def _print_history(session: Session, pages: Iterator[list[pb.HistoryEntry]]) -> None:
-    from cloudgrpc.terminal.stream_table import StreamTable
+    from cloudgrpc.client.terminal.stream_table import StreamTable
 
     own_email = account.who_am_i(session).email
     table = StreamTable(["Date", "Activity"])

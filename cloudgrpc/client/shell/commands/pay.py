@@ -6,29 +6,29 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client.payments import PaymentClient, short, tiers
 from cloudgrpc.client.session import Session
+from cloudgrpc.client.shell.payments import offers, quota_breakdown, transfers
+from cloudgrpc.client.shell.payments.checkout import PurchaseOptions, build_renewal_options
+from cloudgrpc.client.shell.payments.payment_polling import WAIT_S
+from cloudgrpc.client.shell.payments.purchase import PurchaseFlow, show_gift
+from cloudgrpc.client.terminal import receipt, render, terminal
+from cloudgrpc.client.terminal.completion_hints import PAYMENT, TIER
+from cloudgrpc.client.terminal.flags import add_yes
+from cloudgrpc.client.terminal.money import PROVIDERS
+from cloudgrpc.client.terminal.parser import Command, CommandParser, parse_positive_int32, parse_whole_number
+from cloudgrpc.client.terminal.sizes import parse_size
+from cloudgrpc.client.terminal.subcommands import SubcommandSet, run_action
 from cloudgrpc.core.payments.offers import TRANSFER
 from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import NotSelling, NotSignedIn, SessionEnded, UsageWrong
-from cloudgrpc.shell.payments import offers, quota_breakdown, transfers
-from cloudgrpc.shell.payments.checkout import PurchaseOptions, build_renewal_options
-from cloudgrpc.shell.payments.payment_polling import WAIT_S
-from cloudgrpc.shell.payments.purchase import PurchaseFlow, show_gift
-from cloudgrpc.terminal import receipt, render, terminal
-from cloudgrpc.terminal.completion_hints import PAYMENT, TIER
-from cloudgrpc.terminal.flags import add_yes
-from cloudgrpc.terminal.money import PROVIDERS
-from cloudgrpc.terminal.parser import Command, CommandParser, parse_positive_int32, parse_whole_number
-from cloudgrpc.terminal.sizes import parse_size
-from cloudgrpc.terminal.subcommands import SubcommandSet, run_action
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Sequence
 
     from cloudgrpc.client.session import Gateway, SessionStore
+    from cloudgrpc.client.terminal.sign_in import SignInFlow, SignInPrompts
     from cloudgrpc.pb import cloud_storage_pb2 as pb
-    from cloudgrpc.terminal.sign_in import SignInFlow, SignInPrompts
 
 DEFAULT_LINES = 20
 ID_HELP = "payment ID or ID prefix (default: latest payment)"
@@ -258,7 +258,7 @@ class PayCommands:
         if args.json:
             render.print_json_list(receipt.to_json(payment) for page in pages for payment in page)
             return
-        from cloudgrpc.terminal.stream_table import StreamTable
+        from cloudgrpc.client.terminal.stream_table import StreamTable
 
         table = StreamTable(receipt.COLUMN_TITLES, right=receipt.NUMERIC_COLUMNS)
         rows = 0

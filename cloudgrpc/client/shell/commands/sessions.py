@@ -8,20 +8,20 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client import account
 from cloudgrpc.client.session import Session
+from cloudgrpc.client.shell import connected_apps
+from cloudgrpc.client.terminal import render
+from cloudgrpc.client.terminal.client_names import format_client_name
+from cloudgrpc.client.terminal.parser import Command, CommandParser
+from cloudgrpc.client.terminal.subcommands import SubcommandSet, run_action
 from cloudgrpc.errors import NotSignedIn, SessionUnknown, SignInLeft, UsageWrong
-from cloudgrpc.shell import connected_apps
-from cloudgrpc.terminal import render
-from cloudgrpc.terminal.client_names import format_client_name
-from cloudgrpc.terminal.parser import Command, CommandParser
-from cloudgrpc.terminal.subcommands import SubcommandSet, run_action
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Sequence
 
     from cloudgrpc.client.session import Gateway, SessionStore
+    from cloudgrpc.client.terminal.sign_in import SignInFlow, SignInPrompts
     from cloudgrpc.pb import cloud_storage_pb2 as pb
-    from cloudgrpc.terminal.sign_in import SignInFlow, SignInPrompts
 
 # The number of session ID digits to display: enough to tell a user's sessions apart.
 SHORT_ID_LENGTH = 8

@@ -5,13 +5,13 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.shell.files.audience import add_reveal_flag
+from cloudgrpc.client.shell.files.sharing import RESPONSES, ShellShares
+from cloudgrpc.client.terminal import dates
+from cloudgrpc.client.terminal.completion_hints import REMOTE
+from cloudgrpc.client.terminal.parser import Command, CommandParser
+from cloudgrpc.client.terminal.subcommands import SubcommandSet, run_action
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.shell.files.audience import add_reveal_flag
-from cloudgrpc.shell.files.sharing import RESPONSES, ShellShares
-from cloudgrpc.terminal import dates
-from cloudgrpc.terminal.completion_hints import REMOTE
-from cloudgrpc.terminal.parser import Command, CommandParser
-from cloudgrpc.terminal.subcommands import SubcommandSet, run_action
 
 if TYPE_CHECKING:
     import argparse

@@ -5,26 +5,26 @@ from __future__ import annotations
 import argparse
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.transfers.ranges import read_range
-from cloudgrpc.client.transfers.rate_limit import MIN_BYTES_S
-from cloudgrpc.terminal.completion_hints import LOCAL, LOCAL_TO_REMOTE, REMOTE, REMOTE_TO_LOCAL, SIDE
-from cloudgrpc.terminal.parser import (
+from cloudgrpc.client.terminal.completion_hints import LOCAL, LOCAL_TO_REMOTE, REMOTE, REMOTE_TO_LOCAL, SIDE
+from cloudgrpc.client.terminal.parser import (
     Command,
     CommandParser,
     add_if_version,
     parse_version_number,
     parse_version_or_none,
 )
-from cloudgrpc.terminal.sizes import parse_size
-from cloudgrpc.terminal.subcommands import SubcommandSet, run_action
+from cloudgrpc.client.terminal.sizes import parse_size
+from cloudgrpc.client.terminal.subcommands import SubcommandSet, run_action
+from cloudgrpc.client.transfers.ranges import read_range
+from cloudgrpc.client.transfers.rate_limit import MIN_BYTES_S
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from cloudgrpc.client.places import Places
     from cloudgrpc.client.session import Session
-    from cloudgrpc.shell.transfers.options import TransferOptions
-    from cloudgrpc.shell.transfers.unfinished_uploads import UnfinishedUploads
+    from cloudgrpc.client.shell.transfers.options import TransferOptions
+    from cloudgrpc.client.shell.transfers.unfinished_uploads import UnfinishedUploads
 
 
 def _parse_rate(text: str) -> int:
@@ -54,7 +54,7 @@ def _add_flush(parser: CommandParser) -> None:
 
 
 def _build_common_options(args: argparse.Namespace) -> TransferOptions:
-    from cloudgrpc.shell.transfers.options import TransferOptions
+    from cloudgrpc.client.shell.transfers.options import TransferOptions
 
     return TransferOptions(args.limit_rate, args.exclude or (), args.exclude_from or ())
 
@@ -271,7 +271,7 @@ class TransferCommands:
     # The methods below import the transfer modules lazily so that other commands start faster.
 
     def _upload(self, args: argparse.Namespace) -> None:
-        from cloudgrpc.shell.transfers.uploading import UploadCommand, UploadOptions
+        from cloudgrpc.client.shell.transfers.uploading import UploadCommand, UploadOptions
 
         options = UploadOptions(
             args.recursive,
@@ -286,8 +286,8 @@ class TransferCommands:
         UploadCommand(self._session(), self._places(), options, _build_common_options(args)).upload(args.paths, args.to)
 
     def _download(self, args: argparse.Namespace) -> None:
-        from cloudgrpc.shell.transfers.download_conflicts import ExistingFilePolicy
-        from cloudgrpc.shell.transfers.downloading import DownloadCommand, DownloadOptions
+        from cloudgrpc.client.shell.transfers.download_conflicts import ExistingFilePolicy
+        from cloudgrpc.client.shell.transfers.downloading import DownloadCommand, DownloadOptions
 
         options = DownloadOptions(
             args.recursive,
@@ -301,7 +301,7 @@ class TransferCommands:
         )
 
     def _sync(self, args: argparse.Namespace) -> None:
-        from cloudgrpc.shell.transfers.syncing import SyncCommand, SyncOptions
+        from cloudgrpc.client.shell.transfers.syncing import SyncCommand, SyncOptions
 
         options = SyncOptions(
             args.delete, args.dry_run, args.checksum, args.yes, args.json, args.backup_dir, not args.no_backup
@@ -317,6 +317,6 @@ class TransferCommands:
         self._unfinished_uploads().drop(args.ids, args.all)
 
     def _unfinished_uploads(self) -> UnfinishedUploads:
-        from cloudgrpc.shell.transfers.unfinished_uploads import UnfinishedUploads
+        from cloudgrpc.client.shell.transfers.unfinished_uploads import UnfinishedUploads
 
         return UnfinishedUploads(self._session())

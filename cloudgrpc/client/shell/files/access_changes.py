@@ -6,11 +6,11 @@ import sys
 from itertools import islice
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.shell.files import confirmation
+from cloudgrpc.client.shell.files.audience import list_readers
+from cloudgrpc.client.terminal import terminal
 from cloudgrpc.core.accounts.access_keys import is_access_key
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.shell.files import confirmation
-from cloudgrpc.shell.files.audience import list_readers
-from cloudgrpc.terminal import terminal
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client import sharing
 from cloudgrpc.client.shared_by_me import shared_by_me
+from cloudgrpc.client.terminal import render, terminal
 from cloudgrpc.core.sharing.audience import GrantKind
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.terminal import render, terminal
 
 if TYPE_CHECKING:
     import argparse

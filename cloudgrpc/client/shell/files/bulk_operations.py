@@ -6,8 +6,8 @@ import sys
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.terminal import render
 from cloudgrpc.errors import BadInput, CloudError, Missing, NotSignedIn, OutputFailed, Unavailable, UsageWrong
-from cloudgrpc.terminal import render
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

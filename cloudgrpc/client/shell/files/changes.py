@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING
 from cloudgrpc.client import changes
 from cloudgrpc.client.address import ID
 from cloudgrpc.client.changes import MoveOrCopyTarget
+from cloudgrpc.client.shell.files import access_changes
+from cloudgrpc.client.shell.files.bulk_operations import BulkOperation
+from cloudgrpc.client.terminal import render
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import Missing, NameTaken, UsageWrong
-from cloudgrpc.shell.files import access_changes
-from cloudgrpc.shell.files.bulk_operations import BulkOperation
-from cloudgrpc.terminal import render
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence

@@ -9,9 +9,9 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client import losses
+from cloudgrpc.client.terminal import render, terminal
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import PreconditionFailed, UsageWrong, WouldReveal
-from cloudgrpc.terminal import render, terminal
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.shell.files import audience
+from cloudgrpc.client.shell.files.entries import format_mode_cell, format_modified_cell, to_json
+from cloudgrpc.client.terminal import render
 from cloudgrpc.core.accounts.access_keys import is_access_key
 from cloudgrpc.core.units import format_size
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.shell.files import audience
-from cloudgrpc.shell.files.entries import format_mode_cell, format_modified_cell, to_json
-from cloudgrpc.terminal import render
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -7,9 +7,9 @@ import sys
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.places import UNTOLD
+from cloudgrpc.client.terminal import render
 from cloudgrpc.core.units import format_rfc3339, format_size
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.terminal import render
 
 if TYPE_CHECKING:
     from cloudgrpc.client.places import RemotePlace

@@ -6,11 +6,11 @@ import sys
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text.collation import path_key
 from cloudgrpc.client import sharing
+from cloudgrpc.client.terminal import link_text, render, terminal
 from cloudgrpc.core.files.link_urls import extract_token
 from cloudgrpc.errors import CloudError, LinkUnknown, Missing, UsageWrong
-from cloudgrpc.terminal import link_text, render, terminal
-from cloudgrpc.text.collation import path_key
 
 if TYPE_CHECKING:
     from cloudgrpc.client.places import Places, RemotePlace

@@ -7,9 +7,8 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec import Struct
 
-from cloudgrpc.errors import Missing
-from cloudgrpc.shell.files.bulk_operations import BulkOperation
-from cloudgrpc.shell.files.entries import (
+from cloudgrpc.client.shell.files.bulk_operations import BulkOperation
+from cloudgrpc.client.shell.files.entries import (
     format_id_cell,
     format_mode_cell,
     format_modified_cell,
@@ -20,8 +19,9 @@ from cloudgrpc.shell.files.entries import (
     name_style,
     to_json,
 )
-from cloudgrpc.terminal import render
-from cloudgrpc.terminal.stream_table import GAP, StreamTable, display_width, terminal_width
+from cloudgrpc.client.terminal import render
+from cloudgrpc.client.terminal.stream_table import GAP, StreamTable, display_width, terminal_width
+from cloudgrpc.errors import Missing
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client.remote_file import RemoteFile
 from cloudgrpc.client.transfers.transfer import Transfers
+from cloudgrpc.common.network.rpc import PIECE_BYTES
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.network.rpc import PIECE_BYTES
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING
 from cloudgrpc.client import changes, history, losses
 from cloudgrpc.client.address import DRIVE_PREFIX, ID
 from cloudgrpc.client.places import RemotePlace
+from cloudgrpc.client.shell.files.bulk_operations import BulkOperation
+from cloudgrpc.client.shell.files.changes import check_if_version, format_path
+from cloudgrpc.client.shell.files.confirmation import confirm_delete, confirm_entries, needs_confirmation
+from cloudgrpc.client.terminal import render, terminal
 from cloudgrpc.errors import CloudError, Missing
-from cloudgrpc.shell.files.bulk_operations import BulkOperation
-from cloudgrpc.shell.files.changes import check_if_version, format_path
-from cloudgrpc.shell.files.confirmation import confirm_delete, confirm_entries, needs_confirmation
-from cloudgrpc.terminal import render, terminal
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -5,10 +5,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client import history
+from cloudgrpc.client.shell.files.confirmation import require_terminal
+from cloudgrpc.client.terminal import render, terminal
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import PreconditionFailed, RewindIncomplete
-from cloudgrpc.shell.files.confirmation import require_terminal
-from cloudgrpc.terminal import render, terminal
 
 if TYPE_CHECKING:
     from cloudgrpc.client.session import Session

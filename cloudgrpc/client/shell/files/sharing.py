@@ -5,17 +5,17 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text.collation import path_key, sort_key
 from cloudgrpc.client import sharing
 from cloudgrpc.client.address import ID, SHARED
 from cloudgrpc.client.shared_by_me import shared_by_me
 from cloudgrpc.client.shared_with_me import shared_with_me
+from cloudgrpc.client.shell.files import audience
+from cloudgrpc.client.shell.files.changes import format_path
+from cloudgrpc.client.terminal import render, terminal, typed_text
 from cloudgrpc.core.accounts.sign_in_links import is_user_name
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import InvalidField, Missing, OwnerOnly, ShareUnknown, UsageWrong
-from cloudgrpc.shell.files import audience
-from cloudgrpc.shell.files.changes import format_path
-from cloudgrpc.terminal import render, terminal, typed_text
-from cloudgrpc.text.collation import path_key, sort_key
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

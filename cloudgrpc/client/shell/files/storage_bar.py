@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.terminal import render
 from cloudgrpc.core.units import format_size
-from cloudgrpc.terminal import render
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -8,16 +8,16 @@ from functools import partial
 from itertools import groupby
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text.collation import path_key
 from cloudgrpc.client import changes, history, losses
+from cloudgrpc.client.shell.files.bulk_operations import BulkOperation
+from cloudgrpc.client.shell.files.confirmation import confirm_entries, delete_if_confirmed, needs_confirmation
 from cloudgrpc.client.storage import get_storage_usage
+from cloudgrpc.client.terminal import render, terminal
+from cloudgrpc.client.terminal.stream_table import StreamTable
 from cloudgrpc.core.files.paths import make_loose_key, name_key
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import NotInTrash, OwnerOnly, SeveralInTrash
-from cloudgrpc.shell.files.bulk_operations import BulkOperation
-from cloudgrpc.shell.files.confirmation import confirm_entries, delete_if_confirmed, needs_confirmation
-from cloudgrpc.terminal import render, terminal
-from cloudgrpc.terminal.stream_table import StreamTable
-from cloudgrpc.text.collation import path_key
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -11,11 +11,11 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client import history
+from cloudgrpc.client.shell.files.bulk_operations import BulkOperation
+from cloudgrpc.client.shell.files.confirmation import restore_if_confirmed
+from cloudgrpc.client.shell.files.trash import ShellTrash, format_entry_path, format_item_count
+from cloudgrpc.client.terminal import dates, render, terminal
 from cloudgrpc.errors import NameTaken, PathTooLong, PlaceGone, QuotaExceeded, UsageWrong, WouldReveal
-from cloudgrpc.shell.files.bulk_operations import BulkOperation
-from cloudgrpc.shell.files.confirmation import restore_if_confirmed
-from cloudgrpc.shell.files.trash import ShellTrash, format_entry_path, format_item_count
-from cloudgrpc.terminal import dates, render, terminal
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

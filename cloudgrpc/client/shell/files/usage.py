@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text.collation import path_key
 from cloudgrpc.client.address import Address, address_of
-from cloudgrpc.text.collation import path_key
 
 if TYPE_CHECKING:
     from cloudgrpc.client.places import RemotePlace

@@ -6,11 +6,11 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client import history, losses
+from cloudgrpc.client.shell.files.bulk_operations import BulkOperation
+from cloudgrpc.client.shell.files.confirmation import delete_if_confirmed, restore_if_confirmed
+from cloudgrpc.client.terminal import render, terminal
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.shell.files.bulk_operations import BulkOperation
-from cloudgrpc.shell.files.confirmation import delete_if_confirmed, restore_if_confirmed
-from cloudgrpc.terminal import render, terminal
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

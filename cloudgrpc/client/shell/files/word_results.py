@@ -5,8 +5,8 @@ from __future__ import annotations
 import sys
 from typing import TYPE_CHECKING
 
-from cloudgrpc.shell.files.entries import to_json
-from cloudgrpc.terminal import render
+from cloudgrpc.client.shell.files.entries import to_json
+from cloudgrpc.client.terminal import render
 
 if TYPE_CHECKING:
     from cloudgrpc.client.places import Places

@@ -7,6 +7,17 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.payments import PaymentClient, build_order
+from cloudgrpc.client.shell.payments.offers import (
+    describe_pricing,
+    describe_purchase,
+    describe_suggestion,
+    format_choice,
+    get_tier,
+    multiply_tier,
+)
+from cloudgrpc.client.shell.payments.transfers import find_payment_number
+from cloudgrpc.client.terminal import terminal
+from cloudgrpc.client.terminal.money import PROVIDERS, format_payment_number, format_validity, network_name
 from cloudgrpc.config import Payments as PaymentSettings
 from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.core.payments.offers import TRANSFER
@@ -23,24 +34,13 @@ from cloudgrpc.errors import (
     TierUnknown,
     UsageWrong,
 )
-from cloudgrpc.shell.payments.offers import (
-    describe_pricing,
-    describe_purchase,
-    describe_suggestion,
-    format_choice,
-    get_tier,
-    multiply_tier,
-)
-from cloudgrpc.shell.payments.transfers import find_payment_number
-from cloudgrpc.terminal import terminal
-from cloudgrpc.terminal.money import PROVIDERS, format_payment_number, format_validity, network_name
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from cloudgrpc.client.session import Session
+    from cloudgrpc.client.terminal.sign_in import SignInPrompts
     from cloudgrpc.pb import cloud_storage_pb2 as pb
-    from cloudgrpc.terminal.sign_in import SignInPrompts
 
 # A long timeout, because the gateway waits for Campay during this request.
 BEGIN_TIMEOUT_S = 60.0

@@ -5,19 +5,19 @@ from __future__ import annotations
 from copy import copy
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.terminal import render
+from cloudgrpc.client.terminal.money import (
+    describe_mode,
+    format_payment_number,
+    format_validity,
+    payment_number_to_json,
+)
 from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.core.payments.offers import MAX_PRICE_XAF, MAX_QUANTITY
 from cloudgrpc.core.payments.payment_ids import SHORT_ID_DIGITS
 from cloudgrpc.core.payments.plans import PurchaseStart
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import TierUnknown, UsageWrong
-from cloudgrpc.terminal import render
-from cloudgrpc.terminal.money import (
-    describe_mode,
-    format_payment_number,
-    format_validity,
-    payment_number_to_json,
-)
 
 if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb

@@ -6,6 +6,7 @@ import time
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.payments import short
+from cloudgrpc.client.terminal.countdown import show_countdown
 from cloudgrpc.core.payments.offers import TRANSFER
 from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
 from cloudgrpc.errors import (
@@ -19,7 +20,6 @@ from cloudgrpc.errors import (
     TooSlow,
     Unavailable,
 )
-from cloudgrpc.terminal.countdown import show_countdown
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -8,24 +8,24 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.payments import PaymentClient, short, tiers
+from cloudgrpc.client.shell.files import storage_bar
+from cloudgrpc.client.shell.payments import transfers
+from cloudgrpc.client.shell.payments.checkout import Checkout, PurchaseCancelled
+from cloudgrpc.client.shell.payments.offers import multiply_tier
+from cloudgrpc.client.shell.payments.payment_polling import raise_unless_paid, wait_for
 from cloudgrpc.client.storage import get_storage_info, get_storage_usage
+from cloudgrpc.client.terminal import receipt, render, terminal
 from cloudgrpc.core.payments.offers import TRANSFER, check_same_terms
 from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
 from cloudgrpc.core.payments.phone import mask, normalise
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import InvalidField, PaymentEnded
-from cloudgrpc.shell.files import storage_bar
-from cloudgrpc.shell.payments import transfers
-from cloudgrpc.shell.payments.checkout import Checkout, PurchaseCancelled
-from cloudgrpc.shell.payments.offers import multiply_tier
-from cloudgrpc.shell.payments.payment_polling import raise_unless_paid, wait_for
-from cloudgrpc.terminal import receipt, render, terminal
 
 if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
+    from cloudgrpc.client.shell.payments.checkout import PurchaseOptions
+    from cloudgrpc.client.terminal.sign_in import SignInPrompts
     from cloudgrpc.pb import cloud_storage_pb2 as pb
-    from cloudgrpc.shell.payments.checkout import PurchaseOptions
-    from cloudgrpc.terminal.sign_in import SignInPrompts
 
 
 class PurchaseFlow:

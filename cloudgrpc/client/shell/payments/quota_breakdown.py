@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.shell.payments import offers
+from cloudgrpc.client.terminal import render
 from cloudgrpc.core.units import format_size
-from cloudgrpc.shell.payments import offers
-from cloudgrpc.terminal import render
 
 if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb

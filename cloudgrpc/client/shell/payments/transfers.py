@@ -5,12 +5,12 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.payments import short
+from cloudgrpc.client.terminal import render, terminal
+from cloudgrpc.client.terminal.money import format_payment_number
 from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.core.payments.offers import TRANSFER
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.errors import PaymentUnknown, PlaceUnknown, SecondPayment, TransactionIdUnclear, UsageWrong
-from cloudgrpc.terminal import render, terminal
-from cloudgrpc.terminal.money import format_payment_number
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence

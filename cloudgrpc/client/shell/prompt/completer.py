@@ -14,27 +14,27 @@ from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text.collation import sort_key
+from cloudgrpc.base.text.invisible_characters import is_one_line
 from cloudgrpc.client.address import DRIVE_PREFIX, SHARED
 from cloudgrpc.client.history import iter_trash_pages
 from cloudgrpc.client.payments import PaymentClient, tiers
 from cloudgrpc.client.places import PAGE, get_literal_prefix, natural_key
+from cloudgrpc.client.shell.line_parser import find_redirection
+from cloudgrpc.client.shell.prompt.completion_context import find_expected
+from cloudgrpc.client.terminal import render
+from cloudgrpc.client.terminal.completion_hints import CompletionKind, get_completion_hint
+from cloudgrpc.client.terminal.home_paths import expand_home
+from cloudgrpc.common.system.console import ESCAPE_CHAR
 from cloudgrpc.core.files.paths import make_loose_key, name_key
 from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.errors import CloudError
-from cloudgrpc.shell.line_parser import find_redirection
-from cloudgrpc.shell.prompt.completion_context import find_expected
-from cloudgrpc.system.console import ESCAPE_CHAR
-from cloudgrpc.terminal import render
-from cloudgrpc.terminal.completion_hints import CompletionKind, get_completion_hint
-from cloudgrpc.terminal.home_paths import expand_home
-from cloudgrpc.text.collation import sort_key
-from cloudgrpc.text.invisible_characters import is_one_line
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping
 
     from cloudgrpc.client.places import Places, RemotePlace
-    from cloudgrpc.terminal.parser import Command
+    from cloudgrpc.client.terminal.parser import Command
 
 # The maximum number of completions in a menu.
 MAX_COMPLETIONS = 500

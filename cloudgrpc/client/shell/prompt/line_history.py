@@ -12,8 +12,8 @@ import os
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from cloudgrpc.system.files import write_private
-from cloudgrpc.text.invisible_characters import is_one_line
+from cloudgrpc.base.text.invisible_characters import is_one_line
+from cloudgrpc.common.system.files import write_private
 
 if TYPE_CHECKING:
     from pathlib import Path

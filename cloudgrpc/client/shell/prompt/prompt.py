@@ -12,16 +12,16 @@ from cmd2.exceptions import Cmd2ShlexError, EmptyStatement
 from cmd2.parsing import StatementParser
 
 from cloudgrpc import __version__
-from cloudgrpc.shell.line_parser import LOCAL_PREFIX, find_redirection, split_words
-from cloudgrpc.shell.prompt.completer import Completer
-from cloudgrpc.system.executable import debounce_signal
+from cloudgrpc.client.shell.line_parser import LOCAL_PREFIX, find_redirection, split_words
+from cloudgrpc.client.shell.prompt.completer import Completer
+from cloudgrpc.common.system.executable import debounce_signal
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
-    from cloudgrpc.shell.prompt.line_history import CommandHistory
-    from cloudgrpc.shell.shell import Shell
-    from cloudgrpc.terminal.parser import Command
+    from cloudgrpc.client.shell.prompt.line_history import CommandHistory
+    from cloudgrpc.client.shell.shell import Shell
+    from cloudgrpc.client.terminal.parser import Command
 
 log = logging.getLogger(__name__)
 

@@ -7,11 +7,11 @@ import os
 from enum import StrEnum
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.shell.transfers.outcomes import print_note
+from cloudgrpc.client.terminal import render
+from cloudgrpc.client.terminal.terminal import ask, can_ask
 from cloudgrpc.client.transfers.disk_names import fold_name
 from cloudgrpc.core.files.paths import make_numbered_name
-from cloudgrpc.shell.transfers.outcomes import print_note
-from cloudgrpc.terminal import render
-from cloudgrpc.terminal.terminal import ask, can_ask
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable

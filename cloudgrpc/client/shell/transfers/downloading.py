@@ -13,6 +13,21 @@ from typing import TYPE_CHECKING
 
 from msgspec import Struct
 
+from cloudgrpc.client.shell.transfers.download_conflicts import DownloadConflictResolver, ExistingFilePolicy
+from cloudgrpc.client.shell.transfers.outcomes import (
+    describe_count,
+    describe_excluded,
+    describe_existing,
+    describe_missing,
+    describe_totals,
+    describe_transfer,
+    print_note,
+    raise_failures,
+)
+from cloudgrpc.client.shell.transfers.resume_hints import explain_how_to_resume, format_command, format_resume_hint
+from cloudgrpc.client.terminal import render
+from cloudgrpc.client.terminal.progress_bar import show_progress
+from cloudgrpc.client.terminal.terminal import can_ask, choose
 from cloudgrpc.client.transfers.attributes import (
     is_equal,
     is_transferable_link,
@@ -24,34 +39,19 @@ from cloudgrpc.client.transfers.file_download import Extent
 from cloudgrpc.client.transfers.folder_download import RemoteTree, TreeDownload, tree_into
 from cloudgrpc.client.transfers.local_files import destination, local_fault
 from cloudgrpc.client.transfers.partial_file import aside, create_symlink
+from cloudgrpc.common.system.files import HAS_LINKS, SEPARATORS
 from cloudgrpc.core.files.attributes import FileAttributes
 from cloudgrpc.errors import InvalidField, Missing, UsageWrong
-from cloudgrpc.shell.transfers.download_conflicts import DownloadConflictResolver, ExistingFilePolicy
-from cloudgrpc.shell.transfers.outcomes import (
-    describe_count,
-    describe_excluded,
-    describe_existing,
-    describe_missing,
-    describe_totals,
-    describe_transfer,
-    print_note,
-    raise_failures,
-)
-from cloudgrpc.shell.transfers.resume_hints import explain_how_to_resume, format_command, format_resume_hint
-from cloudgrpc.system.files import HAS_LINKS, SEPARATORS
-from cloudgrpc.terminal import render
-from cloudgrpc.terminal.progress_bar import show_progress
-from cloudgrpc.terminal.terminal import can_ask, choose
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from cloudgrpc.client.places import Places, RemotePlace
     from cloudgrpc.client.session import Session
+    from cloudgrpc.client.shell.transfers.options import TransferOptions
     from cloudgrpc.client.transfers.partial_file import Replace
     from cloudgrpc.client.transfers.ranges import Range
     from cloudgrpc.client.transfers.remote_entry import RemoteEntry
-    from cloudgrpc.shell.transfers.options import TransferOptions
 
 STDOUT = "-"
 

@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING
 
 from msgspec import Struct
 
+from cloudgrpc.client.shell.transfers.outcomes import warn_file_grew, warn_versions_dropped
 from cloudgrpc.client.transfers.excludes import ExcludePatterns, read_patterns
 from cloudgrpc.client.transfers.transfer import Transfers
-from cloudgrpc.shell.transfers.outcomes import warn_file_grew, warn_versions_dropped
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence

@@ -5,10 +5,10 @@ from __future__ import annotations
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.terminal import render
+from cloudgrpc.client.terminal.terminal import shell_quote
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import CloudError, TransferStopped
-from cloudgrpc.terminal import render
-from cloudgrpc.terminal.terminal import shell_quote
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -10,6 +10,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.address import SHARED
+from cloudgrpc.client.shell.transfers.outcomes import describe_totals, print_note, raise_failures
+from cloudgrpc.client.shell.transfers.resume_hints import explain_how_to_resume, format_command, format_resume_hint
+from cloudgrpc.client.terminal import render
+from cloudgrpc.client.terminal.progress_bar import show_progress
 from cloudgrpc.client.transfers.sync import (
     SyncRequest,
     describe_skipped,
@@ -21,23 +25,19 @@ from cloudgrpc.client.transfers.sync import (
 from cloudgrpc.client.transfers.sync_backups import BackupOptions
 from cloudgrpc.client.transfers.sync_directions import DownloadSync, UploadSync
 from cloudgrpc.client.transfers.sync_plan import list_files_to_read, plan_sync
+from cloudgrpc.common.system.files import exists
 from cloudgrpc.core.files.sync import SyncAction, SyncItemKind
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import LocalFile, SyncClash, UsageWrong
-from cloudgrpc.shell.transfers.outcomes import describe_totals, print_note, raise_failures
-from cloudgrpc.shell.transfers.resume_hints import explain_how_to_resume, format_command, format_resume_hint
-from cloudgrpc.system.files import exists
-from cloudgrpc.terminal import render
-from cloudgrpc.terminal.progress_bar import show_progress
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from cloudgrpc.client.places import Places
     from cloudgrpc.client.session import Session
+    from cloudgrpc.client.shell.transfers.options import TransferOptions
     from cloudgrpc.client.transfers.sync_report import SyncReport
     from cloudgrpc.core.files.sync import SyncPlan, SyncStep
-    from cloudgrpc.shell.transfers.options import TransferOptions
 
 KIND_LABELS = {
     SyncItemKind.FILE: "a file",

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.shell.files.bulk_operations import BulkOperation
+from cloudgrpc.client.terminal import render
 from cloudgrpc.client.uploads import discard, list_with_folders, unfinished_uploads
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import UploadUnknown, UsageWrong
-from cloudgrpc.shell.files.bulk_operations import BulkOperation
-from cloudgrpc.terminal import render
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

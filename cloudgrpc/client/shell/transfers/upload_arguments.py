@@ -8,10 +8,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.address import ID, is_pattern
+from cloudgrpc.client.terminal import render
+from cloudgrpc.client.terminal.terminal import can_ask, choose, shell_quote
+from cloudgrpc.common.system.files import SEPARATORS
 from cloudgrpc.errors import FolderUnknown, InvalidField, LocalFile, Missing, UsageWrong
-from cloudgrpc.system.files import SEPARATORS
-from cloudgrpc.terminal import render
-from cloudgrpc.terminal.terminal import can_ask, choose, shell_quote
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from cloudgrpc.shell.transfers.outcomes import describe_count, describe_excluded, warn_file_grew
+from cloudgrpc.client.shell.transfers.outcomes import describe_count, describe_excluded, warn_file_grew
 
 if TYPE_CHECKING:
     from pathlib import Path

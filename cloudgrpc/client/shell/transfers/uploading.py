@@ -9,6 +9,20 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.shell.transfers.outcomes import (
+    describe_existing,
+    describe_missing,
+    describe_totals,
+    describe_transfer,
+    print_note,
+    raise_failures,
+)
+from cloudgrpc.client.shell.transfers.resume_hints import explain_how_to_resume, format_command, format_resume_hint
+from cloudgrpc.client.shell.transfers.upload_arguments import STDIN, UploadArguments
+from cloudgrpc.client.shell.transfers.upload_counts import UploadCounts
+from cloudgrpc.client.terminal import render
+from cloudgrpc.client.terminal.progress_bar import show_progress
+from cloudgrpc.client.terminal.terminal import ProgressLine
 from cloudgrpc.client.transfers.attributes import (
     is_unreadable,
     update_in_drive,
@@ -19,33 +33,19 @@ from cloudgrpc.client.transfers.local_files import check_local_name
 from cloudgrpc.client.transfers.local_tree import left_out_words, plan
 from cloudgrpc.client.transfers.merge_plan import FileComparer, MergePlan, build_plan
 from cloudgrpc.client.transfers.parallel import Outcome
+from cloudgrpc.common.system import console
 from cloudgrpc.core.files.paths import check_name
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import UsageWrong, VersionMoved
-from cloudgrpc.shell.transfers.outcomes import (
-    describe_existing,
-    describe_missing,
-    describe_totals,
-    describe_transfer,
-    print_note,
-    raise_failures,
-)
-from cloudgrpc.shell.transfers.resume_hints import explain_how_to_resume, format_command, format_resume_hint
-from cloudgrpc.shell.transfers.upload_arguments import STDIN, UploadArguments
-from cloudgrpc.shell.transfers.upload_counts import UploadCounts
-from cloudgrpc.system import console
-from cloudgrpc.terminal import render
-from cloudgrpc.terminal.progress_bar import show_progress
-from cloudgrpc.terminal.terminal import ProgressLine
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from cloudgrpc.client.places import Places, RemotePlace
     from cloudgrpc.client.session import Session
+    from cloudgrpc.client.shell.transfers.options import TransferOptions
     from cloudgrpc.client.transfers.local_tree import LocalTree
     from cloudgrpc.pb import cloud_storage_pb2 as pb
-    from cloudgrpc.shell.transfers.options import TransferOptions
 
 RESUME_FLAG = "--resume"
 STDIN_NAME = "stdin"

@@ -12,13 +12,13 @@ from contextlib import closing, suppress
 from itertools import cycle
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.transfers.direct.connections import MAX_TICKET_AGE_S, CopyAbsent, NodeConnections
+from cloudgrpc.common.network.node_connections import MAX_TICKET_AGE_S, CopyAbsent, NodeConnections
+from cloudgrpc.common.system.buffers import LargeBuffer
+from cloudgrpc.common.system.console import wait_for_result
 from cloudgrpc.core.encryption.sealing import TAG_BYTES, ContentCipher
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, count_chunks
 from cloudgrpc.errors import ChunkCorrupt, CloudError, ContentDiffers
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.system.buffers import LargeBuffer
-from cloudgrpc.system.console import wait_for_result
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Generator, Iterator

@@ -15,14 +15,14 @@ from typing import TYPE_CHECKING
 
 import xxhash
 
-from cloudgrpc.client.transfers.direct.connections import MAX_TICKET_AGE_S, NodeConnections
 from cloudgrpc.client.transfers.direct.receipts import AcknowledgementBatcher
 from cloudgrpc.client.transfers.local_files import local_fault
+from cloudgrpc.common.network.node_connections import MAX_TICKET_AGE_S, NodeConnections
+from cloudgrpc.common.system.buffers import LargeBuffer
 from cloudgrpc.core.encryption.sealing import TAG_BYTES, ContentCipher
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.core.transfers.tickets import PAGE_CHUNKS
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.system.buffers import LargeBuffer
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

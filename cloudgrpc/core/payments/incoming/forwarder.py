@@ -9,12 +9,12 @@ from enum import StrEnum
 
 from msgspec import Struct
 
+from cloudgrpc.base.text.invisible_characters import is_one_line
 from cloudgrpc.core import field_errors
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.core.payments.incoming.transactions import TransactionHoldReason
 from cloudgrpc.core.payments.offers import MAX_PRICE_XAF
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.text.invisible_characters import is_one_line
 
 # The key is appended to this path, because the app only asks for a URL.
 PATH = "/forwarder/"

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 from msgspec import Struct
 from msgspec.structs import replace
 
+from cloudgrpc.base.text.collation import fold
 from cloudgrpc.core.clock import DAY_US, SECOND_US
 from cloudgrpc.core.payments.statements.parties import is_same_number
-from cloudgrpc.text.collation import fold
 
 if TYPE_CHECKING:
     from collections.abc import Collection

@@ -12,8 +12,8 @@ from dataclasses import dataclass
 from decimal import Decimal
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text.invisible_characters import clean_number
 from cloudgrpc.core.payments import money
-from cloudgrpc.text.invisible_characters import clean_number
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

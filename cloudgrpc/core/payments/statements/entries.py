@@ -11,9 +11,9 @@ from decimal import Decimal
 from enum import StrEnum
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text.collation import fold
+from cloudgrpc.base.text.invisible_characters import clean_number
 from cloudgrpc.core.payments import transaction_ids
-from cloudgrpc.text.collation import fold
-from cloudgrpc.text.invisible_characters import clean_number
 
 if TYPE_CHECKING:
     from datetime import datetime

@@ -19,10 +19,10 @@ from decimal import Decimal
 from enum import Enum, auto
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text.invisible_characters import clean_number
 from cloudgrpc.core.payments import money, transaction_ids
 from cloudgrpc.core.payments.statements import amounts, dates, entries, parties
 from cloudgrpc.core.payments.statements.entries import Entry, StatementEntryKind, normalise_words
-from cloudgrpc.text.invisible_characters import clean_number
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -6,20 +6,20 @@ import secrets
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.accounts.access_keys import KEY_BYTES, PREFIX, LinkFate
 from cloudgrpc.core.nodes.peers import CURRENT_PEER
-from cloudgrpc.meta.accounts import access_keys, backup_reminders, devices
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.meta.accounts import access_keys, backup_reminders, devices
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from cloudgrpc.core.accounts.access_keys import AccessKeyOptions
     from cloudgrpc.errors import CloudError
-    from cloudgrpc.meta.accounts.access_keys import ListedKey
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.tree import DriveLimits, Principal
+    from cloudgrpc.gateway.meta.accounts.access_keys import ListedKey
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.files.tree import DriveLimits, Principal
 
 # Interval between checks for full drives and phones that have stopped backing up.
 CHECK_INTERVAL_S = 600

@@ -17,7 +17,9 @@ from typing import TYPE_CHECKING
 
 import pyotp
 
-from cloudgrpc.actions.accounts.rate_limiter import PeerLimiter, RateLimiter
+from cloudgrpc.base.text.invisible_characters import is_one_line
+from cloudgrpc.common.system import clock
+from cloudgrpc.common.system.fair_semaphore import ACCOUNT, visitor_queue_name
 from cloudgrpc.core import field_errors
 from cloudgrpc.core.accounts import anonymous_limits
 from cloudgrpc.core.accounts.access_keys import S3_SECRET_LENGTH, is_access_key
@@ -42,7 +44,8 @@ from cloudgrpc.errors import (
     SessionNeeded,
     TooManyTries,
 )
-from cloudgrpc.meta.accounts import (
+from cloudgrpc.gateway.actions.accounts.rate_limiter import PeerLimiter, RateLimiter
+from cloudgrpc.gateway.meta.accounts import (
     access_key_auth,
     accounts,
     email_budget,
@@ -54,10 +57,7 @@ from cloudgrpc.meta.accounts import (
     sessions,
     sign_in_links,
 )
-from cloudgrpc.meta.accounts.email_budget import EmailGrant
-from cloudgrpc.system import clock
-from cloudgrpc.system.fair_semaphore import ACCOUNT, visitor_queue_name
-from cloudgrpc.text.invisible_characters import is_one_line
+from cloudgrpc.gateway.meta.accounts.email_budget import EmailGrant
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Coroutine
@@ -68,9 +68,9 @@ if TYPE_CHECKING:
     from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
     from cloudgrpc.core.nodes.peers import PeerInfo
     from cloudgrpc.core.s3.signature import SignatureChain
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
+    from cloudgrpc.gateway.meta.db import Database
 
 log = logging.getLogger(__name__)
 

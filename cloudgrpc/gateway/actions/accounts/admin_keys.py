@@ -17,14 +17,14 @@ from cloudgrpc.core.accounts.anonymous_limits import build_guess_limits
 from cloudgrpc.core.accounts.rate_limit import ceil_seconds
 from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.errors import AdminKeyUnknown, AdminKeyWrong, AdminRoleTooLow, CloudError, TooManyTries
-from cloudgrpc.meta.accounts import admin_keys, rate_limits
+from cloudgrpc.gateway.meta.accounts import admin_keys, rate_limits
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from cloudgrpc.core.accounts.rate_limit import RateLimit
-    from cloudgrpc.meta.accounts.models import AdminKey
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.meta.accounts.models import AdminKey
+    from cloudgrpc.gateway.meta.db import Database
 
 log = logging.getLogger(__name__)
 

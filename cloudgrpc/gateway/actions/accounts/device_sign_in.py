@@ -10,20 +10,20 @@ from __future__ import annotations
 import secrets
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text.invisible_characters import is_one_line
 from cloudgrpc.core.accounts.access_keys import MAX_NAME_LENGTH, AccessKeyOptions
 from cloudgrpc.core.accounts.device_links import DeviceLinks, DeviceRequest
 from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.core.webdav.phones import detect_phone
-from cloudgrpc.meta.accounts import access_keys
-from cloudgrpc.meta.db import now
-from cloudgrpc.text.invisible_characters import is_one_line
+from cloudgrpc.gateway.meta.accounts import access_keys
+from cloudgrpc.gateway.meta.db import now
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.tree import DriveLimits
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.files.tree import DriveLimits
 
 SECRET_BYTES = 32
 DEFAULT_DEVICE_NAME = "App"

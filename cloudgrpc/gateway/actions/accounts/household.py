@@ -8,15 +8,15 @@ from __future__ import annotations
 import ipaddress
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.network.local_addresses import is_own_address
 from cloudgrpc.core.accounts.site import CLOSED, INVITATION
 from cloudgrpc.core.nodes.peers import CURRENT_PEER
-from cloudgrpc.meta.accounts import users
-from cloudgrpc.network.local_addresses import is_own_address
+from cloudgrpc.gateway.meta.accounts import users
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.accounts.site import SiteAdmin
-    from cloudgrpc.actions.clock_monitor import ClockMonitor
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.actions.accounts.site import SiteAdmin
+    from cloudgrpc.gateway.actions.clock_monitor import ClockMonitor
+    from cloudgrpc.gateway.meta.db import Database
 
 # A server with more accounts probably belongs to a school or office, whose users needn't know about each other.
 MAX_MEMBERS = 20

@@ -11,11 +11,11 @@ from cloudgrpc.core.accounts.clients import IMPORT_CLIENT
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files.paths import check_name
 from cloudgrpc.errors import ServerSecretsNeeded
-from cloudgrpc.meta.accounts import imports
+from cloudgrpc.gateway.meta.accounts import imports
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.accounts.accounts import Accounts
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.actions.accounts.accounts import Accounts
+    from cloudgrpc.gateway.meta.db import Database
 
 
 class ImportSessions:

@@ -11,7 +11,7 @@ import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc import languages
+from cloudgrpc.base import languages
 from cloudgrpc.core.accounts.email_topics import ANNOUNCEMENTS, SHARES, EmailTopic
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.accounts.notifications import NOTIFICATION_TYPES, AlertNotification, from_stored
@@ -19,15 +19,15 @@ from cloudgrpc.core.accounts.site import SiteSettings, from_config
 from cloudgrpc.core.encryption.sealing import decrypt_text
 from cloudgrpc.core.monitoring import alerts
 from cloudgrpc.errors import InvalidField, LinkEnded
-from cloudgrpc.meta.accounts import locales, notification_lists, notifications, site, site_time_zone, sms
-from cloudgrpc.meta.accounts.models import Account, ListedNotice
+from cloudgrpc.gateway.meta.accounts import locales, notification_lists, notifications, site, site_time_zone, sms
+from cloudgrpc.gateway.meta.accounts.models import Account, ListedNotice
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from cloudgrpc.config import Config
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.db import Database
 
 # Matches the format of IANA time zone names, and prevents path traversal out of the time zone database's folder.
 ZONE_NAME = re.compile(r"(?!/)[\w+/-]{0,64}", re.ASCII)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.languages import Phrase
 from cloudgrpc.core.accounts import notification_texts
 from cloudgrpc.core.accounts import notifications as words
 from cloudgrpc.core.accounts.email_topics import UNSUBSCRIBE_PATH
@@ -12,17 +13,16 @@ from cloudgrpc.core.encryption.sealing import decrypt_text
 from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, EmailDelayed, SmsDelayed
 from cloudgrpc.core.units import CountFact, SizeFact
 from cloudgrpc.errors import CloudError
-from cloudgrpc.languages import Phrase
-from cloudgrpc.meta.accounts import email_budget, notification_lists, notifications, site_time_zone, sms
+from cloudgrpc.gateway.meta.accounts import email_budget, notification_lists, notifications, site_time_zone, sms
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    from cloudgrpc.actions.accounts.notification_lists import NotificationLists
-    from cloudgrpc.actions.jobs import Jobs
     from cloudgrpc.config import Config
     from cloudgrpc.core.accounts.email_priority import EmailBudget
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.actions.accounts.notification_lists import NotificationLists
+    from cloudgrpc.gateway.actions.jobs import Jobs
+    from cloudgrpc.gateway.meta.db import Database
 
     # Arguments: email address, subject, body, and unsubscribe URL (or "").
     Notify = Callable[[str, str, str, str], Awaitable[None]]

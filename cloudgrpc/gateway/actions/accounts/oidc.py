@@ -17,8 +17,9 @@ from functools import cached_property
 from typing import TYPE_CHECKING, TypeVar
 from urllib.parse import parse_qsl
 
-from cloudgrpc.actions.accounts.accounts import check_full_name
-from cloudgrpc.actions.single_flight import SingleFlight
+from cloudgrpc.base.text.invisible_characters import sanitise_for_log
+from cloudgrpc.common.system import clock
+from cloudgrpc.common.system.single_flight import SingleFlight
 from cloudgrpc.core.accounts import anonymous_limits
 from cloudgrpc.core.accounts.oidc import (
     REDIRECT_PATH,
@@ -31,23 +32,22 @@ from cloudgrpc.core.accounts.oidc import (
 from cloudgrpc.core.accounts.rate_limit import ceil_seconds
 from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.errors import OidcEmailUnverified, OidcFailed, OidcUnavailable, TooManyTries
-from cloudgrpc.meta.accounts import oidc_links, oidc_removal, oidc_reviews, rate_limits
-from cloudgrpc.meta.db import now
-from cloudgrpc.system import clock
-from cloudgrpc.text.invisible_characters import sanitise_for_log
+from cloudgrpc.gateway.actions.accounts.accounts import check_full_name
+from cloudgrpc.gateway.meta.accounts import oidc_links, oidc_removal, oidc_reviews, rate_limits
+from cloudgrpc.gateway.meta.db import now
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from cloudgrpc.actions.accounts.accounts import Accounts
     from cloudgrpc.config.settings import Oidc
     from cloudgrpc.core.accounts.device_links import DeviceLinks
     from cloudgrpc.core.accounts.site import SiteSettings
-    from cloudgrpc.integrations.oidc import Authentication, OidcClient, ProviderMetadata
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.accounts.oidc_links import ListedOidcLink
-    from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.actions.accounts.accounts import Accounts
+    from cloudgrpc.gateway.integrations.oidc import Authentication, OidcClient, ProviderMetadata
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.oidc_links import ListedOidcLink
+    from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
+    from cloudgrpc.gateway.meta.db import Database
 
 T = TypeVar("T")
 
@@ -237,7 +237,7 @@ class OidcSignIn:
     @cached_property
     def _client(self) -> OidcClient:
         # Imported lazily, because requests and PyJWT are slow to load and most servers have no provider.
-        from cloudgrpc.integrations.oidc import OidcClient
+        from cloudgrpc.gateway.integrations.oidc import OidcClient
 
         return OidcClient(self._settings, self._redirect_uri)
 
@@ -254,7 +254,7 @@ class OidcSignIn:
 
     async def _ask(self, request: Callable[[], T]) -> T:
         """Run a blocking request to the provider, and log any failure. Raises: OidcFailed, OidcUnavailable."""
-        from cloudgrpc.integrations.oidc import FaultKind, ProviderFault
+        from cloudgrpc.gateway.integrations.oidc import FaultKind, ProviderFault
 
         try:
             async with asyncio.timeout(DEADLINE_S):

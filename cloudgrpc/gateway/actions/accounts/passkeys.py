@@ -13,16 +13,16 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.accounts.device_links import Challenge
 from cloudgrpc.core.accounts.otp import check_email
 from cloudgrpc.core.nodes.peers import CURRENT_PEER
-from cloudgrpc.integrations.webauthn import RelyingParty, WebAuthnResponse
-from cloudgrpc.meta.accounts import passkeys
-from cloudgrpc.meta.db import now
+from cloudgrpc.gateway.integrations.webauthn import RelyingParty, WebAuthnResponse
+from cloudgrpc.gateway.meta.accounts import passkeys
+from cloudgrpc.gateway.meta.db import now
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.accounts.accounts import Accounts
     from cloudgrpc.core.accounts.device_links import DeviceLinks
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.accounts.passkeys import ListedPasskey
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.actions.accounts.accounts import Accounts
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.passkeys import ListedPasskey
+    from cloudgrpc.gateway.meta.db import Database
 
 
 # A sign-in challenge isn't tied to an account, because the user isn't known until the passkey identifies them.

@@ -10,10 +10,10 @@ import asyncio
 from collections import Counter
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.accounts.rate_limit import RateLimit, ceil_seconds, try_reserve
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.errors import TooManyCalls
-from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import PeerInfo

@@ -6,20 +6,20 @@ import json
 import logging
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.accounts.accounts import check_full_name
 from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.errors import InvalidField, ProofMissing
-from cloudgrpc.meta.accounts import accounts, closed_accounts, exports, sessions
-from cloudgrpc.meta.transfers import access
+from cloudgrpc.gateway.actions.accounts.accounts import check_full_name
+from cloudgrpc.gateway.meta.accounts import accounts, closed_accounts, exports, sessions
+from cloudgrpc.gateway.meta.transfers import access
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
     from cloudgrpc.config import Upkeep
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.accounts.exports import Row, Section
-    from cloudgrpc.meta.accounts.sessions import ActiveSession
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.exports import Row, Section
+    from cloudgrpc.gateway.meta.accounts.sessions import ActiveSession
+    from cloudgrpc.gateway.meta.db import Database
 
 log = logging.getLogger(__name__)
 

@@ -10,17 +10,17 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.accounts.accounts import check_full_name
 from cloudgrpc.core.accounts import sign_in_links as rules
 from cloudgrpc.core.nodes.peers import CURRENT_PEER
-from cloudgrpc.meta.accounts import sign_in_links
+from cloudgrpc.gateway.actions.accounts.accounts import check_full_name
+from cloudgrpc.gateway.meta.accounts import sign_in_links
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
-    from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
+    from cloudgrpc.gateway.meta.db import Database
 
 
 @dataclass(frozen=True)

@@ -6,9 +6,7 @@ import contextlib
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.actions.page_tokens import read_token, write_token
-from cloudgrpc.actions.read_cache import ReadCache
-from cloudgrpc.actions.single_flight import SingleFlight
+from cloudgrpc.common.system.single_flight import SingleFlight
 from cloudgrpc.config import SITE_RULES
 from cloudgrpc.core import field_errors
 from cloudgrpc.core.accounts import custom_texts, terms
@@ -34,8 +32,10 @@ from cloudgrpc.errors import (
     QuotasShared,
     TermsChanged,
 )
-from cloudgrpc.meta.accounts import invitations, locales, notifications, overcommit, site, site_time_zone
-from cloudgrpc.meta.accounts.terms import accept, is_accepted
+from cloudgrpc.gateway.actions.page_tokens import read_token, write_token
+from cloudgrpc.gateway.actions.read_cache import ReadCache
+from cloudgrpc.gateway.meta.accounts import invitations, locales, notifications, overcommit, site, site_time_zone
+from cloudgrpc.gateway.meta.accounts.terms import accept, is_accepted
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -45,8 +45,8 @@ if TYPE_CHECKING:
     from cloudgrpc.core.accounts.locales import Locale
     from cloudgrpc.core.accounts.site import SiteSettings
     from cloudgrpc.core.accounts.terms import Terms
-    from cloudgrpc.meta.accounts.models import Invitation
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.meta.accounts.models import Invitation
+    from cloudgrpc.gateway.meta.db import Database
 
 # How long pages may show stale settings after a change made through another gateway.
 CACHE_TTL_S = 2.0

@@ -6,22 +6,22 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.accounts.accounts import check_full_name
-from cloudgrpc.actions.page_tokens import read_token, write_token
+from cloudgrpc.base.text.invisible_characters import is_one_line
 from cloudgrpc.core import field_errors
 from cloudgrpc.core.accounts.otp import check_email
 from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.errors import InvalidField, ListTooLong
-from cloudgrpc.meta.accounts import account_admin, email_change, overcommit, shared_quotas, users, waiting_time
-from cloudgrpc.text.invisible_characters import is_one_line
+from cloudgrpc.gateway.actions.accounts.accounts import check_full_name
+from cloudgrpc.gateway.actions.page_tokens import read_token, write_token
+from cloudgrpc.gateway.meta.accounts import account_admin, email_change, overcommit, shared_quotas, users, waiting_time
 
 if TYPE_CHECKING:
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
-    from cloudgrpc.meta.accounts.account_admin import StatusChange
-    from cloudgrpc.meta.accounts.email_change import WaitingItems
-    from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-    from cloudgrpc.meta.accounts.users import UserDetails, UserSummary
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.meta.accounts.account_admin import StatusChange
+    from cloudgrpc.gateway.meta.accounts.email_change import WaitingItems
+    from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
+    from cloudgrpc.gateway.meta.accounts.users import UserDetails, UserSummary
+    from cloudgrpc.gateway.meta.db import Database
 
 MAX_PAGE_SIZE = 10_000
 # Each account takes at least 100 bytes on the wire, so a 4 MiB response can't fit more than this.

@@ -13,25 +13,25 @@ from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.backups import spool
-from cloudgrpc.actions.backups.sealed_files import SealedFiles
+from cloudgrpc.common.system.shielding import run_shielded
 from cloudgrpc.core.backups import backup_format
 from cloudgrpc.core.backups.change_log import find_paths
 from cloudgrpc.core.backups.node_backups import BACKUP_PREFIX, JOURNAL_PREFIX, SEGMENT_PREFIX
 from cloudgrpc.core.backups.timelines import find_heads
 from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.errors import BackupUnreadable, NoBackupFound
-from cloudgrpc.meta.backups import journal, log_compaction
-from cloudgrpc.meta.backups.restoring import read_parts
-from cloudgrpc.system.shielding import run_shielded
+from cloudgrpc.gateway.actions.backups import spool
+from cloudgrpc.gateway.actions.backups.sealed_files import SealedFiles
+from cloudgrpc.gateway.meta.backups import journal, log_compaction
+from cloudgrpc.gateway.meta.backups.restoring import read_parts
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Sequence
     from pathlib import Path
 
-    from cloudgrpc.actions.backups.sealed_files import Keys, SealedFile, SealedFileListing, Stores
     from cloudgrpc.core.backups.node_backups import BackupManifest
     from cloudgrpc.core.backups.timelines import History, LogPoint
+    from cloudgrpc.gateway.actions.backups.sealed_files import Keys, SealedFile, SealedFileListing, Stores
 
 
 DAMAGED_REASON = "it's damaged on every disk that has it"

@@ -10,7 +10,6 @@ import logging
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.backups.sealed_files import list_pieces, unseal
 from cloudgrpc.core.replication.scrub import BATCH
 from cloudgrpc.errors import (
     BackupUnreadable,
@@ -21,16 +20,17 @@ from cloudgrpc.errors import (
     NodesTooFew,
     NodeUnavailable,
 )
+from cloudgrpc.gateway.actions.backups.sealed_files import list_pieces, unseal
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from cloudgrpc.actions.backups.backup_store import BackupStore
-    from cloudgrpc.actions.backups.sealed_files import Keys
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
-    from cloudgrpc.chunks.base import ChunkData, ChunkStore
+    from cloudgrpc.common.chunks.base import ChunkData, ChunkStore
     from cloudgrpc.core.backups.node_backups import BackupPiece
-    from cloudgrpc.meta.nodes.nodes import NodeState
+    from cloudgrpc.gateway.actions.backups.backup_store import BackupStore
+    from cloudgrpc.gateway.actions.backups.sealed_files import Keys
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.gateway.meta.nodes.nodes import NodeState
 
 log = logging.getLogger(__name__)
 

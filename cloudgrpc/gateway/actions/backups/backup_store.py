@@ -8,28 +8,28 @@ import os
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.backups.backup_reader import BackupReader
-from cloudgrpc.actions.backups.sealed_files import PAGE
-from cloudgrpc.chunks import sealed_store
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.backups.node_backups import SEGMENT_PREFIX, BackupPiece, encode_first_piece
 from cloudgrpc.core.encryption.rotation import compute_fingerprint
 from cloudgrpc.core.nodes.problems import CapacityNearlyReached
 from cloudgrpc.core.replication import placement
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import CloudError, NodesTooFew
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.actions.backups.backup_reader import BackupReader
+from cloudgrpc.gateway.actions.backups.sealed_files import PAGE
+from cloudgrpc.gateway.chunks import sealed_store
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator
     from pathlib import Path
     from typing import BinaryIO
 
-    from cloudgrpc.actions.backups.sealed_files import Keys, SealedFile, SealedFiles
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
-    from cloudgrpc.chunks.base import ChunkStore
+    from cloudgrpc.common.chunks.base import ChunkStore
     from cloudgrpc.core.backups.node_backups import BackupManifest
     from cloudgrpc.core.replication.placement import PlacementCandidate
-    from cloudgrpc.meta.nodes.nodes import NodeState
+    from cloudgrpc.gateway.actions.backups.sealed_files import Keys, SealedFile, SealedFiles
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.gateway.meta.nodes.nodes import NodeState
 
 log = logging.getLogger(__name__)
 

@@ -8,11 +8,11 @@ from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING
 
 from cloudgrpc import __version__
-from cloudgrpc.actions.backups import spool
-from cloudgrpc.actions.backups.restored_access import RestoredAccessReview, review
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.errors import DatabaseDamaged, NotRestored
-from cloudgrpc.meta.backups import (
+from cloudgrpc.gateway.actions.backups import spool
+from cloudgrpc.gateway.actions.backups.restored_access import RestoredAccessReview, review
+from cloudgrpc.gateway.meta.backups import (
     backup,
     change_log,
     integrity,
@@ -23,23 +23,23 @@ from cloudgrpc.meta.backups import (
     revocation_replay,
     rollback,
 )
-from cloudgrpc.meta.events import events
+from cloudgrpc.gateway.meta.events import events
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Sequence
     from pathlib import Path
     from typing import BinaryIO
 
-    from cloudgrpc.actions.backups.restore_mode import RestoreMode
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
     from cloudgrpc.core.backups.backup_format import BackupHeader
     from cloudgrpc.core.backups.timelines import LogPoint
-    from cloudgrpc.meta.backups.backup import BackupResult
-    from cloudgrpc.meta.backups.journal import JournalRecords
-    from cloudgrpc.meta.backups.restored_access import AccessCounts, AccessSelection
-    from cloudgrpc.meta.backups.restoring import BackupRestoreResult
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.actions.backups.restore_mode import RestoreMode
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.gateway.meta.backups.backup import BackupResult
+    from cloudgrpc.gateway.meta.backups.journal import JournalRecords
+    from cloudgrpc.gateway.meta.backups.restored_access import AccessCounts, AccessSelection
+    from cloudgrpc.gateway.meta.backups.restoring import BackupRestoreResult
+    from cloudgrpc.gateway.meta.db import Database
 
 log = logging.getLogger(__name__)
 

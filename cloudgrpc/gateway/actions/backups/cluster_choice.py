@@ -11,16 +11,16 @@ import asyncio
 import logging
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.backups.disk_ownership import DiskOwnership, identify_owner
 from cloudgrpc.core.nodes.node_registration import INSTANCE_ID
 from cloudgrpc.errors import NodeUnavailable
-from cloudgrpc.meta.backups import restore_mode
+from cloudgrpc.gateway.actions.backups.disk_ownership import DiskOwnership, identify_owner
+from cloudgrpc.gateway.meta.backups import restore_mode
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.backups.sealed_files import Keys
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.nodes.nodes import NodeState
+    from cloudgrpc.gateway.actions.backups.sealed_files import Keys
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.nodes.nodes import NodeState
 
 log = logging.getLogger(__name__)
 

@@ -11,17 +11,17 @@ import logging
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.system import clock
+from cloudgrpc.common.trust import private_files
 from cloudgrpc.core.monitoring.admin_warnings import DatabaseCorrupt
 from cloudgrpc.errors import DatabaseDamaged
-from cloudgrpc.meta.backups import integrity
-from cloudgrpc.system import clock
-from cloudgrpc.trust import private_files
+from cloudgrpc.gateway.meta.backups import integrity
 
 if TYPE_CHECKING:
     from pathlib import Path
 
     from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.meta.db import Database
 
 log = logging.getLogger(__name__)
 

@@ -9,14 +9,14 @@ from __future__ import annotations
 from enum import IntEnum
 from typing import TYPE_CHECKING, NamedTuple
 
-from cloudgrpc.actions.backups.sealed_files import list_pieces, unseal
 from cloudgrpc.core.backups.node_backups import BACKUP_PREFIX, SEGMENT_PREFIX
 from cloudgrpc.errors import ChunkCorrupt, CloudError
+from cloudgrpc.gateway.actions.backups.sealed_files import list_pieces, unseal
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.chunks.base import ChunkStore
+    from cloudgrpc.common.chunks.base import ChunkStore
 
 # How many of the newest files of each kind to try. An outdated recovery kit may only decrypt the older ones.
 MAX_FILES = 50

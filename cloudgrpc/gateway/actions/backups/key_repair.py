@@ -9,23 +9,23 @@ from __future__ import annotations
 import logging
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.backups import spool
-from cloudgrpc.actions.backups.backup_reader import run_in_thread
 from cloudgrpc.core.backups import backup_format
 from cloudgrpc.core.backups.key_check import KeyCheck, iter_keys, replace_keys
 from cloudgrpc.core.monitoring.admin_warnings import KeysDamaged
 from cloudgrpc.errors import BackupUnreadable
-from cloudgrpc.meta.backups.restoring import PIECE_BYTES, read_parts
-from cloudgrpc.meta.encryption import stored_keys
+from cloudgrpc.gateway.actions.backups import spool
+from cloudgrpc.gateway.actions.backups.backup_reader import run_in_thread
+from cloudgrpc.gateway.meta.backups.restoring import PIECE_BYTES, read_parts
+from cloudgrpc.gateway.meta.encryption import stored_keys
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterable
 
-    from cloudgrpc.actions.backups.backup_reader import BackupReader
     from cloudgrpc.core.backups.key_check import StoredKey
     from cloudgrpc.core.encryption.sealing import Keyring
     from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.actions.backups.backup_reader import BackupReader
+    from cloudgrpc.gateway.meta.db import Database
 
 log = logging.getLogger(__name__)
 

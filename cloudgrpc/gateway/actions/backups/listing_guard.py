@@ -12,18 +12,18 @@ import contextvars
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.system import clock
+from cloudgrpc.common.system.machine_clocks import read_clock_id
 from cloudgrpc.errors import CloudError, DatabaseUnchecked
-from cloudgrpc.meta.backups import restore_mode
-from cloudgrpc.system import clock
-from cloudgrpc.system.machine_clocks import read_clock_id
+from cloudgrpc.gateway.meta.backups import restore_mode
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from cloudgrpc.actions.backups.timelines import Timelines
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.nodes.nodes import NodeState
+    from cloudgrpc.gateway.actions.backups.timelines import Timelines
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.nodes.nodes import NodeState
 
 # How long after startup a remote node is waited for. After a power cut, its machine and router have to boot too.
 NODES_TIMEOUT_S = 180.0

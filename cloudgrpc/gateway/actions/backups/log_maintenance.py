@@ -16,27 +16,27 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from cloudgrpc.actions.backups import spool
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.backups.change_log import find_paths, has_outgrown, replaces, select_for_merge
 from cloudgrpc.core.backups.node_backups import get_serial
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.errors import CloudError
-from cloudgrpc.meta.backups import abandoned_timelines, change_log, node_backups, restore_mode, rollback
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.actions.backups import spool
+from cloudgrpc.gateway.meta.backups import abandoned_timelines, change_log, node_backups, restore_mode, rollback
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from cloudgrpc.actions.backups.backup_reader import RestorePointListing
-    from cloudgrpc.actions.backups.backup_store import BackupStore
-    from cloudgrpc.actions.backups.log_shipping import LogShipper
-    from cloudgrpc.actions.backups.sealed_files import SealedFile, SealedFileListing
-    from cloudgrpc.actions.backups.timelines import Timelines
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
     from cloudgrpc.config import Upkeep
-    from cloudgrpc.meta.backups.models import NodeBackup
-    from cloudgrpc.meta.backups.node_backups import BackupPruningPlan, BackupSeries
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.actions.backups.backup_reader import RestorePointListing
+    from cloudgrpc.gateway.actions.backups.backup_store import BackupStore
+    from cloudgrpc.gateway.actions.backups.log_shipping import LogShipper
+    from cloudgrpc.gateway.actions.backups.sealed_files import SealedFile, SealedFileListing
+    from cloudgrpc.gateway.actions.backups.timelines import Timelines
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.gateway.meta.backups.models import NodeBackup
+    from cloudgrpc.gateway.meta.backups.node_backups import BackupPruningPlan, BackupSeries
+    from cloudgrpc.gateway.meta.db import Database
 
 log = logging.getLogger(__name__)
 

@@ -12,22 +12,22 @@ from contextlib import asynccontextmanager, suppress
 from typing import TYPE_CHECKING
 
 from cloudgrpc import __version__
-from cloudgrpc.actions.backups import spool
 from cloudgrpc.core.backups.node_backups import BackupManifest
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.errors import CloudError
-from cloudgrpc.meta.backups import change_log, change_marks, node_backups, restore_mode
+from cloudgrpc.gateway.actions.backups import spool
+from cloudgrpc.gateway.meta.backups import change_log, change_marks, node_backups, restore_mode
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
-    from cloudgrpc.actions.backups.backup_store import BackupStore
-    from cloudgrpc.actions.backups.timelines import Timelines
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
     from cloudgrpc.config import Upkeep
     from cloudgrpc.core.backups.timelines import LogPoint
-    from cloudgrpc.meta.backups.backup import BackupResult
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.actions.backups.backup_store import BackupStore
+    from cloudgrpc.gateway.actions.backups.timelines import Timelines
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.gateway.meta.backups.backup import BackupResult
+    from cloudgrpc.gateway.meta.db import Database
 
 log = logging.getLogger(__name__)
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 import logging
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.backups.backup_reader import run_in_thread
 from cloudgrpc.core.backups import backup_format
 from cloudgrpc.core.backups.duplicate_names import DuplicateNames
 from cloudgrpc.errors import BackupUnreadable
-from cloudgrpc.meta.backups.restoring import read_parts
+from cloudgrpc.gateway.actions.backups.backup_reader import run_in_thread
+from cloudgrpc.gateway.meta.backups.restoring import read_parts
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.backoff import Backoff
 from cloudgrpc.core.backups import retention
 from cloudgrpc.core.clock import MINUTE_US, SECOND_US
@@ -17,24 +18,23 @@ from cloudgrpc.core.monitoring.admin_warnings import (
     ChangesUnsaved,
 )
 from cloudgrpc.errors import BackupUnreadable, CloudError, DriveMoving, DriveRestored, NodesTooFew
-from cloudgrpc.meta.backups import abandoned_timelines, change_log, node_backups, recent_backups, restore_mode
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.meta.backups import abandoned_timelines, change_log, node_backups, recent_backups, restore_mode
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable
 
-    from cloudgrpc.actions.backups.backup_reader import RestorePointListing
-    from cloudgrpc.actions.backups.backup_store import BackupStore
-    from cloudgrpc.actions.backups.backups import Backups
-    from cloudgrpc.actions.backups.key_repair import LiveKeyRepair
-    from cloudgrpc.actions.backups.log_maintenance import LogMaintenance
-    from cloudgrpc.actions.backups.log_shipping import LogShipper
-    from cloudgrpc.actions.backups.timelines import Timelines
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
     from cloudgrpc.config import Upkeep
-    from cloudgrpc.meta.backups.models import NodeBackup
-    from cloudgrpc.meta.backups.node_backups import BackupSeries
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.actions.backups.backup_reader import RestorePointListing
+    from cloudgrpc.gateway.actions.backups.backup_store import BackupStore
+    from cloudgrpc.gateway.actions.backups.backups import Backups
+    from cloudgrpc.gateway.actions.backups.key_repair import LiveKeyRepair
+    from cloudgrpc.gateway.actions.backups.log_maintenance import LogMaintenance
+    from cloudgrpc.gateway.actions.backups.log_shipping import LogShipper
+    from cloudgrpc.gateway.actions.backups.timelines import Timelines
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.gateway.meta.backups.models import NodeBackup
+    from cloudgrpc.gateway.meta.backups.node_backups import BackupSeries
+    from cloudgrpc.gateway.meta.db import Database
 
     # A test restore. It raises BackupUnreadable if the backup can't be restored, and returns a description of any
     # damaged keys.

@@ -8,25 +8,25 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from cloudgrpc import __version__
-from cloudgrpc.actions.backups import spool
-from cloudgrpc.actions.backups.backups import PIECE_BYTES
-from cloudgrpc.actions.backups.timeline_comparison import TimelineComparison, load_snapshot
 from cloudgrpc.core.backups.node_backups import BackupManifest
 from cloudgrpc.errors import CloudError
-from cloudgrpc.meta.backups import abandoned_timelines, backup, change_log
-from cloudgrpc.meta.encryption import sealing
+from cloudgrpc.gateway.actions.backups import spool
+from cloudgrpc.gateway.actions.backups.backups import PIECE_BYTES
+from cloudgrpc.gateway.actions.backups.timeline_comparison import TimelineComparison, load_snapshot
+from cloudgrpc.gateway.meta.backups import abandoned_timelines, backup, change_log
+from cloudgrpc.gateway.meta.encryption import sealing
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
-    from cloudgrpc.actions.backups.backup_reader import BackupTimeline, RestorePointListing
-    from cloudgrpc.actions.backups.backup_store import BackupStore
-    from cloudgrpc.actions.backups.timeline_comparison import TimelineDifference
-    from cloudgrpc.actions.backups.timelines import Timelines
-    from cloudgrpc.meta.backups.journal import JournalRecords
-    from cloudgrpc.meta.backups.models import AbandonedTimeline
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.export.timeline_files import TimelineSnapshot
+    from cloudgrpc.gateway.actions.backups.backup_reader import BackupTimeline, RestorePointListing
+    from cloudgrpc.gateway.actions.backups.backup_store import BackupStore
+    from cloudgrpc.gateway.actions.backups.timeline_comparison import TimelineDifference
+    from cloudgrpc.gateway.actions.backups.timelines import Timelines
+    from cloudgrpc.gateway.meta.backups.journal import JournalRecords
+    from cloudgrpc.gateway.meta.backups.models import AbandonedTimeline
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.export.timeline_files import TimelineSnapshot
 
 # A timeline's position, its expiry and whether it has been replayed. If any of them changes, it's read again.
 ReviewKey = tuple[str, int | None, bool]

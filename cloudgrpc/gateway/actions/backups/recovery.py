@@ -13,31 +13,31 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.backups import spool
-from cloudgrpc.actions.backups.key_repair import BackupKeyRepair
-from cloudgrpc.actions.backups.name_repair import rename_duplicates
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.backups.node_backups import make_next_name
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.errors import BackupUnreadable, DatabaseDamaged, MoveOutdated, NodesAwaited, NoNewerState
-from cloudgrpc.meta.backups import abandoned_timelines, money_replay, restore_mode, revocation_replay
-from cloudgrpc.meta.encryption import sealing, stored_keys
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.actions.backups import spool
+from cloudgrpc.gateway.actions.backups.key_repair import BackupKeyRepair
+from cloudgrpc.gateway.actions.backups.name_repair import rename_duplicates
+from cloudgrpc.gateway.meta.backups import abandoned_timelines, money_replay, restore_mode, revocation_replay
+from cloudgrpc.gateway.meta.encryption import sealing, stored_keys
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Collection
 
-    from cloudgrpc.actions.backups.backup_reader import RestorePoint, RestorePointListing
-    from cloudgrpc.actions.backups.backup_store import BackupStore
-    from cloudgrpc.actions.backups.backups import Backups
-    from cloudgrpc.actions.backups.other_timelines import OtherTimelines
-    from cloudgrpc.actions.backups.sealed_files import SealedFile, SealedFileListing
-    from cloudgrpc.actions.backups.timelines import Timelines
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
     from cloudgrpc.core.backups.timelines import LogPoint
-    from cloudgrpc.meta.backups.journal import JournalRecords
-    from cloudgrpc.meta.backups.restoring import BackupRestoreResult
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.actions.backups.backup_reader import RestorePoint, RestorePointListing
+    from cloudgrpc.gateway.actions.backups.backup_store import BackupStore
+    from cloudgrpc.gateway.actions.backups.backups import Backups
+    from cloudgrpc.gateway.actions.backups.other_timelines import OtherTimelines
+    from cloudgrpc.gateway.actions.backups.sealed_files import SealedFile, SealedFileListing
+    from cloudgrpc.gateway.actions.backups.timelines import Timelines
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.gateway.meta.backups.journal import JournalRecords
+    from cloudgrpc.gateway.meta.backups.restoring import BackupRestoreResult
+    from cloudgrpc.gateway.meta.db import Database
 
 log = logging.getLogger(__name__)
 

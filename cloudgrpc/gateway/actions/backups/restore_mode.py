@@ -5,18 +5,18 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.read_cache import ReadCache
 from cloudgrpc.errors import DriveRestored
-from cloudgrpc.meta.backups import restore_mode
-from cloudgrpc.meta.db import PRECONDITION
+from cloudgrpc.gateway.actions.read_cache import ReadCache
+from cloudgrpc.gateway.meta.backups import restore_mode
+from cloudgrpc.gateway.meta.db import PRECONDITION
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
     from cloudgrpc.config import Upkeep
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
-    from cloudgrpc.meta.backups.restore_mode import Reconciliation
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.meta.backups.restore_mode import Reconciliation
+    from cloudgrpc.gateway.meta.db import Database
 
 # How long a gateway caches the read-only state, even if another gateway has changed it.
 STATE_CACHE_S = 1.0

@@ -5,16 +5,16 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.core.paging import check_page_size, count_fitting
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.meta.backups import restored_access, revocation_replay
-from cloudgrpc.meta.backups.restored_access import AccessCounts
+from cloudgrpc.gateway.actions.page_tokens import read_token, write_token
+from cloudgrpc.gateway.meta.backups import restored_access, revocation_replay
+from cloudgrpc.gateway.meta.backups.restored_access import AccessCounts
 
 if TYPE_CHECKING:
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
-    from cloudgrpc.meta.backups.restored_access import AccessSelection, RestoredAccessItem
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.meta.backups.restored_access import AccessSelection, RestoredAccessItem
+    from cloudgrpc.gateway.meta.db import Database
 
 MAX_PAGE = 500
 

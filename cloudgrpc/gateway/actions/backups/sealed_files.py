@@ -15,18 +15,18 @@ from functools import cached_property
 from itertools import groupby
 from typing import TYPE_CHECKING
 
-from cloudgrpc.chunks import sealed_store
-from cloudgrpc.chunks.base import CHUNK_ID
+from cloudgrpc.common.chunks.base import CHUNK_ID
 from cloudgrpc.core.backups.node_backups import SEGMENT_PREFIX, BackupManifest, BackupPiece, split_first_piece
 from cloudgrpc.core.backups.timelines import ANY_WRITER, LogPoint
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import BackupUnreadable, ChunkCorrupt, ChunkMissing, CloudError, NodeUnavailable
+from cloudgrpc.gateway.chunks import sealed_store
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 
-    from cloudgrpc.chunks.base import ChunkData, ChunkStore
+    from cloudgrpc.common.chunks.base import ChunkData, ChunkStore
 
     Stores = Callable[[], Awaitable[Sequence[ChunkStore]]]
     Keys = Callable[[], Sequence[bytes]]

@@ -12,22 +12,22 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Literal
 
-from cloudgrpc.actions.read_cache import ReadCache
-from cloudgrpc.chunks.base import ChunkData
+from cloudgrpc.common.chunks.base import ChunkData
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.backups.node_backups import MARK_PREFIX, find_latest_generation, mark_id
 from cloudgrpc.errors import CloudError, DriveReplaced
-from cloudgrpc.meta.backups import restore_mode, rollback, server_move
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.actions.read_cache import ReadCache
+from cloudgrpc.gateway.meta.backups import restore_mode, rollback, server_move
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from cloudgrpc.actions.backups.node_backups import NodeBackups
-    from cloudgrpc.actions.backups.restore_mode import RestoreMode
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.nodes.nodes import NodeState
+    from cloudgrpc.gateway.actions.backups.node_backups import NodeBackups
+    from cloudgrpc.gateway.actions.backups.restore_mode import RestoreMode
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.nodes.nodes import NodeState
 
 # How long the result of checking the nodes is cached.
 CHECK_CACHE_S = 4.0

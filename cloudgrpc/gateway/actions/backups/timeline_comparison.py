@@ -7,23 +7,23 @@ from contextlib import ExitStack, asynccontextmanager, suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.backups import spool
-from cloudgrpc.actions.backups.backup_reader import run_in_thread
-from cloudgrpc.actions.backups.key_repair import BackupKeyRepair
 from cloudgrpc.core.backups.node_backups import get_serial
 from cloudgrpc.core.backups.timelines import find_split
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.errors import BackupUnreadable
-from cloudgrpc.meta.export.snapshot import open_snapshot
-from cloudgrpc.meta.export.timeline_files import TimelineSnapshot, iter_missing
+from cloudgrpc.gateway.actions.backups import spool
+from cloudgrpc.gateway.actions.backups.backup_reader import run_in_thread
+from cloudgrpc.gateway.actions.backups.key_repair import BackupKeyRepair
+from cloudgrpc.gateway.meta.export.snapshot import open_snapshot
+from cloudgrpc.gateway.meta.export.timeline_files import TimelineSnapshot, iter_missing
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
     from typing import BinaryIO
 
-    from cloudgrpc.actions.backups.backup_reader import BackupReader, BackupTimeline, RestorePointListing
     from cloudgrpc.core.backups.timelines import History
     from cloudgrpc.core.encryption.sealing import Keyring
+    from cloudgrpc.gateway.actions.backups.backup_reader import BackupReader, BackupTimeline, RestorePointListing
 
 ORPHAN_FOLDER = "Recovered files"
 

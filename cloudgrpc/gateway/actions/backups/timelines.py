@@ -16,7 +16,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.backups.backup_reader import DAMAGED_REASON, MISSING_KEY_REASON
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.backups.node_backups import (
     SEGMENT_PREFIX,
     find_latest_generation,
@@ -28,23 +28,30 @@ from cloudgrpc.core.backups.timelines import LogPoint, TimelineDivergence, is_br
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.core.monitoring.admin_warnings import DatabaseBehind, TimelineAbandonedWarning, TimelineUnreadable
 from cloudgrpc.errors import BackupUnreadable, CloudError
-from cloudgrpc.meta.backups import abandoned_timelines, change_log, node_backups, restore_mode, rollback, server_move
-from cloudgrpc.meta.db import now
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.actions.backups.backup_reader import DAMAGED_REASON, MISSING_KEY_REASON
+from cloudgrpc.gateway.meta.backups import (
+    abandoned_timelines,
+    change_log,
+    node_backups,
+    restore_mode,
+    rollback,
+    server_move,
+)
+from cloudgrpc.gateway.meta.db import now
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    from cloudgrpc.actions.backups.backup_reader import BackupTimeline, RestorePointListing
-    from cloudgrpc.actions.backups.backup_store import BackupStore
-    from cloudgrpc.actions.backups.restore_mode import RestoreMode
-    from cloudgrpc.actions.backups.sealed_files import Keys, SealedFile
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
     from cloudgrpc.config import Upkeep
     from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
-    from cloudgrpc.meta.backups.models import AbandonedTimeline, ChangeLog
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.nodes.nodes import NodeState
+    from cloudgrpc.gateway.actions.backups.backup_reader import BackupTimeline, RestorePointListing
+    from cloudgrpc.gateway.actions.backups.backup_store import BackupStore
+    from cloudgrpc.gateway.actions.backups.restore_mode import RestoreMode
+    from cloudgrpc.gateway.actions.backups.sealed_files import Keys, SealedFile
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.gateway.meta.backups.models import AbandonedTimeline, ChangeLog
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.nodes.nodes import NodeState
 
 log = logging.getLogger(__name__)
 

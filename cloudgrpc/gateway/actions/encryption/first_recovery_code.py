@@ -11,20 +11,20 @@ import logging
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.common.trust import first_kit, secrets_backup
+from cloudgrpc.common.trust.sealing_keys import SealingKeys
+from cloudgrpc.common.trust.secrets import ADMIN, secret_path, secrets_folder
 from cloudgrpc.core.encryption import recovery_code
-from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import RecoveryCodeExists
-from cloudgrpc.meta.encryption import first_code, sealing
-from cloudgrpc.trust import first_kit, secrets_backup
-from cloudgrpc.trust.sealing_keys import SealingKeys
-from cloudgrpc.trust.secrets import ADMIN, secret_path, secrets_folder
+from cloudgrpc.gateway.meta.encryption import first_code, sealing
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from cloudgrpc.actions.nodes.recovery_kit_delivery import RecoveryKitDelivery
     from cloudgrpc.config import Config
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.actions.nodes.recovery_kit_delivery import RecoveryKitDelivery
+    from cloudgrpc.gateway.meta.db import Database
 
 log = logging.getLogger(__name__)
 

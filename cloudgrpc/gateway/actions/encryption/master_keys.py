@@ -7,6 +7,8 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.system import clock
+from cloudgrpc.common.trust.secrets_backup import watch_saved_fingerprints, watch_unsaved
 from cloudgrpc.core.encryption.gateway_keys import GatewayKeys, KeyReport
 from cloudgrpc.core.monitoring.admin_warnings import (
     AdminWarning,
@@ -15,15 +17,13 @@ from cloudgrpc.core.monitoring.admin_warnings import (
     MasterKeysDiffer,
 )
 from cloudgrpc.errors import CloudError
-from cloudgrpc.meta.backups import abandoned_timelines
-from cloudgrpc.meta.encryption import key_agreement, key_reports, master_keys, sealing
-from cloudgrpc.system import clock
-from cloudgrpc.trust.secrets_backup import watch_saved_fingerprints, watch_unsaved
+from cloudgrpc.gateway.meta.backups import abandoned_timelines
+from cloudgrpc.gateway.meta.encryption import key_agreement, key_reports, master_keys, sealing
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.encryption.master_keys import MasterKeyUsage
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.encryption.master_keys import MasterKeyUsage
 
 # How often all accounts are scanned for the keys that they need, while no gateway's keys change.
 SCAN_INTERVAL_S = 60.0

@@ -13,28 +13,28 @@ import random
 import secrets
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.nodes.nodes import ChunkPlacement
-from cloudgrpc.actions.replication.chunk_copier import MAX_CONCURRENT_COPIES, Throttle
-from cloudgrpc.chunks.base import require_checksum
-from cloudgrpc.chunks.replicated import ReplicatedStore, get_first_intact
-from cloudgrpc.chunks.sealed_store import build_chunk
+from cloudgrpc.common.chunks.base import require_checksum
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.encryption.sealing import ContentCipher
 from cloudgrpc.core.monitoring.task_errors import TaskError
 from cloudgrpc.core.nodes.health import LOW_SPACE_FRACTION
 from cloudgrpc.core.replication import placement
 from cloudgrpc.errors import CloudError, CopiesUnreachable, DatabaseUnavailable, QuorumMissed
-from cloudgrpc.meta.encryption import plain_data, sealing
-from cloudgrpc.meta.encryption.plain_data import CopyRequirement, EncryptedChunk
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.actions.nodes.nodes import ChunkPlacement
+from cloudgrpc.gateway.actions.replication.chunk_copier import MAX_CONCURRENT_COPIES, Throttle
+from cloudgrpc.gateway.chunks.replicated import ReplicatedStore, get_first_intact
+from cloudgrpc.gateway.chunks.sealed_store import build_chunk
+from cloudgrpc.gateway.meta.encryption import plain_data, sealing
+from cloudgrpc.gateway.meta.encryption.plain_data import CopyRequirement, EncryptedChunk
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
-    from cloudgrpc.chunks.base import ChunkData, ChunkStore
+    from cloudgrpc.common.chunks.base import ChunkData, ChunkStore
     from cloudgrpc.config import Config
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.encryption.plain_data import UnencryptedChunk
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.encryption.plain_data import UnencryptedChunk
 
 log = logging.getLogger(__name__)
 

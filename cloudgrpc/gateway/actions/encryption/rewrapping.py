@@ -5,14 +5,14 @@ from __future__ import annotations
 import logging
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.monitoring.task_errors import TaskError
 from cloudgrpc.errors import KeyDamaged
-from cloudgrpc.meta.encryption import master_keys, sealing
-from cloudgrpc.meta.search import index_rows
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.meta.encryption import master_keys, sealing
+from cloudgrpc.gateway.meta.search import index_rows
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.meta.db import Database
 
 log = logging.getLogger(__name__)
 

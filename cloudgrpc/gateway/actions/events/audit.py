@@ -11,19 +11,19 @@ import logging
 from itertools import islice
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.event_kinds import RequestRejected as RefusedCall
 from cloudgrpc.core.event_kinds import is_recorded
 from cloudgrpc.core.nodes.node_registration import sanitise_line
 from cloudgrpc.core.nodes.peers import CURRENT_PEER, PeerInfo
 from cloudgrpc.errors import CATALOGUE, CloudError
-from cloudgrpc.meta.events import events
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.meta.events import events
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from cloudgrpc.actions.nodes.rejected_requests import RejectedRequest
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.common.servers.rejected_requests import RejectedRequest
+    from cloudgrpc.gateway.meta.db import Database
 
 log = logging.getLogger(__name__)
 

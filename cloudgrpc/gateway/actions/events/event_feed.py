@@ -13,19 +13,19 @@ import logging
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.event_kinds import expand_type_filter
 from cloudgrpc.core.units import parse_timestamp_us
 from cloudgrpc.errors import CloudError, GatewayStopping, InvalidField, TooManyFollowers
-from cloudgrpc.meta.accounts import closed_accounts
-from cloudgrpc.meta.events import event_lists, events
-from cloudgrpc.meta.events.event_lists import EventFilter, EventRecord
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.meta.accounts import closed_accounts
+from cloudgrpc.gateway.meta.events import event_lists, events
+from cloudgrpc.gateway.meta.events.event_lists import EventFilter, EventRecord
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 
     from cloudgrpc.config import Upkeep
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.meta.db import Database
 
     Check = Callable[[], Awaitable[None]]
 

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.core.paging import check_page_size
-from cloudgrpc.meta.events import folder_history, history
+from cloudgrpc.gateway.actions.page_tokens import read_token, write_token
+from cloudgrpc.gateway.meta.events import folder_history, history
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.events.history import HistoryEvent
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.events.history import HistoryEvent
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 MAX_PAGE_SIZE = 1000
 DEFAULT_PAGE_SIZE = 100

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
-from cloudgrpc.meta.events import trimming
-from cloudgrpc.meta.files.tree import split_batches
+from cloudgrpc.gateway.meta.events import trimming
+from cloudgrpc.gateway.meta.files.tree import split_batches
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.meta.db import Database
 
 # A check reads all of an account's records, so it only runs once new events add up to a tenth of the limit.
 CHECKS_PER_LIMIT = 10

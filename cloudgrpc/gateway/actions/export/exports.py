@@ -11,24 +11,24 @@ from contextlib import aclosing
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, cast
 
-from cloudgrpc.actions.export.stored_chunks import search_nodes
-from cloudgrpc.chunks.base import check_id
+from cloudgrpc.common.chunks.base import check_id
+from cloudgrpc.common.network.rpc import BATCH_BYTES, BATCH_FILES, PIECE_BYTES, SMALL_FILE_BYTES
 from cloudgrpc.core.accounts import server_proof
 from cloudgrpc.errors import ChunkMissing, CloudError, ExportNeedsSecrets, InvalidField
-from cloudgrpc.meta.export import records
-from cloudgrpc.network.rpc import BATCH_BYTES, BATCH_FILES, PIECE_BYTES, SMALL_FILE_BYTES
+from cloudgrpc.gateway.actions.export.stored_chunks import search_nodes
+from cloudgrpc.gateway.meta.export import records
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, AsyncIterator, Iterable, Sequence
 
-    from cloudgrpc.actions.backups.other_timelines import OtherTimelines
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
-    from cloudgrpc.actions.transfers.download_buffer import DownloadBuffer
-    from cloudgrpc.actions.transfers.fetches import ChunkFetches
-    from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.chunk_lists import VersionChunk
+    from cloudgrpc.gateway.actions.backups.other_timelines import OtherTimelines
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.gateway.actions.transfers.download_buffer import DownloadBuffer
+    from cloudgrpc.gateway.actions.transfers.fetches import ChunkFetches
+    from cloudgrpc.gateway.actions.transfers.small_downloads import SmallDownloads
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.files.chunk_lists import VersionChunk
 
 
 @dataclass(frozen=True)

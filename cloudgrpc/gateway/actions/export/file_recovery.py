@@ -10,27 +10,27 @@ from typing import TYPE_CHECKING
 
 from blake3 import blake3
 
-from cloudgrpc.actions.backups.backup_reader import run_in_thread
-from cloudgrpc.actions.export.stored_chunks import ChunkRequest, search_nodes
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.files.attributes import FileAttributes
 from cloudgrpc.errors import BackupUnreadable, ChunkCorrupt, CloudError
-from cloudgrpc.meta.backups import abandoned_timelines, recovered_files, rollback
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.export.timeline_files import iter_missing
-from cloudgrpc.meta.files import actors
-from cloudgrpc.meta.transfers.uploads import UploadRequest
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.actions.backups.backup_reader import run_in_thread
+from cloudgrpc.gateway.actions.export.stored_chunks import ChunkRequest, search_nodes
+from cloudgrpc.gateway.meta.backups import abandoned_timelines, recovered_files, rollback
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.export.timeline_files import iter_missing
+from cloudgrpc.gateway.meta.files import actors
+from cloudgrpc.gateway.meta.transfers.uploads import UploadRequest
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator
 
-    from cloudgrpc.actions.backups.other_timelines import OtherTimelines
-    from cloudgrpc.actions.backups.restore_mode import RestoreMode
-    from cloudgrpc.actions.backups.timelines import Timelines
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
-    from cloudgrpc.actions.transfers.uploads import Uploads
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.export.timeline_files import TimelineFile, TimelineSnapshot
+    from cloudgrpc.gateway.actions.backups.other_timelines import OtherTimelines
+    from cloudgrpc.gateway.actions.backups.restore_mode import RestoreMode
+    from cloudgrpc.gateway.actions.backups.timelines import Timelines
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.gateway.actions.transfers.uploads import Uploads
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.export.timeline_files import TimelineFile, TimelineSnapshot
 
 log = logging.getLogger(__name__)
 

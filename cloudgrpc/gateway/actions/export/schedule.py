@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from cloudgrpc.common.system import clock
+from cloudgrpc.common.trust import private_files
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files.exported_account import EARLIER_FOLDER, INCOMPLETE_FOLDER, STATE_FOLDER
 from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, ExportOverdue
-from cloudgrpc.system import clock
-from cloudgrpc.trust import private_files
 
 if TYPE_CHECKING:
     from pathlib import Path

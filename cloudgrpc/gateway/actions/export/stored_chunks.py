@@ -6,17 +6,17 @@ import asyncio
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.chunks import sealed_store
+from cloudgrpc.common.network.rpc import PIECE_BYTES
 from cloudgrpc.errors import ChunkMissing, CloudError
-from cloudgrpc.network.rpc import PIECE_BYTES
+from cloudgrpc.gateway.chunks import sealed_store
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
-    from cloudgrpc.chunks.base import ChunkData
+    from cloudgrpc.common.chunks.base import ChunkData
     from cloudgrpc.core.encryption.sealing import ContentCipher
-    from cloudgrpc.meta.export.snapshot import StoredExtent
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.gateway.meta.export.snapshot import StoredExtent
 
 
 @dataclass(frozen=True)

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.core.paging import check_page_size
-from cloudgrpc.meta.files import duplicates, largest_files
+from cloudgrpc.gateway.actions.page_tokens import read_token, write_token
+from cloudgrpc.gateway.meta.files import duplicates, largest_files
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.deletion_effects import DeletableFile
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.files.deletion_effects import DeletableFile
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 # Small enough for a page to fit in one response, even with the longest possible paths.
 MAX_PAGE_SIZE = 200

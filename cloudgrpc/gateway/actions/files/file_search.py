@@ -6,7 +6,6 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.page_tokens import MAX_NUMBER, read_token, write_token
 from cloudgrpc.core import field_errors, units
 from cloudgrpc.core.files import categories
 from cloudgrpc.core.files.name_patterns import NamePattern
@@ -14,17 +13,18 @@ from cloudgrpc.core.files.search_words import SearchWords
 from cloudgrpc.core.paging import check_page_size
 from cloudgrpc.core.photos.captions import MAX_PER_CALL, Caption
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.meta.files import favourites, file_search, recent_files, word_search
-from cloudgrpc.meta.files.file_search import SearchFilter, SearchPage
-from cloudgrpc.meta.files.search_scopes import WordQuery
-from cloudgrpc.meta.photos import captions, details, imported_captions, photo_dates
-from cloudgrpc.meta.search import content_search, index_rows, photo_search
+from cloudgrpc.gateway.actions.page_tokens import MAX_NUMBER, read_token, write_token
+from cloudgrpc.gateway.meta.files import favourites, file_search, recent_files, word_search
+from cloudgrpc.gateway.meta.files.file_search import SearchFilter, SearchPage
+from cloudgrpc.gateway.meta.files.search_scopes import WordQuery
+from cloudgrpc.gateway.meta.photos import captions, details, imported_captions, photo_dates
+from cloudgrpc.gateway.meta.search import content_search, index_rows, photo_search
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.file_search import SearchHit
-    from cloudgrpc.meta.files.tree import Principal
-    from cloudgrpc.meta.photos.timeline import PhotoFilter
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.files.file_search import SearchHit
+    from cloudgrpc.gateway.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.photos.timeline import PhotoFilter
 
 MAX_PAGE_SIZE = 1000
 DEFAULT_PAGE_SIZE = 100

@@ -6,15 +6,15 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.large_operations import LargeOperations, finish_deletions
-from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.core import field_errors
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.core.paging import check_page_size
 from cloudgrpc.errors import InvalidField, ListTooLong, OtherDrive
-from cloudgrpc.meta.accounts import synced_computers
-from cloudgrpc.meta.files import (
+from cloudgrpc.gateway.actions.large_operations import LargeOperations, finish_deletions
+from cloudgrpc.gateway.actions.page_tokens import read_token, write_token
+from cloudgrpc.gateway.meta.accounts import synced_computers
+from cloudgrpc.gateway.meta.files import (
     auto_free,
     brief_lists,
     change_tokens,
@@ -26,27 +26,27 @@ from cloudgrpc.meta.files import (
     saves,
     storage_use,
 )
-from cloudgrpc.meta.files.attributes import set_attributes
-from cloudgrpc.meta.files.tree import DriveLimits
-from cloudgrpc.meta.links.access_check import get_copy_charge
-from cloudgrpc.meta.photos import companion_sidecars
+from cloudgrpc.gateway.meta.files.attributes import set_attributes
+from cloudgrpc.gateway.meta.files.tree import DriveLimits
+from cloudgrpc.gateway.meta.links.access_check import get_copy_charge
+from cloudgrpc.gateway.meta.photos import companion_sidecars
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.actions.visitors.access_check import DownloadAccessCheck
     from cloudgrpc.config import Drive
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.brief_lists import BriefPage
-    from cloudgrpc.meta.files.changes import DeleteConditions, MoveTarget
-    from cloudgrpc.meta.files.copying import CopyTarget, EntryCopyResult
-    from cloudgrpc.meta.files.descriptions import File, Folder
-    from cloudgrpc.meta.files.files import LocatedEntry
-    from cloudgrpc.meta.files.folder_lists import FolderPage
-    from cloudgrpc.meta.files.mass_changes import MassChangeReport
-    from cloudgrpc.meta.files.storage_use import StorageBreakdown, StorageUsage
-    from cloudgrpc.meta.files.tree import Principal
-    from cloudgrpc.meta.photos.companion_sidecars import CompanionSidecar
+    from cloudgrpc.gateway.actions.visitors.access_check import DownloadAccessCheck
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.files.brief_lists import BriefPage
+    from cloudgrpc.gateway.meta.files.changes import DeleteConditions, MoveTarget
+    from cloudgrpc.gateway.meta.files.copying import CopyTarget, EntryCopyResult
+    from cloudgrpc.gateway.meta.files.descriptions import File, Folder
+    from cloudgrpc.gateway.meta.files.files import LocatedEntry
+    from cloudgrpc.gateway.meta.files.folder_lists import FolderPage
+    from cloudgrpc.gateway.meta.files.mass_changes import MassChangeReport
+    from cloudgrpc.gateway.meta.files.storage_use import StorageBreakdown, StorageUsage
+    from cloudgrpc.gateway.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.photos.companion_sidecars import CompanionSidecar
 
 MAX_PAGE_SIZE = 10_000
 # An entry takes at least 100 bytes on the wire, so a 4 MiB response can't fit more entries than this.

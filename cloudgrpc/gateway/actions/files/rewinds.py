@@ -7,21 +7,21 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.files.files import limits_from_settings
 from cloudgrpc.core import jobs
 from cloudgrpc.core.files.rewind_changes import RewindAmount
 from cloudgrpc.core.files.rewind_planner import DEFAULT_OPTIONS
 from cloudgrpc.errors import Missing, RewindSuperseded
-from cloudgrpc.meta.files import holds, mass_changes, rewinding, undo_log
+from cloudgrpc.gateway.actions.files.files import limits_from_settings
+from cloudgrpc.gateway.meta.files import holds, mass_changes, rewinding, undo_log
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.jobs import Jobs
     from cloudgrpc.config import Drive
     from cloudgrpc.core.files.rewind_changes import RewindChange
     from cloudgrpc.core.files.rewind_planner import RewindOptions
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.rewinding import RewindJob, RewindPlan
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.actions.jobs import Jobs
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.files.rewinding import RewindJob, RewindPlan
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 # A transaction blocks other writers, so each one applies only a few steps.
 STEPS_PER_TRANSACTION = 50

@@ -8,15 +8,15 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.files.files import limits_from_settings
-from cloudgrpc.actions.large_operations import finish_deletions
-from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.core.accounts.eviction import get_kept_age_us
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.search_words import SearchWords
 from cloudgrpc.core.paging import check_page_size
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.meta.files import (
+from cloudgrpc.gateway.actions.files.files import limits_from_settings
+from cloudgrpc.gateway.actions.large_operations import finish_deletions
+from cloudgrpc.gateway.actions.page_tokens import read_token, write_token
+from cloudgrpc.gateway.meta.files import (
     kept_items,
     kept_overwrites,
     kept_restores,
@@ -31,10 +31,10 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from cloudgrpc.config import Drive
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.losses import Loss
-    from cloudgrpc.meta.files.trash import EmptyTrashResult, RestoreTarget, TrashRecord, TrashRestoreResult
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.files.losses import Loss
+    from cloudgrpc.gateway.meta.files.trash import EmptyTrashResult, RestoreTarget, TrashRecord, TrashRestoreResult
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 log = logging.getLogger(__name__)
 

@@ -5,17 +5,17 @@ from __future__ import annotations
 import logging
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.page_tokens import read_token, write_token
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.paging import check_page_size
-from cloudgrpc.meta.files import losses, versions
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.actions.page_tokens import read_token, write_token
+from cloudgrpc.gateway.meta.files import losses, versions
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Drive
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.losses import Loss
-    from cloudgrpc.meta.files.tree import Principal
-    from cloudgrpc.meta.files.versions import ListedVersion, VersionDeletionResult
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.files.losses import Loss
+    from cloudgrpc.gateway.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.versions import ListedVersion, VersionDeletionResult
 
 log = logging.getLogger(__name__)
 

@@ -4,20 +4,20 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.core.files.link_policy import check_album_name
 from cloudgrpc.core.paging import check_page_size, count_fitting
 from cloudgrpc.core.photos.search import check_words
-from cloudgrpc.meta.files.tree import split_batches
-from cloudgrpc.meta.links import albums, links
+from cloudgrpc.gateway.actions.page_tokens import read_token, write_token
+from cloudgrpc.gateway.meta.files.tree import split_batches
+from cloudgrpc.gateway.meta.links import albums, links
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.file_search import SearchHit
-    from cloudgrpc.meta.files.tree import Principal
-    from cloudgrpc.meta.links.albums import ListedAlbum
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.files.file_search import SearchHit
+    from cloudgrpc.gateway.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.links.albums import ListedAlbum
 
 # The maximum page sizes for albums and album members.
 MAX_ALBUM_PAGE_SIZE = 100

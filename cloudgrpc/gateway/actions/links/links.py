@@ -7,7 +7,8 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.actions.page_tokens import read_token, write_token
+from cloudgrpc.base.text.invisible_characters import is_one_line
+from cloudgrpc.common.system import clock
 from cloudgrpc.config import MIB
 from cloudgrpc.core import field_errors, units
 from cloudgrpc.core.files.link_policy import LinkPolicy
@@ -18,24 +19,23 @@ from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.core.paging import check_page_size
 from cloudgrpc.core.s3 import presigned
 from cloudgrpc.errors import InvalidField, LinkEnded, LinksOff, LinkUnknown
-from cloudgrpc.meta.links import invitation_links, links, reports, traffic
-from cloudgrpc.meta.links.links import LinkFilter, LinkTarget
-from cloudgrpc.meta.transfers import revoked_uploads
-from cloudgrpc.system import clock
-from cloudgrpc.text.invisible_characters import is_one_line
+from cloudgrpc.gateway.actions.page_tokens import read_token, write_token
+from cloudgrpc.gateway.meta.links import invitation_links, links, reports, traffic
+from cloudgrpc.gateway.meta.links.links import LinkFilter, LinkTarget
+from cloudgrpc.gateway.meta.transfers import revoked_uploads
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from cloudgrpc.actions.links.passwords import LinkPasswords
     from cloudgrpc.config import Links as Settings
     from cloudgrpc.core.files.link_secrets import LinkKey
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.tree import Principal
-    from cloudgrpc.meta.links.invitation_links import FolderInvitation
-    from cloudgrpc.meta.links.links import ListedLink
-    from cloudgrpc.meta.links.reports import ListedReport, ModerationDecision, ModerationResult
-    from cloudgrpc.meta.links.traffic import AccountTraffic
+    from cloudgrpc.gateway.actions.links.passwords import LinkPasswords
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.links.invitation_links import FolderInvitation
+    from cloudgrpc.gateway.meta.links.links import ListedLink
+    from cloudgrpc.gateway.meta.links.reports import ListedReport, ModerationDecision, ModerationResult
+    from cloudgrpc.gateway.meta.links.traffic import AccountTraffic
 
     # The fields that are set in a LinkOptions protobuf message.
     Options = Mapping[str, Any]

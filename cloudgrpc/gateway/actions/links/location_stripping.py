@@ -8,23 +8,23 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.transfers.downloads import Downloads
-from cloudgrpc.chunks.cache import CachePriority
 from cloudgrpc.core.photos import location_stripping
 from cloudgrpc.core.photos.location_checks import LocationNotRemovable
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import Missing, PositionStays
-from cloudgrpc.meta.files import chunk_lists
+from cloudgrpc.gateway.actions.transfers.downloads import Downloads
+from cloudgrpc.gateway.chunks.cache import CachePriority
+from cloudgrpc.gateway.meta.files import chunk_lists
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from cloudgrpc.actions.transfers.downloads import OpenDownload, Write
-    from cloudgrpc.actions.transfers.fetches import ChunkFetches
-    from cloudgrpc.actions.transfers.upload_receiver import TransferContext
     from cloudgrpc.core.photos.location_stripping import LocationStrippingPlan
-    from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.actions.transfers.downloads import OpenDownload, Write
+    from cloudgrpc.gateway.actions.transfers.fetches import ChunkFetches
+    from cloudgrpc.gateway.actions.transfers.upload_receiver import TransferContext
+    from cloudgrpc.gateway.meta.files.descriptions import File
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 # The number of versions whose results are cached, because a player requests many ranges of the same video.
 CACHE_SIZE = 256

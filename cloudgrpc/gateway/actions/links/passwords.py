@@ -14,13 +14,13 @@ from cloudgrpc.core.accounts.rate_limit import ceil_seconds, per_hour
 from cloudgrpc.core.files.link_secrets import hash_password, normalize_password, verify_password
 from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.errors import InvalidField, LinkPasswordWrong, TooManyTries
-from cloudgrpc.meta.accounts import rate_limits
+from cloudgrpc.gateway.meta.accounts import rate_limits
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from cloudgrpc.core.accounts.rate_limit import RateLimit
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.meta.db import Database
 
 MAX_PASSWORD_CHARS = 200
 

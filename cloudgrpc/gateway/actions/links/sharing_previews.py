@@ -7,15 +7,15 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.photos import location_stripping, sidecar_files
 from cloudgrpc.errors import CloudError, InvalidField, PositionStays
-from cloudgrpc.meta.links import sharing_previews
+from cloudgrpc.gateway.meta.links import sharing_previews
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.actions.links.location_stripping import LocationStrippedDownloads
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.tree import Principal
-    from cloudgrpc.meta.links.sharing_previews import ContainedFile, SharedContents
+    from cloudgrpc.gateway.actions.links.location_stripping import LocationStrippedDownloads
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.links.sharing_previews import ContainedFile, SharedContents
 
 # The maximum number of files to examine per request. Each one requires reading a few chunks from the nodes.
 MAX_EXAMINED = 25

@@ -12,7 +12,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, cast
 
-from cloudgrpc.actions.page_tokens import read_token, write_token
+from cloudgrpc.common.system.fair_semaphore import ACCOUNT, visitor_queue_name
 from cloudgrpc.core.accounts.anonymous_limits import build_guess_limits
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files import paths
@@ -29,25 +29,25 @@ from cloudgrpc.errors import (
     QuotaExceeded,
     TooManyItems,
 )
-from cloudgrpc.meta.files.descriptions import Folder
-from cloudgrpc.meta.links import contents, reports, visitor_uploads, visits
-from cloudgrpc.meta.links.visits import VisitorFingerprint
-from cloudgrpc.meta.transfers.uploads import UploadRequest
-from cloudgrpc.system.fair_semaphore import ACCOUNT, visitor_queue_name
+from cloudgrpc.gateway.actions.page_tokens import read_token, write_token
+from cloudgrpc.gateway.meta.files.descriptions import Folder
+from cloudgrpc.gateway.meta.links import contents, reports, visitor_uploads, visits
+from cloudgrpc.gateway.meta.links.visits import VisitorFingerprint
+from cloudgrpc.gateway.meta.transfers.uploads import UploadRequest
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    from cloudgrpc.actions.links.passwords import LinkPasswords
-    from cloudgrpc.actions.transfers.upload_receiver import Read
-    from cloudgrpc.actions.transfers.uploads import Uploads
     from cloudgrpc.core.files.link_downloads import DownloadPortion
     from cloudgrpc.core.files.link_secrets import LinkKey
     from cloudgrpc.core.transfers.checksums import DeclaredChecksums
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.links.contents import LinkItem
-    from cloudgrpc.meta.links.visits import OpenLink, VisitorPrincipal
+    from cloudgrpc.gateway.actions.links.passwords import LinkPasswords
+    from cloudgrpc.gateway.actions.transfers.upload_receiver import Read
+    from cloudgrpc.gateway.actions.transfers.uploads import Uploads
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.files.descriptions import File
+    from cloudgrpc.gateway.meta.links.contents import LinkItem
+    from cloudgrpc.gateway.meta.links.visits import OpenLink, VisitorPrincipal
 
 UNLOCKED_DAYS = 7
 REPORTS_PER_HOUR = 5

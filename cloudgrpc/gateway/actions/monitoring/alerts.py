@@ -6,6 +6,8 @@ import logging
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.languages import Phrase
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.core.monitoring import alerts
 from cloudgrpc.core.monitoring.admin_warnings import DatabaseFailing
@@ -14,16 +16,14 @@ from cloudgrpc.core.monitoring.cluster_health import RISK_MESSAGES
 from cloudgrpc.core.payments.money import TotalsFact
 from cloudgrpc.core.units import CountFact, SizeFact, format_minute
 from cloudgrpc.errors import CloudError, DatabaseUnavailable
-from cloudgrpc.languages import Phrase
-from cloudgrpc.meta.monitoring import alert_logs
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.meta.monitoring import alert_logs
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping
 
-    from cloudgrpc.actions.monitoring.overview import ClusterStatus, StatusCollector
     from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.actions.monitoring.overview import ClusterStatus, StatusCollector
+    from cloudgrpc.gateway.meta.db import Database
 
     # Raises CloudError if sending fails.
     Send = Callable[[alerts.AlertMessage], Awaitable[None]]

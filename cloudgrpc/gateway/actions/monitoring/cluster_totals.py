@@ -5,15 +5,15 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.monitoring import trends
 from cloudgrpc.core.monitoring.trends import ProgressSample
-from cloudgrpc.meta.monitoring import cluster_totals
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.meta.monitoring import cluster_totals
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Cluster
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.monitoring.cluster_totals import ClusterTotals
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.monitoring.cluster_totals import ClusterTotals
 
 
 class ClusterTotalsReader:

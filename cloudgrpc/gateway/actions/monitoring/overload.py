@@ -13,16 +13,16 @@ import asyncio
 import math
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.system import clock
+from cloudgrpc.common.system.fair_semaphore import PATIENCE, FairSemaphore, QueueDelay
 from cloudgrpc.core.monitoring.admin_warnings import GatewayOverloaded
 from cloudgrpc.errors import Overloaded
-from cloudgrpc.meta.monitoring import overload_warnings
-from cloudgrpc.system import clock
-from cloudgrpc.system.fair_semaphore import PATIENCE, FairSemaphore, QueueDelay
+from cloudgrpc.gateway.meta.monitoring import overload_warnings
 
 if TYPE_CHECKING:
+    from cloudgrpc.common.system.fair_semaphore import Share
     from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.system.fair_semaphore import Share
+    from cloudgrpc.gateway.meta.db import Database
 
 # The maximum number of requests started per event loop iteration. A request takes about ten iterations.
 REQUESTS_PER_ITERATION = 16

@@ -5,7 +5,8 @@ from __future__ import annotations
 from dataclasses import asdict, dataclass, replace
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.encryption.first_recovery_code import is_code_awaited
+from cloudgrpc.common.system import clock
+from cloudgrpc.common.system.machine_clocks import read_clock_id
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.monitoring import cluster_health, trends
 from cloudgrpc.core.monitoring.admin_warnings import ServerMoveInProgress, ServerReplaced
@@ -13,32 +14,31 @@ from cloudgrpc.core.monitoring.cluster_health import AcceptedRisk, ClusterHealth
 from cloudgrpc.core.monitoring.trends import ProgressSample
 from cloudgrpc.core.replication.drain import DrainForecast, forecast_drain
 from cloudgrpc.core.replication.placement import count_expected_copies
-from cloudgrpc.meta import connection
-from cloudgrpc.meta.accounts import overcommit, site
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.monitoring import overview, task_errors
-from cloudgrpc.meta.nodes import node_admin
-from cloudgrpc.meta.nodes.node_processes import DUPLICATE_WARNING_US
-from cloudgrpc.meta.replication import spread
-from cloudgrpc.system import clock
-from cloudgrpc.system.machine_clocks import read_clock_id
+from cloudgrpc.gateway.actions.encryption.first_recovery_code import is_code_awaited
+from cloudgrpc.gateway.meta import connection
+from cloudgrpc.gateway.meta.accounts import overcommit, site
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.monitoring import overview, task_errors
+from cloudgrpc.gateway.meta.nodes import node_admin
+from cloudgrpc.gateway.meta.nodes.node_processes import DUPLICATE_WARNING_US
+from cloudgrpc.gateway.meta.replication import spread
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Sequence
 
     from cloudgrpc import config
-    from cloudgrpc.actions.monitoring.cluster_totals import ClusterTotalsReader
-    from cloudgrpc.actions.nodes.certificate_expiry import CertificateExpiry
-    from cloudgrpc.actions.nodes.local_disks import LocalDisks
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
     from cloudgrpc.core.accounts.site import SiteSettings
     from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
     from cloudgrpc.core.monitoring.task_errors import TaskErrors
     from cloudgrpc.core.nodes.health import NodeHealth
-    from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.monitoring.cluster_totals import ClusterTotals
-    from cloudgrpc.meta.monitoring.overview import ClusterOverview, NodeRecord
+    from cloudgrpc.gateway.actions.monitoring.cluster_totals import ClusterTotalsReader
+    from cloudgrpc.gateway.actions.nodes.certificate_expiry import CertificateExpiry
+    from cloudgrpc.gateway.actions.nodes.local_disks import LocalDisks
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.monitoring.cluster_totals import ClusterTotals
+    from cloudgrpc.gateway.meta.monitoring.overview import ClusterOverview, NodeRecord
 
 # The number of possible values for the first 8 hex digits of a chunk ID. IDs are random and a scrub reads chunks in ID
 # order, so the first digits of the last ID it read show its progress.

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.single_flight import SingleFlight
+from cloudgrpc.common.system.single_flight import SingleFlight
 from cloudgrpc.core.monitoring.admin_warnings import WriteQuorumLost
 from cloudgrpc.core.monitoring.readiness import ReadinessResult
 from cloudgrpc.errors import CloudError, MasterKeyMissing
-from cloudgrpc.meta.db_errors import hide_connection_details
+from cloudgrpc.gateway.meta.db_errors import hide_connection_details
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
 
 # How long the readiness check waits for the database.
 PATIENCE_S = 3.0

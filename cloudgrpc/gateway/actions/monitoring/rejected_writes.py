@@ -8,13 +8,13 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, DatabaseRejectsWrites
 from cloudgrpc.errors import CloudError
-from cloudgrpc.meta.monitoring import database_growth
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.meta.monitoring import database_growth
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.meta.db import Database
 
 MIN_REJECTIONS = 3
 # The warning lasts at least this long after a rejection, in case the test write doesn't share its cause.

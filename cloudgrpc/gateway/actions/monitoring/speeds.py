@@ -7,11 +7,11 @@ import collections
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.system import clock
+from cloudgrpc.common.system import clock
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.monitoring.traffic import TrafficLog, TransferredBytes
-    from cloudgrpc.system.meters import ProcessMetrics
+    from cloudgrpc.common.system.meters import ProcessMetrics
+    from cloudgrpc.gateway.actions.monitoring.traffic import TrafficLog, TransferredBytes
 
 # The interval that each recorded speed is averaged over.
 AVERAGING_WINDOW_S = 5.0

@@ -7,17 +7,17 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Protocol
 
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.jobs import DATABASE_KINDS
 from cloudgrpc.core.monitoring.task_errors import WARNING_FAILURES
 from cloudgrpc.errors import DatabaseUnavailable
-from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.monitoring import task_errors
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.meta.jobs import queue
+from cloudgrpc.gateway.meta.monitoring import task_errors
 
 if TYPE_CHECKING:
     from cloudgrpc.core.jobs import JobKind
     from cloudgrpc.core.monitoring.task_errors import TaskError
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.meta.db import Database
 
 # After its first few failures, a task's record is updated at most this often.
 SAVE_INTERVAL_S = 60.0

@@ -6,13 +6,13 @@ import logging
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.monitoring.admin_warnings import from_certificate_expiry
-from cloudgrpc.meta.nodes import certificates
+from cloudgrpc.gateway.meta.nodes import certificates
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from cloudgrpc.core.nodes.certificate_expiry import ExpiringCertificate
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.meta.db import Database
 
 log = logging.getLogger(__name__)
 

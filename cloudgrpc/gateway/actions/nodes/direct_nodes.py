@@ -10,14 +10,14 @@ import asyncio
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.nodes.node_registration import INBOUND
 from cloudgrpc.errors import CloudError
-from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.nodes.nodes import NodeClient, NodeRegistry
     from cloudgrpc.core.transfers.tickets import DirectAccess
-    from cloudgrpc.meta.nodes.nodes import NodeState
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeClient, NodeRegistry
+    from cloudgrpc.gateway.meta.nodes.nodes import NodeState
 
 CACHE_TTL_S = 5.0
 

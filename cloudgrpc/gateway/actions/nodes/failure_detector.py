@@ -5,13 +5,13 @@ from __future__ import annotations
 import logging
 from typing import TYPE_CHECKING
 
-from cloudgrpc.meta.nodes import nodes
-from cloudgrpc.system import clock
+from cloudgrpc.common.system import clock
+from cloudgrpc.gateway.meta.nodes import nodes
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.leases import Leases
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.actions.leases import Leases
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.gateway.meta.db import Database
 
 log = logging.getLogger(__name__)
 

@@ -9,10 +9,10 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import CloudError
-from cloudgrpc.meta.nodes import live_gateways, nodes
+from cloudgrpc.gateway.meta.nodes import live_gateways, nodes
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.meta.db import Database
 
 
 class GatewayList:

@@ -12,8 +12,8 @@ from urllib.parse import urlsplit
 from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, NodeUsesOldHostname
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
     from cloudgrpc.config import Web
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
 
 
 class HostnameChanges:

@@ -10,7 +10,11 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.read_cache import ReadCache
+from cloudgrpc.common.system import clock
+from cloudgrpc.common.trust import key_proof
+from cloudgrpc.common.trust.ca_bundle import compute_bundle_digest
+from cloudgrpc.common.trust.certificate_authority import compute_csr_key_digest
+from cloudgrpc.common.trust.identity import NODE, RESERVED_NODE_IDS, node_identity
 from cloudgrpc.core import field_errors
 from cloudgrpc.core.accounts.anonymous_limits import build_guess_limits
 from cloudgrpc.core.accounts.rate_limit import RateLimit, ceil_seconds
@@ -33,25 +37,21 @@ from cloudgrpc.errors import (
     TooManyCertificates,
     TooManyTries,
 )
-from cloudgrpc.meta.accounts import rate_limits
-from cloudgrpc.meta.backups import restore_mode
-from cloudgrpc.meta.nodes import certificates
-from cloudgrpc.meta.nodes.certificates import NewCertificate
-from cloudgrpc.system import clock
-from cloudgrpc.trust import key_proof
-from cloudgrpc.trust.ca_bundle import compute_bundle_digest
-from cloudgrpc.trust.certificate_authority import compute_csr_key_digest
-from cloudgrpc.trust.identity import NODE, RESERVED_NODE_IDS, node_identity
+from cloudgrpc.gateway.actions.read_cache import ReadCache
+from cloudgrpc.gateway.meta.accounts import rate_limits
+from cloudgrpc.gateway.meta.backups import restore_mode
+from cloudgrpc.gateway.meta.nodes import certificates
+from cloudgrpc.gateway.meta.nodes.certificates import NewCertificate
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
+    from cloudgrpc.common.trust.certificate_authority import CertificateAuthority, SignedCertificate, TrustedCa
+    from cloudgrpc.common.trust.identity import PresentedCertificate
     from cloudgrpc.core.encryption.rotation import AnySecret
     from cloudgrpc.errors import CloudError
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.nodes.certificates import CertificateListing
-    from cloudgrpc.trust.certificate_authority import CertificateAuthority, SignedCertificate, TrustedCa
-    from cloudgrpc.trust.identity import PresentedCertificate
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.nodes.certificates import CertificateListing
 
 log = logging.getLogger(__name__)
 

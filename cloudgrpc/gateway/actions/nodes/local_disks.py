@@ -10,7 +10,7 @@ import asyncio
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.single_flight import SingleFlight
+from cloudgrpc.common.system.single_flight import SingleFlight
 from cloudgrpc.core.monitoring.cluster_health import LocalDisk
 
 if TYPE_CHECKING:

@@ -7,22 +7,22 @@ import logging
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.trust.credentials import Credentials
+from cloudgrpc.common.trust.identity import RESERVED_NODE_IDS, node_identity
 from cloudgrpc.core.nodes.node_registration import check_capacity_limit
 from cloudgrpc.errors import NodeNotOffline
-from cloudgrpc.meta.monitoring import cluster_totals
-from cloudgrpc.meta.nodes import certificates, node_admin
-from cloudgrpc.meta.replication import inventories, scrubs
-from cloudgrpc.trust.credentials import Credentials
-from cloudgrpc.trust.identity import RESERVED_NODE_IDS, node_identity
+from cloudgrpc.gateway.meta.monitoring import cluster_totals
+from cloudgrpc.gateway.meta.nodes import certificates, node_admin
+from cloudgrpc.gateway.meta.replication import inventories, scrubs
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
     from pathlib import Path
 
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.nodes.node_admin import DrainResult, NodeRemovalLoss
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.nodes.node_admin import DrainResult, NodeRemovalLoss
 
 log = logging.getLogger(__name__)
 

@@ -5,16 +5,16 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING, Protocol
 
-from cloudgrpc.chunks.base import ChunkStore
+from cloudgrpc.common.chunks.base import ChunkStore
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.nodes.node_registration import TUNNEL
 from cloudgrpc.errors import ChunkCorrupt, CloudError, NodeUnavailable
-from cloudgrpc.network import rpc
-from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from cloudgrpc.meta.nodes.nodes import NodeState
+    from cloudgrpc.gateway.meta.nodes.nodes import NodeState
 
 # Each relayed copy holds a chunk in the gateway's memory.
 MAX_CONCURRENT_RELAYS = 4

@@ -10,15 +10,15 @@ import logging
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.nodes.node_registration import INBOUND, TUNNEL
-from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
+    from cloudgrpc.common.network.tunnels import Tunnels
     from cloudgrpc.core.nodes.node_registration import NodeRegistration
-    from cloudgrpc.meta.nodes.nodes import NodeState
-    from cloudgrpc.network.tunnels import Tunnels
+    from cloudgrpc.gateway.meta.nodes.nodes import NodeState
 
     ConnectionCheck = Callable[[str, tuple[str, int], float], Awaitable[bool]]
 

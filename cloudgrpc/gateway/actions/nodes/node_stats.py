@@ -7,9 +7,9 @@ import math
 from collections import defaultdict
 from typing import TYPE_CHECKING, Protocol
 
-from cloudgrpc.chunks.base import LAST_ID
+from cloudgrpc.common.chunks.base import LAST_ID
+from cloudgrpc.common.system.clock import monotonic
 from cloudgrpc.errors import CloudError, DiskFailed, NodeUnavailable
-from cloudgrpc.system.clock import monotonic
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection

@@ -8,9 +8,9 @@ import random
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Protocol
 
-from cloudgrpc.actions.nodes.node_copies import CopyingStore, NodeCopies
-from cloudgrpc.actions.nodes.reachability import ReachabilityMonitor
-from cloudgrpc.chunks.base import ChunkData, ChunkStore, FetchingStore
+from cloudgrpc.common.chunks.base import ChunkData, ChunkStore, FetchingStore
+from cloudgrpc.common.system import clock
+from cloudgrpc.common.system.fair_semaphore import ACCOUNT
 from cloudgrpc.core.nodes import health, problems
 from cloudgrpc.core.nodes.disk_spindown import DiskSpindown
 from cloudgrpc.core.nodes.health import NodeVitals
@@ -35,26 +35,26 @@ from cloudgrpc.errors import (
     NodeUnknown,
     PoolFull,
 )
-from cloudgrpc.meta.backups import restore_mode
-from cloudgrpc.meta.nodes import node_processes, nodes
-from cloudgrpc.meta.replication import copies
-from cloudgrpc.system import clock
-from cloudgrpc.system.fair_semaphore import ACCOUNT
+from cloudgrpc.gateway.actions.nodes.node_copies import CopyingStore, NodeCopies
+from cloudgrpc.gateway.actions.nodes.reachability import ReachabilityMonitor
+from cloudgrpc.gateway.meta.backups import restore_mode
+from cloudgrpc.gateway.meta.nodes import node_processes, nodes
+from cloudgrpc.gateway.meta.replication import copies
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Sequence
 
-    from cloudgrpc.actions.nodes.node_routing import NodeRouter
-    from cloudgrpc.actions.nodes.node_stats import NodeStats
-    from cloudgrpc.chunks.connection_monitor import ConnectionMonitor
+    from cloudgrpc.common.chunks.connection_monitor import ConnectionMonitor
     from cloudgrpc.config import Cluster
     from cloudgrpc.core.nodes.health import NodeHealth
     from cloudgrpc.core.nodes.maintenance_limits import MaintenanceLimits
     from cloudgrpc.core.nodes.node_registration import NodeRegistration
     from cloudgrpc.core.replication.scrub import ExpectedChunk, VerificationResult
     from cloudgrpc.core.transfers.tickets import DirectAccess
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.nodes.nodes import NodeState
+    from cloudgrpc.gateway.actions.nodes.node_routing import NodeRouter
+    from cloudgrpc.gateway.actions.nodes.node_stats import NodeStats
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.nodes.nodes import NodeState
 
 log = logging.getLogger(__name__)
 

@@ -12,15 +12,15 @@ import logging
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import CloudError
-from cloudgrpc.meta.nodes import nodes
+from cloudgrpc.gateway.meta.nodes import nodes
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
-    from cloudgrpc.actions.nodes.node_stats import NodeStats, ProbeableStore
     from cloudgrpc.config import Cluster
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.nodes.nodes import NodeState
+    from cloudgrpc.gateway.actions.nodes.node_stats import NodeStats, ProbeableStore
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.nodes.nodes import NodeState
 
 log = logging.getLogger(__name__)
 

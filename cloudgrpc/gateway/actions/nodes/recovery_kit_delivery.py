@@ -14,20 +14,20 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from cloudgrpc import deployment
-from cloudgrpc.actions.read_cache import ReadCache
-from cloudgrpc.actions.single_flight import SingleFlight
+from cloudgrpc.base import deployment
+from cloudgrpc.common.system import clock
+from cloudgrpc.common.system.single_flight import SingleFlight
+from cloudgrpc.common.trust import held_kits, kit_secrets, recovery_kit_sealing, secrets_backup
+from cloudgrpc.common.trust.newer_codes import CodeReport, NewerCodes
+from cloudgrpc.common.trust.sealing_keys import SealingKeys
+from cloudgrpc.common.trust.secrets import secrets_folder
 from cloudgrpc.core.monitoring.admin_warnings import (
     AdminWarning,
     RecoveryCodeOutdatedWarning,
     RecoveryKitHeldBackWarning,
 )
 from cloudgrpc.errors import CloudError
-from cloudgrpc.system import clock
-from cloudgrpc.trust import held_kits, kit_secrets, recovery_kit_sealing, secrets_backup
-from cloudgrpc.trust.newer_codes import CodeReport, NewerCodes
-from cloudgrpc.trust.sealing_keys import SealingKeys
-from cloudgrpc.trust.secrets import secrets_folder
+from cloudgrpc.gateway.actions.read_cache import ReadCache
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable

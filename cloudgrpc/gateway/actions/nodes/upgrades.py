@@ -13,16 +13,16 @@ from cloudgrpc.core import version_check
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, NodeOutdated
 from cloudgrpc.core.nodes import upgrades as rules
-from cloudgrpc.meta.nodes import upgrades
+from cloudgrpc.gateway.meta.nodes import upgrades
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from cloudgrpc.actions.nodes.node_stats import NodeStats
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
     from cloudgrpc.core.nodes.offered_release import OfferedRelease
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.nodes.nodes import NodeState
+    from cloudgrpc.gateway.actions.nodes.node_stats import NodeStats
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.nodes.nodes import NodeState
 
 # The probe timeout. A probe delays the heartbeat response, and the node only waits 5 s for that response.
 PROBE_TIMEOUT_S = 3.0

@@ -9,6 +9,7 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text.invisible_characters import is_one_line
 from cloudgrpc.core import field_errors
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.encryption.sealing import encrypt_text
@@ -19,12 +20,11 @@ from cloudgrpc.core.payments.offers import MAX_PRICE_XAF
 from cloudgrpc.core.payments.payment_numbers import check as check_places
 from cloudgrpc.core.payments.transfers import AmountDifferenceAction
 from cloudgrpc.errors import InvalidField, PhoneWrong, SecondPayment, TransactionIdUnclear, TransactionUsed
-from cloudgrpc.meta.accounts import site
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.payments import claim_lists, claims, payment_numbers
-from cloudgrpc.meta.payments.incoming import transactions
-from cloudgrpc.meta.payments.matching import alarms, auto_confirm
-from cloudgrpc.text.invisible_characters import is_one_line
+from cloudgrpc.gateway.meta.accounts import site
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.payments import claim_lists, claims, payment_numbers
+from cloudgrpc.gateway.meta.payments.incoming import transactions
+from cloudgrpc.gateway.meta.payments.matching import alarms, auto_confirm
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Sequence
@@ -32,11 +32,11 @@ if TYPE_CHECKING:
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
     from cloudgrpc.core.accounts.site import SiteSettings
     from cloudgrpc.core.payments.payment_numbers import PaymentNumber
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.payments.claim_lists import OpenClaim
-    from cloudgrpc.meta.payments.claims import ClaimConfirmation
-    from cloudgrpc.meta.payments.models import Payment
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.payments.claim_lists import OpenClaim
+    from cloudgrpc.gateway.meta.payments.claims import ClaimConfirmation
+    from cloudgrpc.gateway.meta.payments.models import Payment
 
 MAX_PAYER_LENGTH = 60
 MAX_REASON_LENGTH = 200

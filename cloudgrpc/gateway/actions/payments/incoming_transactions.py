@@ -12,18 +12,18 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from cloudgrpc.actions.payments import statement_files
 from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.core.payments.incoming import matching
 from cloudgrpc.core.payments.incoming.forwarder import DEFAULT_PAYMENTS_PER_DAY, PATH, hash_key
 from cloudgrpc.core.payments.offers import MAX_PRICE_XAF
 from cloudgrpc.core.payments.statements import sms_readings, statement_parser
 from cloudgrpc.errors import ForwarderKeyWrong, ForwarderNeedsPage
-from cloudgrpc.meta.accounts import site
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.payments import claim_lists, claims, payment_numbers
-from cloudgrpc.meta.payments.incoming import forwarder, learning, transactions, wallets
-from cloudgrpc.meta.payments.matching import alarms, auto_confirm, deliveries, intake
+from cloudgrpc.gateway.actions.payments import statement_files
+from cloudgrpc.gateway.meta.accounts import site
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.payments import claim_lists, claims, payment_numbers
+from cloudgrpc.gateway.meta.payments.incoming import forwarder, learning, transactions, wallets
+from cloudgrpc.gateway.meta.payments.matching import alarms, auto_confirm, deliveries, intake
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -36,9 +36,9 @@ if TYPE_CHECKING:
     from cloudgrpc.core.payments.incoming.matching import ClaimMatch, UnlistedConfirmation
     from cloudgrpc.core.payments.incoming.transactions import ReportedTransaction
     from cloudgrpc.core.payments.statements.entries import Entry
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.payments.claim_lists import OpenClaim
-    from cloudgrpc.meta.payments.models import LastDelivery, Payment
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.payments.claim_lists import OpenClaim
+    from cloudgrpc.gateway.meta.payments.models import LastDelivery, Payment
 
 KEY_BYTES = 16
 MAX_SEARCH_LENGTH = 60

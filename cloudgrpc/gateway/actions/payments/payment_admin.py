@@ -7,7 +7,7 @@ import re
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.page_tokens import read_token, write_token
+from cloudgrpc.base.text.invisible_characters import is_one_line
 from cloudgrpc.core import field_errors
 from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.core.paging import check_page_size
@@ -16,17 +16,17 @@ from cloudgrpc.core.payments.offers import TRANSFER
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.core.units import parse_timestamp_us
 from cloudgrpc.errors import CampayDown, InvalidField, PaymentIsTransfer
-from cloudgrpc.meta.payments import payment_admin, payment_lists, payments
-from cloudgrpc.meta.payments.payment_lists import PaymentListFilter
-from cloudgrpc.text.invisible_characters import is_one_line
+from cloudgrpc.gateway.actions.page_tokens import read_token, write_token
+from cloudgrpc.gateway.meta.payments import payment_admin, payment_lists, payments
+from cloudgrpc.gateway.meta.payments.payment_lists import PaymentListFilter
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.payments.payment_reconciliation import PaymentReconciler
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
-    from cloudgrpc.integrations.campay.client import CampayClient
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.payments.models import Payment
-    from cloudgrpc.meta.payments.payment_lists import PaymentTotals
+    from cloudgrpc.gateway.actions.payments.payment_reconciliation import PaymentReconciler
+    from cloudgrpc.gateway.integrations.campay.client import CampayClient
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.payments.models import Payment
+    from cloudgrpc.gateway.meta.payments.payment_lists import PaymentTotals
 
 MAX_PAGE_SIZE = 1000
 DEFAULT_PAGE_SIZE = 100

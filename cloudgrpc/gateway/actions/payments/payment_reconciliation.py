@@ -11,6 +11,8 @@ import logging
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.system import clock
+from cloudgrpc.common.system.shielding import run_shielded
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.site import DEFAULTS, SiteSettings
 from cloudgrpc.core.payments import reasons
@@ -25,18 +27,16 @@ from cloudgrpc.core.payments.payment_states import (
     find_mismatch,
 )
 from cloudgrpc.errors import CampayDown, CloudError, PaymentsOff, ReferenceKnown, ReferenceTaken, ReferenceWrong
-from cloudgrpc.meta.backups import restore_mode
-from cloudgrpc.meta.clock.confirmed_time import earliest_now
-from cloudgrpc.meta.payments import payment_rebuild, payments, webhook_calls
-from cloudgrpc.system import clock
-from cloudgrpc.system.shielding import run_shielded
+from cloudgrpc.gateway.meta.backups import restore_mode
+from cloudgrpc.gateway.meta.clock.confirmed_time import earliest_now
+from cloudgrpc.gateway.meta.payments import payment_rebuild, payments, webhook_calls
 
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import PeerInfo
     from cloudgrpc.core.payments.payment_states import CampayRecord
-    from cloudgrpc.integrations.campay.client import CampayClient
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.payments.models import Payment
+    from cloudgrpc.gateway.integrations.campay.client import CampayClient
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.payments.models import Payment
 
 log = logging.getLogger(__name__)
 

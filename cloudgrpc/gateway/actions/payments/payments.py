@@ -6,10 +6,6 @@ from contextlib import asynccontextmanager
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.page_tokens import read_token, write_token
-from cloudgrpc.actions.payments.providers.base import PaymentChoice, PaymentProvider
-from cloudgrpc.actions.payments.providers.campay import CampayProvider
-from cloudgrpc.actions.payments.providers.transfer import TransferProvider
 from cloudgrpc.core import field_errors
 from cloudgrpc.core.accounts.rate_limit import per_hour
 from cloudgrpc.core.accounts.site import from_config
@@ -29,24 +25,28 @@ from cloudgrpc.errors import (
     SoldOut,
     TierUnknown,
 )
-from cloudgrpc.meta.accounts import site
-from cloudgrpc.meta.accounts.quota import get_shortage
-from cloudgrpc.meta.payments import paid_storage, payment_lists, payments, plans, rejected_sales
-from cloudgrpc.meta.payments.payments import PaymentOrder
+from cloudgrpc.gateway.actions.page_tokens import read_token, write_token
+from cloudgrpc.gateway.actions.payments.providers.base import PaymentChoice, PaymentProvider
+from cloudgrpc.gateway.actions.payments.providers.campay import CampayProvider
+from cloudgrpc.gateway.actions.payments.providers.transfer import TransferProvider
+from cloudgrpc.gateway.meta.accounts import site
+from cloudgrpc.gateway.meta.accounts.quota import get_shortage
+from cloudgrpc.gateway.meta.payments import paid_storage, payment_lists, payments, plans, rejected_sales
+from cloudgrpc.gateway.meta.payments.payments import PaymentOrder
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
-    from cloudgrpc.actions.payments.payment_reconciliation import PaymentReconciler
     from cloudgrpc.config import Config, Tier
     from cloudgrpc.core.accounts.quota import QuotaShortage
     from cloudgrpc.core.accounts.site import SiteSettings
     from cloudgrpc.core.payments.plans import PlanForecast
-    from cloudgrpc.integrations.campay.client import CampayClient
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.payments.models import Payment, Plan
+    from cloudgrpc.gateway.actions.payments.payment_reconciliation import PaymentReconciler
+    from cloudgrpc.gateway.integrations.campay.client import CampayClient
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.payments.models import Payment, Plan
 
 
 MAX_PAGE_SIZE = 1000

@@ -7,17 +7,17 @@ import logging
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.payments.payment_states import GIVE_UP_US
 from cloudgrpc.errors import CloudError
-from cloudgrpc.meta.backups import restore_mode
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.meta.backups import restore_mode
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    from cloudgrpc.actions.payments.payment_reconciliation import PaymentReconciler
-    from cloudgrpc.integrations.campay.client import CampayClient
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.actions.payments.payment_reconciliation import PaymentReconciler
+    from cloudgrpc.gateway.integrations.campay.client import CampayClient
+    from cloudgrpc.gateway.meta.db import Database
 
 log = logging.getLogger(__name__)
 

@@ -8,8 +8,8 @@ from contextlib import asynccontextmanager
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.page_tokens import read_token, write_token
-from cloudgrpc.actions.payments.payment_admin import clean_search
+from cloudgrpc.base.text.invisible_characters import is_one_line
+from cloudgrpc.common.system import clock
 from cloudgrpc.core import field_errors
 from cloudgrpc.core.accounts.anonymous_limits import build_guess_limits
 from cloudgrpc.core.accounts.notifications import IDLE, OVER_QUOTA
@@ -19,8 +19,10 @@ from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, CountdownsCan
 from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.core.payments import voucher_codes
 from cloudgrpc.errors import InvalidField, TooManyTries, VoucherUnknown
-from cloudgrpc.meta.accounts import overcommit, rate_limits, site
-from cloudgrpc.meta.payments import (
+from cloudgrpc.gateway.actions.page_tokens import read_token, write_token
+from cloudgrpc.gateway.actions.payments.payment_admin import clean_search
+from cloudgrpc.gateway.meta.accounts import overcommit, rate_limits, site
+from cloudgrpc.gateway.meta.payments import (
     deletion_countdowns,
     free_storage,
     payment_lists,
@@ -30,19 +32,17 @@ from cloudgrpc.meta.payments import (
     shop_report,
     vouchers,
 )
-from cloudgrpc.system import clock
-from cloudgrpc.text.invisible_characters import is_one_line
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable
 
-    from cloudgrpc.actions.payments.payments import CustomerPayments
     from cloudgrpc.config import Config
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.payments.models import Payment, Voucher
+    from cloudgrpc.gateway.actions.payments.payments import CustomerPayments
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.payments.models import Payment, Voucher
 
 PLAN_BATCH_SIZE = 200
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.decoder.messages import PDF_SIGNATURE, Extraction
-from cloudgrpc.decoder.process import Decoder
+from cloudgrpc.base.text import text_files
 from cloudgrpc.errors import StatementLocked, StatementNotText, StatementTooLong, WorkbookEncrypted
-from cloudgrpc.text import text_files
+from cloudgrpc.gateway.decoder.messages import PDF_SIGNATURE, Extraction
+from cloudgrpc.gateway.decoder.process import Decoder
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator

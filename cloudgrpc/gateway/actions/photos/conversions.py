@@ -15,27 +15,27 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from cloudgrpc.actions.transfers.downloads import FileChunks
-from cloudgrpc.actions.transfers.spool import MIN_RESERVE_BYTES, open_spool
-from cloudgrpc.chunks.cache import CachePriority
+from cloudgrpc.common.system.fair_semaphore import ACCOUNT
 from cloudgrpc.core.photos.media import MAX_CONVERTED_BYTES, MOTION_PHOTO_EXTENSIONS
 from cloudgrpc.core.transfers.chunking import count_chunks
-from cloudgrpc.decoder import programs
-from cloudgrpc.decoder.messages import Conversion, PdfLayout
 from cloudgrpc.errors import DecoderUnavailable, Missing, ServerFull
-from cloudgrpc.meta.files import chunk_lists
-from cloudgrpc.system.fair_semaphore import ACCOUNT
+from cloudgrpc.gateway.actions.transfers.downloads import FileChunks
+from cloudgrpc.gateway.actions.transfers.spool import MIN_RESERVE_BYTES, open_spool
+from cloudgrpc.gateway.chunks.cache import CachePriority
+from cloudgrpc.gateway.decoder import programs
+from cloudgrpc.gateway.decoder.messages import Conversion, PdfLayout
+from cloudgrpc.gateway.meta.files import chunk_lists
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator
     from pathlib import Path
 
-    from cloudgrpc.actions.photos.decoding_policy import DecodingPolicy
-    from cloudgrpc.actions.photos.scheduling import PreviewScheduler
-    from cloudgrpc.actions.transfers.downloads import Downloads
-    from cloudgrpc.decoder.messages import ConversionTarget
-    from cloudgrpc.decoder.process import Decoder
-    from cloudgrpc.meta.files.descriptions import File
+    from cloudgrpc.gateway.actions.photos.decoding_policy import DecodingPolicy
+    from cloudgrpc.gateway.actions.photos.scheduling import PreviewScheduler
+    from cloudgrpc.gateway.actions.transfers.downloads import Downloads
+    from cloudgrpc.gateway.decoder.messages import ConversionTarget
+    from cloudgrpc.gateway.decoder.process import Decoder
+    from cloudgrpc.gateway.meta.files.descriptions import File
 
 HEIC_EXTENSIONS = (".heic", ".heif", ".hif")
 MAX_JPEG_BYTES = 16 << 20

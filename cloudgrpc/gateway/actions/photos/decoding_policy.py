@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.meta.files import provenance
+from cloudgrpc.gateway.meta.files import provenance
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.meta.db import Database
 
 # The `Media.needs` of a version that only a gateway with Landlock may decode.
 LANDLOCK = "landlock"

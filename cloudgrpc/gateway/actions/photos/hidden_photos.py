@@ -4,19 +4,19 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.files.file_search import DEFAULT_PAGE_SIZE, decode_page_token, encode_page_token
 from cloudgrpc.core.paging import check_page_size
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.meta.photos import hidden_photos, imported_metadata
-from cloudgrpc.meta.search import index_rows
+from cloudgrpc.gateway.actions.files.file_search import DEFAULT_PAGE_SIZE, decode_page_token, encode_page_token
+from cloudgrpc.gateway.meta.photos import hidden_photos, imported_metadata
+from cloudgrpc.gateway.meta.search import index_rows
 
 if TYPE_CHECKING:
     from collections.abc import Sequence, Sized
 
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.tree import Principal
-    from cloudgrpc.meta.photos.hidden_photos import HiddenPhotosPage
-    from cloudgrpc.meta.photos.imported_metadata import ImportedMetadata, MetadataImportResult
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.photos.hidden_photos import HiddenPhotosPage
+    from cloudgrpc.gateway.meta.photos.imported_metadata import ImportedMetadata, MetadataImportResult
 
 # The maximum number of entries changed per request, which limits how long the drive stays locked.
 MAX_ENTRIES_PER_REQUEST = 100

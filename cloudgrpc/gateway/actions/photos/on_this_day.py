@@ -6,13 +6,13 @@ from datetime import date
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.meta.photos import on_this_day
-from cloudgrpc.meta.photos.on_this_day import OnThisDayPreferencesUpdate
+from cloudgrpc.gateway.meta.photos import on_this_day
+from cloudgrpc.gateway.meta.photos.on_this_day import OnThisDayPreferencesUpdate
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.tree import Principal
-    from cloudgrpc.meta.photos.on_this_day import EarlierDay, OnThisDayPreferences
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.photos.on_this_day import EarlierDay, OnThisDayPreferences
 
 
 class OnThisDayPhotos:

@@ -7,16 +7,16 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.search.places import pack_place
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, count_chunks
-from cloudgrpc.decoder.messages import LocationRequest
-from cloudgrpc.meta.files import checksums
-from cloudgrpc.meta.photos import locations
+from cloudgrpc.gateway.decoder.messages import LocationRequest
+from cloudgrpc.gateway.meta.files import checksums
+from cloudgrpc.gateway.meta.photos import locations
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Callable
 
-    from cloudgrpc.decoder.messages import Location
-    from cloudgrpc.decoder.process import Decoder
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.decoder.messages import Location
+    from cloudgrpc.gateway.decoder.process import Decoder
+    from cloudgrpc.gateway.meta.db import Database
 
     # Yields the original's chunk at a position.
     ChunkReader = Callable[[int], AsyncGenerator[memoryview]]

@@ -9,34 +9,34 @@ import logging
 import secrets
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.photos.decoding_policy import LANDLOCK
-from cloudgrpc.actions.transfers.downloads import FileChunks
-from cloudgrpc.actions.transfers.readability import check_readable
-from cloudgrpc.chunks.cache import CachePriority
-from cloudgrpc.chunks.sealed_store import build_chunk
 from cloudgrpc.core.photos import media
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, count_chunks
-from cloudgrpc.decoder import programs
-from cloudgrpc.decoder.messages import Request
 from cloudgrpc.errors import PreviewPending
-from cloudgrpc.meta.encryption.plain_data import EncryptedChunk
-from cloudgrpc.meta.files import checksums, chunk_lists
-from cloudgrpc.meta.photos import backlog, locations
-from cloudgrpc.meta.photos.backlog import DecodedMetadata, StoredRendition
+from cloudgrpc.gateway.actions.photos.decoding_policy import LANDLOCK
+from cloudgrpc.gateway.actions.transfers.downloads import FileChunks
+from cloudgrpc.gateway.actions.transfers.readability import check_readable
+from cloudgrpc.gateway.chunks.cache import CachePriority
+from cloudgrpc.gateway.chunks.sealed_store import build_chunk
+from cloudgrpc.gateway.decoder import programs
+from cloudgrpc.gateway.decoder.messages import Request
+from cloudgrpc.gateway.meta.encryption.plain_data import EncryptedChunk
+from cloudgrpc.gateway.meta.files import checksums, chunk_lists
+from cloudgrpc.gateway.meta.photos import backlog, locations
+from cloudgrpc.gateway.meta.photos.backlog import DecodedMetadata, StoredRendition
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator
 
-    from cloudgrpc.actions.jobs import Jobs
-    from cloudgrpc.actions.photos.decoding_policy import DecodingPolicy
-    from cloudgrpc.actions.transfers.downloads import Downloads
-    from cloudgrpc.actions.transfers.upload_receiver import TransferContext
     from cloudgrpc.config import Upkeep
     from cloudgrpc.core.encryption.sealing import ContentCipher
-    from cloudgrpc.decoder.messages import DecodeResult
-    from cloudgrpc.decoder.process import Decoder
-    from cloudgrpc.meta.files.chunk_lists import VersionChunk
-    from cloudgrpc.meta.photos.backlog import ClaimedMediaJob
+    from cloudgrpc.gateway.actions.jobs import Jobs
+    from cloudgrpc.gateway.actions.photos.decoding_policy import DecodingPolicy
+    from cloudgrpc.gateway.actions.transfers.downloads import Downloads
+    from cloudgrpc.gateway.actions.transfers.upload_receiver import TransferContext
+    from cloudgrpc.gateway.decoder.messages import DecodeResult
+    from cloudgrpc.gateway.decoder.process import Decoder
+    from cloudgrpc.gateway.meta.files.chunk_lists import VersionChunk
+    from cloudgrpc.gateway.meta.photos.backlog import ClaimedMediaJob
 
 log = logging.getLogger(__name__)
 

@@ -9,24 +9,24 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.photos.preview_generation import PRIORITIES
 from cloudgrpc.core.photos.media import SIGNATURE, THUMBNAIL_BYTES
-from cloudgrpc.decoder.messages import Request
 from cloudgrpc.errors import CloudError, DataLost, DecoderUnavailable, InvalidField, Missing, PreviewPending
-from cloudgrpc.meta.photos import previews, thumbnails
-from cloudgrpc.meta.photos.previews import RequestedVersion
+from cloudgrpc.gateway.actions.photos.preview_generation import PRIORITIES
+from cloudgrpc.gateway.decoder.messages import Request
+from cloudgrpc.gateway.meta.photos import previews, thumbnails
+from cloudgrpc.gateway.meta.photos.previews import RequestedVersion
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 
-    from cloudgrpc.actions.photos.scheduling import PreviewScheduler
-    from cloudgrpc.actions.transfers.downloads import Downloads
     from cloudgrpc.core.photos.media import Size
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.chunk_lists import VersionChunk
-    from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.files.tree import Principal
-    from cloudgrpc.meta.photos.previews import PreviewLookup
+    from cloudgrpc.gateway.actions.photos.scheduling import PreviewScheduler
+    from cloudgrpc.gateway.actions.transfers.downloads import Downloads
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.files.chunk_lists import VersionChunk
+    from cloudgrpc.gateway.meta.files.descriptions import File
+    from cloudgrpc.gateway.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.photos.previews import PreviewLookup
 
     IsKnown = Callable[[str], bool]
     PreviewReader = Callable[[], Awaitable["PreviewImage"]]

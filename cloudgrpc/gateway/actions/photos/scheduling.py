@@ -10,27 +10,27 @@ import logging
 from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from cloudgrpc.actions.job_turns import JobTurns
-from cloudgrpc.actions.jobs import PostponementLog
-from cloudgrpc.actions.photos.decoding_policy import LANDLOCK
+from cloudgrpc.common.system.fair_semaphore import FairSemaphore
+from cloudgrpc.common.system.shielding import run_shielded
 from cloudgrpc.core.jobs import PREVIEW
-from cloudgrpc.decoder import programs
-from cloudgrpc.decoder.process import Decoder
-from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.photos import backlog
-from cloudgrpc.system.fair_semaphore import FairSemaphore
-from cloudgrpc.system.shielding import run_shielded
+from cloudgrpc.gateway.actions.job_turns import JobTurns
+from cloudgrpc.gateway.actions.jobs import PostponementLog
+from cloudgrpc.gateway.actions.photos.decoding_policy import LANDLOCK
+from cloudgrpc.gateway.decoder import programs
+from cloudgrpc.gateway.decoder.process import Decoder
+from cloudgrpc.gateway.meta.jobs import queue
+from cloudgrpc.gateway.meta.photos import backlog
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Coroutine
 
-    from cloudgrpc.actions.backups.restore_mode import RestoreMode
-    from cloudgrpc.actions.maintenance import Step
-    from cloudgrpc.actions.photos.preview_generation import PreviewGenerator
-    from cloudgrpc.actions.photos.sidecar_files import SidecarFiles
-    from cloudgrpc.actions.replication.chunk_copier import Throttle
     from cloudgrpc.config import Previews as Settings
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.actions.backups.restore_mode import RestoreMode
+    from cloudgrpc.gateway.actions.maintenance import Step
+    from cloudgrpc.gateway.actions.photos.preview_generation import PreviewGenerator
+    from cloudgrpc.gateway.actions.photos.sidecar_files import SidecarFiles
+    from cloudgrpc.gateway.actions.replication.chunk_copier import Throttle
+    from cloudgrpc.gateway.meta.db import Database
 
 log = logging.getLogger(__name__)
 T = TypeVar("T")

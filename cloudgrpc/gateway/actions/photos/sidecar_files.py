@@ -6,19 +6,19 @@ import logging
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.transfers.readability import check_readable
 from cloudgrpc.core.jobs import SIDECAR
 from cloudgrpc.core.photos import takeout
 from cloudgrpc.errors import CloudError
-from cloudgrpc.meta.files import chunk_lists
-from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.photos import photo_dates
+from cloudgrpc.gateway.actions.transfers.readability import check_readable
+from cloudgrpc.gateway.meta.files import chunk_lists
+from cloudgrpc.gateway.meta.jobs import queue
+from cloudgrpc.gateway.meta.photos import photo_dates
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.backups.restore_mode import RestoreMode
-    from cloudgrpc.actions.jobs import Jobs
-    from cloudgrpc.actions.transfers.downloads import Downloads
-    from cloudgrpc.actions.transfers.upload_receiver import TransferContext
+    from cloudgrpc.gateway.actions.backups.restore_mode import RestoreMode
+    from cloudgrpc.gateway.actions.jobs import Jobs
+    from cloudgrpc.gateway.actions.transfers.downloads import Downloads
+    from cloudgrpc.gateway.actions.transfers.upload_receiver import TransferContext
 
 log = logging.getLogger(__name__)
 

@@ -14,29 +14,29 @@ from functools import partial
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.transfers.spool import MIN_RESERVE_BYTES
-from cloudgrpc.chunks.cache import CachePriority
 from cloudgrpc.core.photos import video_copies as bounds
-from cloudgrpc.decoder import programs
-from cloudgrpc.decoder.messages import Conversion
-from cloudgrpc.decoder.process import Decoder
 from cloudgrpc.errors import CloudError, DecoderUnavailable, Missing, PreviewPending
-from cloudgrpc.meta.files import checksums
-from cloudgrpc.meta.photos import video_copies
-from cloudgrpc.meta.photos.video_copies import VideoCopyLimits
+from cloudgrpc.gateway.actions.transfers.spool import MIN_RESERVE_BYTES
+from cloudgrpc.gateway.chunks.cache import CachePriority
+from cloudgrpc.gateway.decoder import programs
+from cloudgrpc.gateway.decoder.messages import Conversion
+from cloudgrpc.gateway.decoder.process import Decoder
+from cloudgrpc.gateway.meta.files import checksums
+from cloudgrpc.gateway.meta.photos import video_copies
+from cloudgrpc.gateway.meta.photos.video_copies import VideoCopyLimits
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.backups.restore_mode import RestoreMode
-    from cloudgrpc.actions.jobs import Jobs
-    from cloudgrpc.actions.maintenance import Step
-    from cloudgrpc.actions.photos.preview_generation import PreviewGenerator
-    from cloudgrpc.actions.replication.chunk_copier import Throttle
-    from cloudgrpc.actions.transfers.downloads import OpenDownload
-    from cloudgrpc.actions.transfers.upload_receiver import TransferContext
     from cloudgrpc.config import Previews as Settings
-    from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.photos.backlog import ClaimedMediaJob, StoredRendition
-    from cloudgrpc.meta.photos.video_copies import ClaimedVideo
+    from cloudgrpc.gateway.actions.backups.restore_mode import RestoreMode
+    from cloudgrpc.gateway.actions.jobs import Jobs
+    from cloudgrpc.gateway.actions.maintenance import Step
+    from cloudgrpc.gateway.actions.photos.preview_generation import PreviewGenerator
+    from cloudgrpc.gateway.actions.replication.chunk_copier import Throttle
+    from cloudgrpc.gateway.actions.transfers.downloads import OpenDownload
+    from cloudgrpc.gateway.actions.transfers.upload_receiver import TransferContext
+    from cloudgrpc.gateway.meta.files.descriptions import File
+    from cloudgrpc.gateway.meta.photos.backlog import ClaimedMediaJob, StoredRendition
+    from cloudgrpc.gateway.meta.photos.video_copies import ClaimedVideo
 
 log = logging.getLogger(__name__)
 

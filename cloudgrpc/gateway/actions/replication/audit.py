@@ -5,16 +5,16 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.replication.repair import audit_pause_s
-from cloudgrpc.meta.replication import audit
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.meta.replication import audit
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from cloudgrpc.config import Cluster
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.replication.tallies import IdSpan
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.replication.tallies import IdSpan
 
 # The maximum number of changed ranges to recount in one go. This matches the number that a repair batch can touch.
 MAX_CHANGED_RANGES = 32

@@ -8,18 +8,18 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.replication.repair_throttle import LARGE_BYTES, RepairThrottle
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.replication import repair
 from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, ChunkRefused, CloudError, DiskFailed, DiskFull
-from cloudgrpc.meta.replication import copies
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.actions.replication.repair_throttle import LARGE_BYTES, RepairThrottle
+from cloudgrpc.gateway.meta.replication import copies
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
     from cloudgrpc.core.replication.repair import CopyOrder
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.gateway.meta.db import Database
 
     Stop = Callable[[], bool]
 

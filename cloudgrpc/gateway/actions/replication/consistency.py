@@ -18,20 +18,20 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, ParamSpec
 
-from cloudgrpc.actions.replication import found_copies
 from cloudgrpc.core.backups.node_backups import exclude_pieces
 from cloudgrpc.core.replication.consistency import GOOD, FindingLevel, find_under_replicated, find_unknown_files
 from cloudgrpc.errors import CloudError
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.replication import consistency, inventories, orphans
+from cloudgrpc.gateway.actions.replication import found_copies
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.replication import consistency, inventories, orphans
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable
 
-    from cloudgrpc.actions.nodes.nodes import NodeClient, NodeRegistry
     from cloudgrpc.core.replication.consistency import ChunkDiscrepancy, ChunkIdRange
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.nodes.nodes import NodeState
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeClient, NodeRegistry
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.nodes.nodes import NodeState
 
 log = logging.getLogger(__name__)
 

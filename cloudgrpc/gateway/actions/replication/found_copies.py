@@ -10,8 +10,8 @@ from cloudgrpc.errors import NodeUnavailable
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Sequence
 
-    from cloudgrpc.actions.nodes.nodes import NodeClient
     from cloudgrpc.core.replication.scrub import ExpectedChunk
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeClient
 
 # Small enough for a slow disk to respond within seconds, so that a dropped connection wastes little work.
 CHUNKS_PER_REQUEST = 32

@@ -10,24 +10,24 @@ import math
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.replication import found_copies
-from cloudgrpc.chunks.base import require_checksum
+from cloudgrpc.common.chunks.base import require_checksum
 from cloudgrpc.core.backups.node_backups import exclude_pieces
 from cloudgrpc.core.nodes import disk_spindown
 from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, CloudError
-from cloudgrpc.meta.backups import restore_mode
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.nodes import nodes
-from cloudgrpc.meta.replication import inventories, orphans, scrubs
+from cloudgrpc.gateway.actions.replication import found_copies
+from cloudgrpc.gateway.meta.backups import restore_mode
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.nodes import nodes
+from cloudgrpc.gateway.meta.replication import inventories, orphans, scrubs
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
     from cloudgrpc.config import Upkeep
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.nodes.nodes import NodeState
-    from cloudgrpc.meta.replication.orphans import DueStray
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.nodes.nodes import NodeState
+    from cloudgrpc.gateway.meta.replication.orphans import DueStray
 
 log = logging.getLogger(__name__)
 

@@ -9,21 +9,21 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.replication.chunk_copier import BATCH_TIME_LIMIT_S
-from cloudgrpc.meta.clock.confirmed_time import is_confirmed
-from cloudgrpc.meta.nodes import node_admin
-from cloudgrpc.meta.replication import spread
-from cloudgrpc.system import clock
+from cloudgrpc.common.system import clock
+from cloudgrpc.gateway.actions.replication.chunk_copier import BATCH_TIME_LIMIT_S
+from cloudgrpc.gateway.meta.clock.confirmed_time import is_confirmed
+from cloudgrpc.gateway.meta.nodes import node_admin
+from cloudgrpc.gateway.meta.replication import spread
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
-    from cloudgrpc.actions.replication.audit import ChunkAudit
-    from cloudgrpc.actions.replication.chunk_copier import Stop
-    from cloudgrpc.actions.replication.rebalance import Rebalancer
-    from cloudgrpc.actions.replication.repair import ChunkRepair
-    from cloudgrpc.actions.replication.surplus_copies import SurplusCopies
     from cloudgrpc.config import Upkeep
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.gateway.actions.replication.audit import ChunkAudit
+    from cloudgrpc.gateway.actions.replication.chunk_copier import Stop
+    from cloudgrpc.gateway.actions.replication.rebalance import Rebalancer
+    from cloudgrpc.gateway.actions.replication.repair import ChunkRepair
+    from cloudgrpc.gateway.actions.replication.surplus_copies import SurplusCopies
+    from cloudgrpc.gateway.meta.db import Database
 
 # The minimum time that a batch is allowed to spend copying, as a multiple of the time its survey took.
 MIN_BATCH_TO_SURVEY_RATIO = 2

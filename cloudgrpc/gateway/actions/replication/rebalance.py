@@ -7,22 +7,22 @@ from __future__ import annotations
 import logging
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.replication.chunk_copier import BATCH, Throttle
-from cloudgrpc.actions.replication.surplus_copies import limit_to_bytes
 from cloudgrpc.core.replication.repair import CopyOrder
 from cloudgrpc.core.replication.spread import plan_next_move
-from cloudgrpc.meta.replication import spread
+from cloudgrpc.gateway.actions.replication.chunk_copier import BATCH, Throttle
+from cloudgrpc.gateway.actions.replication.surplus_copies import limit_to_bytes
+from cloudgrpc.gateway.meta.replication import spread
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from cloudgrpc.actions.replication.chunk_copier import ChunkCopier, Stop
-    from cloudgrpc.actions.replication.surplus_copies import SurplusCopies
+    from cloudgrpc.common.system.meters import ProcessMetrics
     from cloudgrpc.config import Upkeep
     from cloudgrpc.core.replication.spread import CopyDistribution, RebalanceMove, ReplicaNode
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.replication.spread import ChunkLocations
-    from cloudgrpc.system.meters import ProcessMetrics
+    from cloudgrpc.gateway.actions.replication.chunk_copier import ChunkCopier, Stop
+    from cloudgrpc.gateway.actions.replication.surplus_copies import SurplusCopies
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.replication.spread import ChunkLocations
 
 log = logging.getLogger(__name__)
 

@@ -8,8 +8,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.nodes.nodes import VIEW_S
-from cloudgrpc.actions.replication.garbage_collection import DELETE_BATCH_SIZE, GarbageCollector
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.accounts.item_limits import DELETED_CHUNKS
 from cloudgrpc.core.replication.pool import (
     compute_excess_bytes,
@@ -18,20 +17,21 @@ from cloudgrpc.core.replication.pool import (
     frees_enough_space,
 )
 from cloudgrpc.errors import DatabaseDamaged
-from cloudgrpc.meta.backups import recent_backups
-from cloudgrpc.meta.files import spare_space
-from cloudgrpc.meta.files.tree import split_batches
-from cloudgrpc.meta.replication import reclaiming
-from cloudgrpc.meta.replication.reclaiming import ChunkRetentionPeriods, ReclaimEstimate
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.actions.nodes.nodes import VIEW_S
+from cloudgrpc.gateway.actions.replication.garbage_collection import DELETE_BATCH_SIZE, GarbageCollector
+from cloudgrpc.gateway.meta.backups import recent_backups
+from cloudgrpc.gateway.meta.files import spare_space
+from cloudgrpc.gateway.meta.files.tree import split_batches
+from cloudgrpc.gateway.meta.replication import reclaiming
+from cloudgrpc.gateway.meta.replication.reclaiming import ChunkRetentionPeriods, ReclaimEstimate
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.files.trash import Trash
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
     from cloudgrpc.config import Config
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.nodes.nodes import NodeState
+    from cloudgrpc.gateway.actions.files.trash import Trash
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.nodes.nodes import NodeState
 
 # The number of heartbeats after which every gateway knows what a node has deleted.
 REPORT_HEARTBEATS = 2

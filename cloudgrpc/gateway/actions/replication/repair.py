@@ -8,23 +8,23 @@ import logging
 import random
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.replication.chunk_copier import BATCH, Throttle
-from cloudgrpc.chunks.base import require_checksum
+from cloudgrpc.common.chunks.base import require_checksum
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.replication import repair
 from cloudgrpc.errors import CloudError
-from cloudgrpc.meta.replication import copies
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.actions.replication.chunk_copier import BATCH, Throttle
+from cloudgrpc.gateway.meta.replication import copies
 
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
-    from cloudgrpc.actions.replication.chunk_copier import ChunkCopier, CopyBatchResult, Stop
+    from cloudgrpc.common.system.meters import ProcessMetrics
     from cloudgrpc.core.replication.repair import CopyOrder
     from cloudgrpc.core.replication.spread import CopyDistribution
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.replication.copies import SuspectCopy
-    from cloudgrpc.system.meters import ProcessMetrics
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.gateway.actions.replication.chunk_copier import ChunkCopier, CopyBatchResult, Stop
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.replication.copies import SuspectCopy
 
 log = logging.getLogger(__name__)
 

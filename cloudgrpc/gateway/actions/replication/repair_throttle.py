@@ -9,16 +9,16 @@ from collections import defaultdict
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.chunks.lanes import SLOW_BYTES_S
+from cloudgrpc.common.chunks.lanes import SLOW_BYTES_S
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.nodes.maintenance_limits import MaintenanceLimits
 from cloudgrpc.errors import CloudError
-from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Collection
 
-    from cloudgrpc.actions.nodes.nodes import NodeClient, NodeRegistry
-    from cloudgrpc.chunks.lanes import TransferLane
+    from cloudgrpc.common.chunks.lanes import TransferLane
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeClient, NodeRegistry
 
 LIMITS_TTL_S = 10.0
 # A node outside its maintenance hours is polled less often, because its work waits all day anyway and a late start does

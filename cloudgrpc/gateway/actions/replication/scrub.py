@@ -16,29 +16,29 @@ from collections import defaultdict
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.replication.chunk_copier import Throttle
-from cloudgrpc.actions.replication.repair_throttle import NodeLimits
-from cloudgrpc.chunks.base import LAST_ID, require_checksum
+from cloudgrpc.common.chunks.base import LAST_ID, require_checksum
+from cloudgrpc.common.system import clock
 from cloudgrpc.config import MIB
 from cloudgrpc.core.nodes import disk_spindown
 from cloudgrpc.core.replication import scrub
 from cloudgrpc.core.replication.scrub import ProofResult
 from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, CloudError, DiskFailed, NodeUnavailable
-from cloudgrpc.meta.clock import uptime
-from cloudgrpc.meta.replication import scrubs
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.actions.replication.chunk_copier import Throttle
+from cloudgrpc.gateway.actions.replication.repair_throttle import NodeLimits
+from cloudgrpc.gateway.meta.clock import uptime
+from cloudgrpc.gateway.meta.replication import scrubs
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from cloudgrpc.actions.backups.backup_scrub import BackupScrubber
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.common.system.meters import ProcessMetrics
     from cloudgrpc.config import Upkeep
     from cloudgrpc.core.replication.scrub import ExpectedChunk
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.nodes.nodes import NodeState
-    from cloudgrpc.meta.replication.scrubs import ScrubPass
-    from cloudgrpc.system.meters import ProcessMetrics
+    from cloudgrpc.gateway.actions.backups.backup_scrub import BackupScrubber
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.nodes.nodes import NodeState
+    from cloudgrpc.gateway.meta.replication.scrubs import ScrubPass
 
 log = logging.getLogger(__name__)
 

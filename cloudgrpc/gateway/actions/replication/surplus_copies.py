@@ -7,23 +7,23 @@ import logging
 from collections import defaultdict
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.replication.chunk_copier import BATCH, Throttle
 from cloudgrpc.core.replication import scrub
 from cloudgrpc.core.replication.scrub import ExpectedChunk
 from cloudgrpc.core.replication.spread import find_surplus
 from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, CloudError, DiskFailed
-from cloudgrpc.meta.replication import copies, spread
-from cloudgrpc.meta.replication.spread import SurplusCopy
+from cloudgrpc.gateway.actions.replication.chunk_copier import BATCH, Throttle
+from cloudgrpc.gateway.meta.replication import copies, spread
+from cloudgrpc.gateway.meta.replication.spread import SurplusCopy
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
-    from cloudgrpc.actions.replication.chunk_copier import Stop
+    from cloudgrpc.common.system.meters import ProcessMetrics
     from cloudgrpc.core.replication.spread import CopyDistribution
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.replication.spread import ChunkLocations
-    from cloudgrpc.system.meters import ProcessMetrics
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.gateway.actions.replication.chunk_copier import Stop
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.replication.spread import ChunkLocations
 
     # Maps each chunk ID to the nodes whose copies should be deleted.
     NodesByChunk = Mapping[str, Sequence[str]]

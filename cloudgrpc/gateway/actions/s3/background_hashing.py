@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING
 
-from cloudgrpc.chunks.sealed_store import INLINE_BYTES
+from cloudgrpc.gateway.chunks.sealed_store import INLINE_BYTES
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -7,20 +7,20 @@ from collections import deque
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.s3.background_hashing import BackgroundHasher
-from cloudgrpc.actions.transfers.upload_receiver import EMPTY
-from cloudgrpc.chunks.sealed_store import INLINE_BYTES
 from cloudgrpc.core.s3.payload import ContentHashes
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import PeerSilent, UploadEnded, UploadSizeWrong
-from cloudgrpc.meta.files import chunk_lists
+from cloudgrpc.gateway.actions.s3.background_hashing import BackgroundHasher
+from cloudgrpc.gateway.actions.transfers.upload_receiver import EMPTY
+from cloudgrpc.gateway.chunks.sealed_store import INLINE_BYTES
+from cloudgrpc.gateway.meta.files import chunk_lists
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.transfers.downloads import Downloads
-    from cloudgrpc.actions.transfers.upload_receiver import Read
     from cloudgrpc.core.s3.payload import Payload
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.descriptions import File
+    from cloudgrpc.gateway.actions.transfers.downloads import Downloads
+    from cloudgrpc.gateway.actions.transfers.upload_receiver import Read
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.files.descriptions import File
 
 EMPTY_BODY_TIMEOUT_S = 30.0
 

@@ -9,25 +9,25 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from cloudgrpc.actions.s3 import content as incoming
+from cloudgrpc.common.system import clock
+from cloudgrpc.common.system.shielding import run_shielded
 from cloudgrpc.errors import S3RequestInvalid, UploadBusy, UploadEnded, UploadUnknown
-from cloudgrpc.meta.files.tree import get_key_id
-from cloudgrpc.meta.s3 import multipart, targets, write_operations
-from cloudgrpc.system import clock
-from cloudgrpc.system.shielding import run_shielded
+from cloudgrpc.gateway.actions.s3 import content as incoming
+from cloudgrpc.gateway.meta.files.tree import get_key_id
+from cloudgrpc.gateway.meta.s3 import multipart, targets, write_operations
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.s3.content import IncomingContent
-    from cloudgrpc.actions.s3.objects import S3Objects
-    from cloudgrpc.actions.transfers.downloads import Downloads
-    from cloudgrpc.actions.transfers.multipart import MultipartUploads
     from cloudgrpc.core.s3.completion import Completion
     from cloudgrpc.core.s3.listing import ListedUpload
     from cloudgrpc.core.s3.metadata import ObjectMetadata
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.tree import DriveLimits
-    from cloudgrpc.meta.s3.lookup import ObjectRequest
-    from cloudgrpc.meta.s3.multipart import ObjectUpload
+    from cloudgrpc.gateway.actions.s3.content import IncomingContent
+    from cloudgrpc.gateway.actions.s3.objects import S3Objects
+    from cloudgrpc.gateway.actions.transfers.downloads import Downloads
+    from cloudgrpc.gateway.actions.transfers.multipart import MultipartUploads
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.files.tree import DriveLimits
+    from cloudgrpc.gateway.meta.s3.lookup import ObjectRequest
+    from cloudgrpc.gateway.meta.s3.multipart import ObjectUpload
 
 
 class S3MultipartUploads:

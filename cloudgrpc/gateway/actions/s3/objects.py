@@ -7,32 +7,32 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from cloudgrpc.actions.s3 import content as incoming
-from cloudgrpc.actions.transfers.downloads import OpenDownload
-from cloudgrpc.actions.transfers.path_writer import IncomingFile
+from cloudgrpc.common.system import clock
 from cloudgrpc.errors import Missing, S3Conflict, S3RequestInvalid, UploadEnded
-from cloudgrpc.meta.links.access_check import PlayerPrincipal
-from cloudgrpc.meta.s3 import listing, lookup, targets, write_operations
-from cloudgrpc.meta.s3.lookup import StoredObject
-from cloudgrpc.meta.s3.write_operations import VersionChecksum
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.actions.s3 import content as incoming
+from cloudgrpc.gateway.actions.transfers.downloads import OpenDownload
+from cloudgrpc.gateway.actions.transfers.path_writer import IncomingFile
+from cloudgrpc.gateway.meta.links.access_check import PlayerPrincipal
+from cloudgrpc.gateway.meta.s3 import listing, lookup, targets, write_operations
+from cloudgrpc.gateway.meta.s3.lookup import StoredObject
+from cloudgrpc.gateway.meta.s3.write_operations import VersionChecksum
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from cloudgrpc.actions.backups.listing_guard import ListingGuard
-    from cloudgrpc.actions.s3.content import IncomingContent
-    from cloudgrpc.actions.transfers.downloads import Downloads
-    from cloudgrpc.actions.transfers.path_writer import PathWriter
-    from cloudgrpc.actions.visitors.access_check import DownloadAccessCheck
     from cloudgrpc.core.s3.listing import ListingPage, ListingQuery
     from cloudgrpc.core.s3.metadata import ObjectMetadata
     from cloudgrpc.errors import CloudError
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.tree import AccessibleEntry, DriveLimits
-    from cloudgrpc.meta.s3.lookup import ObjectRequest, ReadableObject
-    from cloudgrpc.meta.s3.write_operations import ObjectCopy
+    from cloudgrpc.gateway.actions.backups.listing_guard import ListingGuard
+    from cloudgrpc.gateway.actions.s3.content import IncomingContent
+    from cloudgrpc.gateway.actions.transfers.downloads import Downloads
+    from cloudgrpc.gateway.actions.transfers.path_writer import PathWriter
+    from cloudgrpc.gateway.actions.visitors.access_check import DownloadAccessCheck
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, DriveLimits
+    from cloudgrpc.gateway.meta.s3.lookup import ObjectRequest, ReadableObject
+    from cloudgrpc.gateway.meta.s3.write_operations import ObjectCopy
 
 # Other users' writes wait for each transaction of a batch deletion. A key takes about 0.2 ms of CPU time, or
 # 1 ms with a backup key.

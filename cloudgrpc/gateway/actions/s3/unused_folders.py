@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.meta.s3 import unused_folders
+from cloudgrpc.gateway.meta.s3 import unused_folders
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.meta.db import Database
 
 FOLDERS_PER_RUN = 500
 # Other users' writes wait for each transaction.

@@ -8,9 +8,6 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.job_turns import JobTurns
-from cloudgrpc.actions.jobs import PostponementLog
-from cloudgrpc.actions.photos.places import read_place
 from cloudgrpc.core.jobs import INDEXING
 from cloudgrpc.core.search.readable_files import (
     MAX_DOCUMENT_BYTES,
@@ -22,20 +19,23 @@ from cloudgrpc.core.search.readable_files import (
 from cloudgrpc.core.search.rereading import keep_earlier_text
 from cloudgrpc.core.search.row_limits import build_rows
 from cloudgrpc.core.search.word_lists import StoredText
-from cloudgrpc.decoder.messages import DocumentText, TextRequest
-from cloudgrpc.decoder.process import Decoder, iter_pieces
 from cloudgrpc.errors import DataLost
-from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.search import indexing_jobs
+from cloudgrpc.gateway.actions.job_turns import JobTurns
+from cloudgrpc.gateway.actions.jobs import PostponementLog
+from cloudgrpc.gateway.actions.photos.places import read_place
+from cloudgrpc.gateway.decoder.messages import DocumentText, TextRequest
+from cloudgrpc.gateway.decoder.process import Decoder, iter_pieces
+from cloudgrpc.gateway.meta.jobs import queue
+from cloudgrpc.gateway.meta.search import indexing_jobs
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Awaitable, Callable
 
-    from cloudgrpc.actions.jobs import Jobs
-    from cloudgrpc.actions.photos.decoding_policy import DecodingPolicy
-    from cloudgrpc.actions.search.fetching import IndexFetcher
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.search.indexing_jobs import ClaimedIndexingJob
+    from cloudgrpc.gateway.actions.jobs import Jobs
+    from cloudgrpc.gateway.actions.photos.decoding_policy import DecodingPolicy
+    from cloudgrpc.gateway.actions.search.fetching import IndexFetcher
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.search.indexing_jobs import ClaimedIndexingJob
 
 # The polling interval while no job is due.
 POLL_INTERVAL_S = 2.0

@@ -6,20 +6,20 @@ import contextlib
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.transfers.downloads import FileChunks
-from cloudgrpc.actions.transfers.readability import check_positions
 from cloudgrpc.core.photos.media import POSITIONS
 from cloudgrpc.core.transfers.chunking import count_chunks
-from cloudgrpc.meta.files import chunk_lists
+from cloudgrpc.gateway.actions.transfers.downloads import FileChunks
+from cloudgrpc.gateway.actions.transfers.readability import check_positions
+from cloudgrpc.gateway.meta.files import chunk_lists
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator
 
-    from cloudgrpc.actions.replication.chunk_copier import Throttle
-    from cloudgrpc.actions.transfers.downloads import Downloads
-    from cloudgrpc.actions.transfers.upload_receiver import TransferContext
-    from cloudgrpc.meta.files.chunk_lists import VersionChunk
-    from cloudgrpc.meta.search.indexing_jobs import ClaimedIndexingJob
+    from cloudgrpc.gateway.actions.replication.chunk_copier import Throttle
+    from cloudgrpc.gateway.actions.transfers.downloads import Downloads
+    from cloudgrpc.gateway.actions.transfers.upload_receiver import TransferContext
+    from cloudgrpc.gateway.meta.files.chunk_lists import VersionChunk
+    from cloudgrpc.gateway.meta.search.indexing_jobs import ClaimedIndexingJob
 
 
 class IndexFetcher:

@@ -10,20 +10,20 @@ import logging
 import math
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.deployment import format_command
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.units import format_size
-from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import DatabaseUnavailable
-from cloudgrpc.meta.search import index_rows, index_state, index_upgrade, sweep
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.meta.search import index_rows, index_state, index_upgrade, sweep
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.nodes.nodes import NodeState
-    from cloudgrpc.meta.search.index_state import IndexState
-    from cloudgrpc.meta.search.sweep import IndexProgress
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.nodes.nodes import NodeState
+    from cloudgrpc.gateway.meta.search.index_state import IndexState
+    from cloudgrpc.gateway.meta.search.sweep import IndexProgress
 
 log = logging.getLogger(__name__)
 

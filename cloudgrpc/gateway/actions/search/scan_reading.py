@@ -7,27 +7,27 @@ import logging
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.jobs import PostponementLog
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.jobs import OCR
 from cloudgrpc.core.search.readable_files import MAX_LETTERS, Gap
 from cloudgrpc.core.search.row_limits import add_page
-from cloudgrpc.decoder import programs
-from cloudgrpc.decoder.messages import ScanRequest
-from cloudgrpc.decoder.process import READ_TEXT_TIMEOUT_S, Decoder, iter_pieces
 from cloudgrpc.errors import DecoderUnavailable
-from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.search import index_state, scan_jobs
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.actions.jobs import PostponementLog
+from cloudgrpc.gateway.decoder import programs
+from cloudgrpc.gateway.decoder.messages import ScanRequest
+from cloudgrpc.gateway.decoder.process import READ_TEXT_TIMEOUT_S, Decoder, iter_pieces
+from cloudgrpc.gateway.meta.jobs import queue
+from cloudgrpc.gateway.meta.search import index_state, scan_jobs
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    from cloudgrpc.actions.jobs import Jobs
-    from cloudgrpc.actions.photos.decoding_policy import DecodingPolicy
-    from cloudgrpc.actions.search.fetching import IndexFetcher
     from cloudgrpc.core.accounts.site import SiteSettings
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.search.scan_jobs import ClaimedPage
+    from cloudgrpc.gateway.actions.jobs import Jobs
+    from cloudgrpc.gateway.actions.photos.decoding_policy import DecodingPolicy
+    from cloudgrpc.gateway.actions.search.fetching import IndexFetcher
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.search.scan_jobs import ClaimedPage
 
 log = logging.getLogger(__name__)
 

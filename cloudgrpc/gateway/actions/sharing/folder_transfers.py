@@ -7,32 +7,32 @@ from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.links.links import generate_token
+from cloudgrpc.common.system.shielding import run_shielded
 from cloudgrpc.core.files import paths
 from cloudgrpc.errors import CloudError, FolderOfferUnknown, InvalidField
-from cloudgrpc.meta.accounts import users
-from cloudgrpc.meta.files import actors, files
-from cloudgrpc.meta.sharing import (
+from cloudgrpc.gateway.actions.links.links import generate_token
+from cloudgrpc.gateway.meta.accounts import users
+from cloudgrpc.gateway.meta.files import actors, files
+from cloudgrpc.gateway.meta.sharing import (
     dependent_folders,
     folder_offers,
     folder_transfer_previews,
     folder_transfers,
     past_transfers,
 )
-from cloudgrpc.meta.sharing.folder_transfers import FolderTransferRun
-from cloudgrpc.meta.sharing.transferred_access import HandoverOptions
-from cloudgrpc.meta.transfers import revoked_uploads
-from cloudgrpc.system.shielding import run_shielded
+from cloudgrpc.gateway.meta.sharing.folder_transfers import FolderTransferRun
+from cloudgrpc.gateway.meta.sharing.transferred_access import HandoverOptions
+from cloudgrpc.gateway.meta.transfers import revoked_uploads
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.large_operations import LargeOperations
-    from cloudgrpc.actions.sharing.sharing import ShareManager
     from cloudgrpc.core.files.link_secrets import LinkKey
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.tree import AccessibleEntry, DriveLimits, Principal
-    from cloudgrpc.meta.sharing.dependent_folders import DependentFolderList
-    from cloudgrpc.meta.sharing.folder_offers import ProposedTransfer
-    from cloudgrpc.meta.sharing.folder_transfer_previews import FolderTransferPreview
+    from cloudgrpc.gateway.actions.large_operations import LargeOperations
+    from cloudgrpc.gateway.actions.sharing.sharing import ShareManager
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, DriveLimits, Principal
+    from cloudgrpc.gateway.meta.sharing.dependent_folders import DependentFolderList
+    from cloudgrpc.gateway.meta.sharing.folder_offers import ProposedTransfer
+    from cloudgrpc.gateway.meta.sharing.folder_transfer_previews import FolderTransferPreview
 
 OFFERS_PER_RUN = 50
 

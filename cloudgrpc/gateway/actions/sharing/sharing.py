@@ -7,8 +7,6 @@ import re
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.files.files import MAX_PAGE_SIZE, MAX_UNPAGED_ENTRIES
-from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.core import field_errors, units
 from cloudgrpc.core.accounts import otp
 from cloudgrpc.core.accounts.sign_in_links import expand_user_name, is_user_name
@@ -19,24 +17,26 @@ from cloudgrpc.core.sharing import email_lists
 from cloudgrpc.core.sharing.consent import ACCEPTED, WAITING
 from cloudgrpc.core.sharing.removal import EVERYTHING
 from cloudgrpc.errors import InvalidField, ListTooLong, ShareUnknown
-from cloudgrpc.meta.accounts import site, users
-from cloudgrpc.meta.links import invitation_limits
-from cloudgrpc.meta.links.invitation_limits import LimitKind
-from cloudgrpc.meta.sharing import access_reports, contacts, members, share_names, share_tombstones, sharing
-from cloudgrpc.meta.sharing.sharing import Terms
-from cloudgrpc.meta.transfers import revoked_uploads
+from cloudgrpc.gateway.actions.files.files import MAX_PAGE_SIZE, MAX_UNPAGED_ENTRIES
+from cloudgrpc.gateway.actions.page_tokens import read_token, write_token
+from cloudgrpc.gateway.meta.accounts import site, users
+from cloudgrpc.gateway.meta.links import invitation_limits
+from cloudgrpc.gateway.meta.links.invitation_limits import LimitKind
+from cloudgrpc.gateway.meta.sharing import access_reports, contacts, members, share_names, share_tombstones, sharing
+from cloudgrpc.gateway.meta.sharing.sharing import Terms
+from cloudgrpc.gateway.meta.transfers import revoked_uploads
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from cloudgrpc.core.accounts.site import SiteSettings
     from cloudgrpc.core.sharing.audience import ReaderCounts
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
-    from cloudgrpc.meta.sharing.access_reports import AccessChange, AccessReport
-    from cloudgrpc.meta.sharing.members import Member, RemovalPlan
-    from cloudgrpc.meta.sharing.share_tombstones import ShareTombstone
-    from cloudgrpc.meta.sharing.sharing import AddedPeople, Cursor, IncomingShare, OutgoingShare
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, Principal
+    from cloudgrpc.gateway.meta.sharing.access_reports import AccessChange, AccessReport
+    from cloudgrpc.gateway.meta.sharing.members import Member, RemovalPlan
+    from cloudgrpc.gateway.meta.sharing.share_tombstones import ShareTombstone
+    from cloudgrpc.gateway.meta.sharing.sharing import AddedPeople, Cursor, IncomingShare, OutgoingShare
 
 log = logging.getLogger(__name__)
 

@@ -5,15 +5,15 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.meta.transfers import access
-from cloudgrpc.system import clock
+from cloudgrpc.common.system import clock
+from cloudgrpc.gateway.meta.transfers import access
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from cloudgrpc.actions.transfers.upload_receiver import Read
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.actions.transfers.upload_receiver import Read
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 RECHECK_S = 1.0
 RECHECK_BYTES = 24 << 20

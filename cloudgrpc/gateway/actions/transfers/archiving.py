@@ -13,25 +13,25 @@ from itertools import accumulate
 from typing import TYPE_CHECKING
 from weakref import WeakValueDictionary
 
-from cloudgrpc.actions.transfers.spool import MIN_RESERVE_BYTES, open_spool
+from cloudgrpc.common.network.rpc import BATCH_FILES, PIECE_BYTES, SMALL_FILE_BYTES
+from cloudgrpc.common.system.fair_semaphore import FairSemaphore
 from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.errors import ContentTakenDown, Missing, PositionStays
-from cloudgrpc.meta.accounts import site_time_zone
-from cloudgrpc.meta.links.visits import VisitorPrincipal
-from cloudgrpc.meta.transfers import access, archive_listing
-from cloudgrpc.meta.transfers.archive_listing import ArchiveMember
-from cloudgrpc.network.rpc import BATCH_FILES, PIECE_BYTES, SMALL_FILE_BYTES
-from cloudgrpc.system.fair_semaphore import FairSemaphore
+from cloudgrpc.gateway.actions.transfers.spool import MIN_RESERVE_BYTES, open_spool
+from cloudgrpc.gateway.meta.accounts import site_time_zone
+from cloudgrpc.gateway.meta.links.visits import VisitorPrincipal
+from cloudgrpc.gateway.meta.transfers import access, archive_listing
+from cloudgrpc.gateway.meta.transfers.archive_listing import ArchiveMember
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, AsyncIterator, Iterator, Sequence
     from pathlib import Path
 
-    from cloudgrpc.actions.transfers.budget import MemoryBudget
-    from cloudgrpc.actions.transfers.downloads import Downloads, OpenDownload
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.descriptions import File, Folder
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.actions.transfers.budget import MemoryBudget
+    from cloudgrpc.gateway.actions.transfers.downloads import Downloads, OpenDownload
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.files.descriptions import File, Folder
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
     # None means that the link hides photo locations, but the location can't be removed from this file.
     Content = bytes | OpenDownload | None

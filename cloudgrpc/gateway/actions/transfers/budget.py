@@ -11,13 +11,13 @@ import asyncio
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.system.fair_semaphore import PATIENCE, FairSemaphore, QueueDelay
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
-from cloudgrpc.system.fair_semaphore import PATIENCE, FairSemaphore, QueueDelay
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from cloudgrpc.system.fair_semaphore import Share
+    from cloudgrpc.common.system.fair_semaphore import Share
 
 # Transfers up to this size (saves, thumbnails and previews) use the pool for small transfers.
 SMALL_BYTES = 512 << 10

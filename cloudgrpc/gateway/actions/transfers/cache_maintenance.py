@@ -11,13 +11,13 @@ import asyncio
 import shutil
 from typing import TYPE_CHECKING
 
-from cloudgrpc.chunks.cache import ChunkCache
 from cloudgrpc.config import MIB
-from cloudgrpc.meta.replication import orphans
+from cloudgrpc.gateway.chunks.cache import ChunkCache
+from cloudgrpc.gateway.meta.replication import orphans
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.meta.db import Database
 
 # A folder inside the data folder. Each gateway on the machine has a subfolder, named after its number.
 FOLDER = "cache"

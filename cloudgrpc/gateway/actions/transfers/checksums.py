@@ -17,24 +17,24 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 from weakref import WeakValueDictionary
 
-from cloudgrpc.actions.transfers.downloads import FileChunks
-from cloudgrpc.actions.transfers.readability import check_readable
-from cloudgrpc.chunks.sealed_store import INLINE_BYTES
+from cloudgrpc.common.system import clock
+from cloudgrpc.common.system.shielding import run_shielded
 from cloudgrpc.core.transfers.checksums import MAX_EAGER_BYTES, Checksums, is_complete, make_placeholder_checksums
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, count_chunks
 from cloudgrpc.core.transfers.content import ContentDigest
 from cloudgrpc.errors import CloudError, DataLost, Missing
-from cloudgrpc.meta.files import checksums, chunk_lists, healing
-from cloudgrpc.system import clock
-from cloudgrpc.system.shielding import run_shielded
+from cloudgrpc.gateway.actions.transfers.downloads import FileChunks
+from cloudgrpc.gateway.actions.transfers.readability import check_readable
+from cloudgrpc.gateway.chunks.sealed_store import INLINE_BYTES
+from cloudgrpc.gateway.meta.files import checksums, chunk_lists, healing
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.actions.jobs import Jobs
-    from cloudgrpc.actions.replication.chunk_copier import Throttle
-    from cloudgrpc.actions.transfers.downloads import Downloads
-    from cloudgrpc.actions.transfers.upload_receiver import TransferContext
+    from cloudgrpc.gateway.actions.jobs import Jobs
+    from cloudgrpc.gateway.actions.replication.chunk_copier import Throttle
+    from cloudgrpc.gateway.actions.transfers.downloads import Downloads
+    from cloudgrpc.gateway.actions.transfers.upload_receiver import TransferContext
 
 log = logging.getLogger(__name__)
 

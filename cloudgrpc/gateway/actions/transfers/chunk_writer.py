@@ -8,21 +8,21 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 from weakref import WeakValueDictionary
 
-from cloudgrpc.chunks.replicated import ReplicatedStore
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.replication.pool import MIN_COUNTED_CHUNK_BYTES, check_interval_bytes
 from cloudgrpc.errors import DiskFull, NodesTooFew, PoolFull, QuorumMissed, TooMuchDeleted
-from cloudgrpc.meta.replication import unused_chunks
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.chunks.replicated import ReplicatedStore
+from cloudgrpc.gateway.meta.replication import unused_chunks
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from cloudgrpc.actions.nodes.nodes import ChunkPlacement, NodeRegistry
-    from cloudgrpc.actions.replication.reclaiming import SpaceReclaimer
-    from cloudgrpc.chunks.base import ChunkData
+    from cloudgrpc.common.chunks.base import ChunkData
     from cloudgrpc.errors import CloudError
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.replication.unused_chunks import UploadOwner
+    from cloudgrpc.gateway.actions.nodes.nodes import ChunkPlacement, NodeRegistry
+    from cloudgrpc.gateway.actions.replication.reclaiming import SpaceReclaimer
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.replication.unused_chunks import UploadOwner
 
 RETRY_S = 0.5
 

@@ -4,21 +4,21 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.files.files import limits_from_settings
 from cloudgrpc.core.replication import durability_blockers
 from cloudgrpc.core.replication.durability_blockers import MIN_COPIES, DurabilityBlocker, DurabilityNode
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
-from cloudgrpc.meta.transfers import deduplication, durability, originals
+from cloudgrpc.gateway.actions.files.files import limits_from_settings
+from cloudgrpc.gateway.meta.transfers import deduplication, durability, originals
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
     from cloudgrpc.config import Drive
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.tree import Principal
-    from cloudgrpc.meta.nodes.nodes import NodeState
-    from cloudgrpc.meta.transfers.uploads import UploadRequest, UploadResult
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.nodes.nodes import NodeState
+    from cloudgrpc.gateway.meta.transfers.uploads import UploadRequest, UploadResult
 
 
 class Deduplication:

@@ -12,15 +12,15 @@ from cloudgrpc.core.replication.scrub import ExpectedChunk
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, DIRECT_THRESHOLD_BYTES, count_chunks
 from cloudgrpc.core.transfers.tickets import PAGE_CHUNKS, READ, order_nodes_for_read
 from cloudgrpc.errors import CloudError
-from cloudgrpc.meta.files import chunk_lists
+from cloudgrpc.gateway.meta.files import chunk_lists
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.actions.nodes.direct_nodes import DirectNodes
-    from cloudgrpc.actions.transfers.downloads import OpenDownload
-    from cloudgrpc.actions.transfers.upload_receiver import TransferContext
     from cloudgrpc.core.transfers.tickets import DirectAccess
+    from cloudgrpc.gateway.actions.nodes.direct_nodes import DirectNodes
+    from cloudgrpc.gateway.actions.transfers.downloads import OpenDownload
+    from cloudgrpc.gateway.actions.transfers.upload_receiver import TransferContext
 
 VERIFY_TIMEOUT_S = 3.0
 

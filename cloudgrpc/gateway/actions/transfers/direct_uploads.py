@@ -12,26 +12,31 @@ import random
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.transfers.direct_downloads import ChunkTickets, NodeTicket, TicketPage, encrypted_chunk_bytes
-from cloudgrpc.actions.transfers.upload_receiver import plan_chunk
+from cloudgrpc.common.network import rpc
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.replication import placement
 from cloudgrpc.core.transfers.chunking import DIRECT_THRESHOLD_BYTES, count_chunks
 from cloudgrpc.core.transfers.tickets import PAGE_CHUNKS, WRITE, ForwardingHop
 from cloudgrpc.errors import CloudError, InvalidField, PoolFull
-from cloudgrpc.meta.replication import unused_chunks
-from cloudgrpc.meta.transfers import direct_uploads, upload_sessions, uploads
-from cloudgrpc.meta.transfers.uploads import StoredChunk
-from cloudgrpc.network import rpc
+from cloudgrpc.gateway.actions.transfers.direct_downloads import (
+    ChunkTickets,
+    NodeTicket,
+    TicketPage,
+    encrypted_chunk_bytes,
+)
+from cloudgrpc.gateway.actions.transfers.upload_receiver import plan_chunk
+from cloudgrpc.gateway.meta.replication import unused_chunks
+from cloudgrpc.gateway.meta.transfers import direct_uploads, upload_sessions, uploads
+from cloudgrpc.gateway.meta.transfers.uploads import StoredChunk
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
 
-    from cloudgrpc.actions.nodes.direct_nodes import DirectNodes
-    from cloudgrpc.actions.transfers.upload_receiver import TransferContext
     from cloudgrpc.config import Drive
-    from cloudgrpc.meta.files.tree import Principal
-    from cloudgrpc.meta.nodes.nodes import NodeState
+    from cloudgrpc.gateway.actions.nodes.direct_nodes import DirectNodes
+    from cloudgrpc.gateway.actions.transfers.upload_receiver import TransferContext
+    from cloudgrpc.gateway.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.nodes.nodes import NodeState
 
 log = logging.getLogger(__name__)
 

@@ -11,16 +11,16 @@ import asyncio
 from contextlib import ExitStack, suppress
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.transfers.spool import MIN_RESERVE_BYTES, open_spool
+from cloudgrpc.common.network.rpc import PIECE_BYTES
 from cloudgrpc.errors import ServerFull
-from cloudgrpc.network.rpc import PIECE_BYTES
+from cloudgrpc.gateway.actions.transfers.spool import MIN_RESERVE_BYTES, open_spool
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Sequence
 
-    from cloudgrpc.actions.transfers.spool import SpoolFile
-    from cloudgrpc.actions.transfers.upload_receiver import TransferContext
-    from cloudgrpc.system.fair_semaphore import Share
+    from cloudgrpc.common.system.fair_semaphore import Share
+    from cloudgrpc.gateway.actions.transfers.spool import SpoolFile
+    from cloudgrpc.gateway.actions.transfers.upload_receiver import TransferContext
 
     # A chunk's content, split into pieces of PIECE_BYTES.
     Bytes = Sequence[memoryview]

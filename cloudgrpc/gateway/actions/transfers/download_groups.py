@@ -11,14 +11,14 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.transfers.replica_selection import LAG_S
-from cloudgrpc.actions.transfers.small_downloads import decrypt_content
-from cloudgrpc.network.rpc import BATCH_BYTES, BATCH_FILES
-from cloudgrpc.system.shielding import run_shielded
+from cloudgrpc.common.network.rpc import BATCH_BYTES, BATCH_FILES
+from cloudgrpc.common.system.shielding import run_shielded
+from cloudgrpc.gateway.actions.transfers.replica_selection import LAG_S
+from cloudgrpc.gateway.actions.transfers.small_downloads import decrypt_content
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
-    from cloudgrpc.meta.files.chunk_lists import VersionChunk
+    from cloudgrpc.gateway.actions.transfers.small_downloads import SmallDownloads
+    from cloudgrpc.gateway.meta.files.chunk_lists import VersionChunk
 
 MAX_FILE_BYTES = BATCH_BYTES // BATCH_FILES
 

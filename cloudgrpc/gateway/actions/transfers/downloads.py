@@ -9,13 +9,8 @@ import functools
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.transfers.access_recheck import AccessRecheck
-from cloudgrpc.actions.transfers.download_buffer import MAX_IN_MEMORY_S, SMALL_BYTES
-from cloudgrpc.actions.transfers.download_groups import DownloadGroups
-from cloudgrpc.actions.transfers.fetches import ChunkFetches
-from cloudgrpc.actions.transfers.readability import check_readable
-from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
-from cloudgrpc.chunks.cache import CachePriority
+from cloudgrpc.common.network.rpc import PIECE_BYTES
+from cloudgrpc.common.system import clock
 from cloudgrpc.core import field_errors
 from cloudgrpc.core.accounts.smoke_test_account import is_smoke_test_address
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, DIRECT_THRESHOLD_BYTES, count_chunks
@@ -29,22 +24,27 @@ from cloudgrpc.errors import (
     NodeUnavailable,
     PeerSilent,
 )
-from cloudgrpc.meta.files import chunk_lists, dates, files
-from cloudgrpc.meta.links.visits import VisitorPrincipal
-from cloudgrpc.meta.transfers import access
-from cloudgrpc.network.rpc import PIECE_BYTES
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.actions.transfers.access_recheck import AccessRecheck
+from cloudgrpc.gateway.actions.transfers.download_buffer import MAX_IN_MEMORY_S, SMALL_BYTES
+from cloudgrpc.gateway.actions.transfers.download_groups import DownloadGroups
+from cloudgrpc.gateway.actions.transfers.fetches import ChunkFetches
+from cloudgrpc.gateway.actions.transfers.readability import check_readable
+from cloudgrpc.gateway.actions.transfers.small_downloads import SmallDownloads
+from cloudgrpc.gateway.chunks.cache import CachePriority
+from cloudgrpc.gateway.meta.files import chunk_lists, dates, files
+from cloudgrpc.gateway.meta.links.visits import VisitorPrincipal
+from cloudgrpc.gateway.meta.transfers import access
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Awaitable, Callable, Sequence
 
-    from cloudgrpc.actions.transfers.download_buffer import Bytes, DownloadBuffer
-    from cloudgrpc.actions.transfers.upload_receiver import TransferContext
     from cloudgrpc.core.transfers.preconditions import DateHistory
-    from cloudgrpc.meta.files.chunk_lists import VersionChunk
-    from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.files.tree import Principal
-    from cloudgrpc.meta.links.traffic import TrafficPayer
+    from cloudgrpc.gateway.actions.transfers.download_buffer import Bytes, DownloadBuffer
+    from cloudgrpc.gateway.actions.transfers.upload_receiver import TransferContext
+    from cloudgrpc.gateway.meta.files.chunk_lists import VersionChunk
+    from cloudgrpc.gateway.meta.files.descriptions import File
+    from cloudgrpc.gateway.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.links.traffic import TrafficPayer
 
     # Returns when the client is ready for more bytes.
     Write = Callable[[memoryview], Awaitable[None]]

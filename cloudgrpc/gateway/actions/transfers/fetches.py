@@ -10,25 +10,25 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.transfers.download_buffer import DownloadBuffer
-from cloudgrpc.actions.transfers.replica_selection import LAG_S, ReplicaRead, rank
-from cloudgrpc.chunks.base import ChunkData, compute_checksum, require_checksum
-from cloudgrpc.chunks.cache import CachePriority
-from cloudgrpc.chunks.lanes import MIN_MEASURED_BYTES
-from cloudgrpc.chunks.replicated import get_first_intact
-from cloudgrpc.chunks.sealed_store import decrypt_chunk_async
+from cloudgrpc.common.chunks.base import ChunkData, compute_checksum, require_checksum
+from cloudgrpc.common.chunks.lanes import MIN_MEASURED_BYTES
+from cloudgrpc.common.network.rpc import PIECE_BYTES
 from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, CloudError, NodeUnavailable
-from cloudgrpc.meta.replication import copies
-from cloudgrpc.network.rpc import PIECE_BYTES
+from cloudgrpc.gateway.actions.transfers.download_buffer import DownloadBuffer
+from cloudgrpc.gateway.actions.transfers.replica_selection import LAG_S, ReplicaRead, rank
+from cloudgrpc.gateway.chunks.cache import CachePriority
+from cloudgrpc.gateway.chunks.replicated import get_first_intact
+from cloudgrpc.gateway.chunks.sealed_store import decrypt_chunk_async
+from cloudgrpc.gateway.meta.replication import copies
 
 if TYPE_CHECKING:
     import asyncio
     from collections.abc import Awaitable, Callable, Iterable
 
-    from cloudgrpc.actions.nodes.nodes import NodeClient
-    from cloudgrpc.actions.transfers.download_buffer import Bytes
-    from cloudgrpc.actions.transfers.upload_receiver import TransferContext
-    from cloudgrpc.meta.files.chunk_lists import ChunkReplica, VersionChunk
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeClient
+    from cloudgrpc.gateway.actions.transfers.download_buffer import Bytes
+    from cloudgrpc.gateway.actions.transfers.upload_receiver import TransferContext
+    from cloudgrpc.gateway.meta.files.chunk_lists import ChunkReplica, VersionChunk
 
     # Called with an encrypted chunk that has been verified, and the node that delivered it.
     OnVerified = Callable[[ChunkData, NodeClient], None]

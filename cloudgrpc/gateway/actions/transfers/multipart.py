@@ -16,32 +16,32 @@ import functools
 import itertools
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.files.files import limits_from_settings
-from cloudgrpc.actions.transfers.access_recheck import with_access_checks
-from cloudgrpc.actions.transfers.downloads import FileChunks
-from cloudgrpc.actions.transfers.part_digests import PartDigests
-from cloudgrpc.actions.transfers.upload_digests import UploadDigests
-from cloudgrpc.actions.transfers.upload_receiver import EMPTY, ChunkRange, UploadReceiver
 from cloudgrpc.core.photos.media import detect_kind
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, DIRECT_THRESHOLD_BYTES
 from cloudgrpc.core.transfers.content import ContentDigest
 from cloudgrpc.core.transfers.multipart import ChunkSlice
 from cloudgrpc.errors import ChecksumWrong, CloudError, DataLost, UploadEnded, UploadSizeWrong, UploadUnknown
-from cloudgrpc.meta.transfers import multipart, uploads
+from cloudgrpc.gateway.actions.files.files import limits_from_settings
+from cloudgrpc.gateway.actions.transfers.access_recheck import with_access_checks
+from cloudgrpc.gateway.actions.transfers.downloads import FileChunks
+from cloudgrpc.gateway.actions.transfers.part_digests import PartDigests
+from cloudgrpc.gateway.actions.transfers.upload_digests import UploadDigests
+from cloudgrpc.gateway.actions.transfers.upload_receiver import EMPTY, ChunkRange, UploadReceiver
+from cloudgrpc.gateway.meta.transfers import multipart, uploads
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Iterable, Sequence
 
-    from cloudgrpc.actions.transfers.downloads import Downloads
-    from cloudgrpc.actions.transfers.upload_receiver import OnChunk, Read, TransferContext
-    from cloudgrpc.actions.transfers.upload_sessions import UploadSessions
     from cloudgrpc.config import Drive
     from cloudgrpc.core.transfers.checksums import Checksums
     from cloudgrpc.core.transfers.multipart import PartAttempt
-    from cloudgrpc.meta.files.chunk_lists import VersionChunk
-    from cloudgrpc.meta.files.tree import Principal
-    from cloudgrpc.meta.transfers.multipart import MultipartLayout, MultipartUpload
-    from cloudgrpc.meta.transfers.uploads import UploadRequest, UploadResult
+    from cloudgrpc.gateway.actions.transfers.downloads import Downloads
+    from cloudgrpc.gateway.actions.transfers.upload_receiver import OnChunk, Read, TransferContext
+    from cloudgrpc.gateway.actions.transfers.upload_sessions import UploadSessions
+    from cloudgrpc.gateway.meta.files.chunk_lists import VersionChunk
+    from cloudgrpc.gateway.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.transfers.multipart import MultipartLayout, MultipartUpload
+    from cloudgrpc.gateway.meta.transfers.uploads import UploadRequest, UploadResult
 
     RunCommit = Callable[[Callable[[UploadRequest], UploadResult]], UploadResult]
 

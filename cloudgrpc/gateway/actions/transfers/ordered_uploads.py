@@ -10,18 +10,18 @@ import asyncio
 from collections import deque
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.transfers.access_recheck import with_access_checks
-from cloudgrpc.actions.transfers.upload_receiver import EMPTY
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, count_chunks
 from cloudgrpc.errors import PartSizeWrong, PeerSilent, TooManySlow, UploadMoved
-from cloudgrpc.meta.transfers import upload_tails
+from cloudgrpc.gateway.actions.transfers.access_recheck import with_access_checks
+from cloudgrpc.gateway.actions.transfers.upload_receiver import EMPTY
+from cloudgrpc.gateway.meta.transfers import upload_tails
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.transfers.upload_receiver import Read, TransferContext
-    from cloudgrpc.actions.transfers.upload_sessions import UploadSessions
-    from cloudgrpc.meta.files.tree import Principal
-    from cloudgrpc.meta.transfers.upload_sessions import Session
-    from cloudgrpc.meta.transfers.upload_tails import OrderedUploadProgress
+    from cloudgrpc.gateway.actions.transfers.upload_receiver import Read, TransferContext
+    from cloudgrpc.gateway.actions.transfers.upload_sessions import UploadSessions
+    from cloudgrpc.gateway.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.transfers.upload_sessions import Session
+    from cloudgrpc.gateway.meta.transfers.upload_tails import OrderedUploadProgress
 
 # The number of tail bytes stored per transaction. They're held in memory outside the budget.
 BATCH_BYTES = 256 << 10

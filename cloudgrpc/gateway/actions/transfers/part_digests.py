@@ -14,10 +14,10 @@ from weakref import WeakValueDictionary
 from cloudgrpc.core.transfers.content import ContentDigest
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.transfers.budget import MemoryBudget
-    from cloudgrpc.actions.transfers.upload_digests import UploadDigests
+    from cloudgrpc.common.system.fair_semaphore import Share
     from cloudgrpc.core.transfers.checksums import Checksums
-    from cloudgrpc.system.fair_semaphore import Share
+    from cloudgrpc.gateway.actions.transfers.budget import MemoryBudget
+    from cloudgrpc.gateway.actions.transfers.upload_digests import UploadDigests
 
 # For all uploads together. boto3 and the AWS CLI send ten parts of two chunks at a time.
 MAX_EARLY_CHUNKS = 16

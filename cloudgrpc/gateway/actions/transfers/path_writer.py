@@ -5,21 +5,21 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.transfers.small_uploads import SmallFile
-from cloudgrpc.actions.transfers.upload_groups import MAX_FILE_BYTES, UploadGroups
-from cloudgrpc.actions.transfers.upload_receiver import ByteReader
+from cloudgrpc.common.system import clock
+from cloudgrpc.common.system.fair_semaphore import ACCOUNT, Share
 from cloudgrpc.errors import UploadSizeWrong
-from cloudgrpc.system import clock
-from cloudgrpc.system.fair_semaphore import ACCOUNT, Share
+from cloudgrpc.gateway.actions.transfers.small_uploads import SmallFile
+from cloudgrpc.gateway.actions.transfers.upload_groups import MAX_FILE_BYTES, UploadGroups
+from cloudgrpc.gateway.actions.transfers.upload_receiver import ByteReader
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    from cloudgrpc.actions.transfers.budget import MemoryBudget
-    from cloudgrpc.actions.transfers.upload_receiver import Read
-    from cloudgrpc.actions.transfers.uploads import Uploads
-    from cloudgrpc.meta.transfers.path_writes import FileDetails, PathWrite
-    from cloudgrpc.meta.transfers.uploads import UploadResult
+    from cloudgrpc.gateway.actions.transfers.budget import MemoryBudget
+    from cloudgrpc.gateway.actions.transfers.upload_receiver import Read
+    from cloudgrpc.gateway.actions.transfers.uploads import Uploads
+    from cloudgrpc.gateway.meta.transfers.path_writes import FileDetails, PathWrite
+    from cloudgrpc.gateway.meta.transfers.uploads import UploadResult
 
 # Uploads that take longer than this check for new locks before committing.
 LOCK_RECHECK_AFTER_S = 0.1

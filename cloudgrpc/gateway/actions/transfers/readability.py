@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, count_chunks
 from cloudgrpc.errors import CopiesUnreachable, DataLost
-from cloudgrpc.meta.files import chunk_lists
+from cloudgrpc.gateway.meta.files import chunk_lists
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.transfers.upload_receiver import TransferContext
-    from cloudgrpc.meta.files.chunk_lists import VersionChunk
+    from cloudgrpc.gateway.actions.transfers.upload_receiver import TransferContext
+    from cloudgrpc.gateway.meta.files.chunk_lists import VersionChunk
 
 CHUNKS_PER_QUERY = 256
 

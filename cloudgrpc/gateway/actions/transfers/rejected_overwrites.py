@@ -9,13 +9,13 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import QuotaExceeded
-from cloudgrpc.meta.files import mass_changes, tree
+from cloudgrpc.gateway.meta.files import mass_changes, tree
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.transfers.uploads import UploadRequest
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.transfers.uploads import UploadRequest
 
 
 async def record(database: Database, outcomes: Iterable[tuple[UploadRequest, object]]) -> None:

@@ -5,12 +5,12 @@ from __future__ import annotations
 import random
 from typing import TYPE_CHECKING
 
-from cloudgrpc.system import clock
+from cloudgrpc.common.system import clock
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
-    from cloudgrpc.chunks.lanes import TransferLane
-    from cloudgrpc.meta.nodes.nodes import NodeState
+    from cloudgrpc.common.chunks.lanes import TransferLane
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.gateway.meta.nodes.nodes import NodeState
 
 # Nodes that can deliver within this time are treated as equally fast, and share the reads evenly.
 EQUALLY_FAST_S = 0.25

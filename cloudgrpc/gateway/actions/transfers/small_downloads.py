@@ -6,23 +6,23 @@ import asyncio
 from collections import defaultdict
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.transfers import replica_selection
-from cloudgrpc.chunks.base import ChunkData, compute_checksum, require_checksum
-from cloudgrpc.chunks.cache import CachePriority
-from cloudgrpc.chunks.sealed_store import decrypt_chunk
+from cloudgrpc.common.chunks.base import ChunkData, compute_checksum, require_checksum
+from cloudgrpc.common.network.rpc import BATCH_BYTES, SMALL_FILE_BYTES
 from cloudgrpc.errors import ChunkCorrupt, CloudError
-from cloudgrpc.meta.links.visits import VisitorPrincipal
-from cloudgrpc.meta.transfers import small_downloads
-from cloudgrpc.network.rpc import BATCH_BYTES, SMALL_FILE_BYTES
+from cloudgrpc.gateway.actions.transfers import replica_selection
+from cloudgrpc.gateway.chunks.cache import CachePriority
+from cloudgrpc.gateway.chunks.sealed_store import decrypt_chunk
+from cloudgrpc.gateway.meta.links.visits import VisitorPrincipal
+from cloudgrpc.gateway.meta.transfers import small_downloads
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Sequence
 
-    from cloudgrpc.actions.nodes.nodes import NodeClient
-    from cloudgrpc.actions.transfers.upload_receiver import TransferContext
-    from cloudgrpc.meta.files.chunk_lists import VersionChunk
-    from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeClient
+    from cloudgrpc.gateway.actions.transfers.upload_receiver import TransferContext
+    from cloudgrpc.gateway.meta.files.chunk_lists import VersionChunk
+    from cloudgrpc.gateway.meta.files.descriptions import File
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 
 class SmallDownloads:

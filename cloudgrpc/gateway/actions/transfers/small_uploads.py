@@ -15,31 +15,31 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.files.files import limits_from_settings
-from cloudgrpc.actions.transfers import rejected_overwrites
-from cloudgrpc.chunks.cache import CachePriority
-from cloudgrpc.chunks.sealed_store import INLINE_BYTES, build_chunk, compute_saved_bytes
 from cloudgrpc.core.accounts.smoke_test_account import is_smoke_test_address
 from cloudgrpc.core.photos.media import detect_kind
 from cloudgrpc.core.transfers.checksums import for_upload
 from cloudgrpc.core.transfers.chunking import count_chunks
 from cloudgrpc.core.transfers.content import ContentDigest
 from cloudgrpc.errors import CloudError, TooManyCalls, UploadEnded
-from cloudgrpc.meta.models import new_id, new_id_prefix
-from cloudgrpc.meta.transfers import upload_commit, upload_start
-from cloudgrpc.meta.transfers.upload_start import PlannedUpload
-from cloudgrpc.meta.transfers.uploads import PlannedChunk, StoredChunk, StoredUpload, UploadResult, abort_all
+from cloudgrpc.gateway.actions.files.files import limits_from_settings
+from cloudgrpc.gateway.actions.transfers import rejected_overwrites
+from cloudgrpc.gateway.chunks.cache import CachePriority
+from cloudgrpc.gateway.chunks.sealed_store import INLINE_BYTES, build_chunk, compute_saved_bytes
+from cloudgrpc.gateway.meta.models import new_id, new_id_prefix
+from cloudgrpc.gateway.meta.transfers import upload_commit, upload_start
+from cloudgrpc.gateway.meta.transfers.upload_start import PlannedUpload
+from cloudgrpc.gateway.meta.transfers.uploads import PlannedChunk, StoredChunk, StoredUpload, UploadResult, abort_all
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
-    from cloudgrpc.actions.nodes.nodes import ChunkPlacement
-    from cloudgrpc.actions.transfers.upload_receiver import TransferContext
-    from cloudgrpc.chunks.base import ChunkData
+    from cloudgrpc.common.chunks.base import ChunkData
     from cloudgrpc.config import Drive
     from cloudgrpc.core.encryption.sealing import ContentCipher
-    from cloudgrpc.meta.transfers.upload_start import StartedUpload
-    from cloudgrpc.meta.transfers.uploads import UploadRequest
+    from cloudgrpc.gateway.actions.nodes.nodes import ChunkPlacement
+    from cloudgrpc.gateway.actions.transfers.upload_receiver import TransferContext
+    from cloudgrpc.gateway.meta.transfers.upload_start import StartedUpload
+    from cloudgrpc.gateway.meta.transfers.uploads import UploadRequest
 
 # Unlike a stream, a batch is loaded into memory before it's counted against the memory budget, so it needs its own
 # limit.

@@ -15,7 +15,7 @@ from typing import IO, TYPE_CHECKING
 
 from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 
-from cloudgrpc.chunks.durable_io import FULL_ERRNOS
+from cloudgrpc.common.system.durable_io import FULL_ERRNOS
 from cloudgrpc.errors import ServerFull
 
 if TYPE_CHECKING:

@@ -7,16 +7,16 @@ from contextlib import ExitStack
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.transfers.spool import MIN_RESERVE_BYTES, open_spool
+from cloudgrpc.common.system.fair_semaphore import Share
 from cloudgrpc.errors import ServerFull, TooManySlow
-from cloudgrpc.system.fair_semaphore import Share
+from cloudgrpc.gateway.actions.transfers.spool import MIN_RESERVE_BYTES, open_spool
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable
     from pathlib import Path
 
-    from cloudgrpc.actions.transfers.budget import MemoryBudget
-    from cloudgrpc.actions.transfers.spool import SpoolFile
+    from cloudgrpc.gateway.actions.transfers.budget import MemoryBudget
+    from cloudgrpc.gateway.actions.transfers.spool import SpoolFile
 
 # Chunks up to this size are never spooled, because any connection's buffer can hold this much anyway.
 MAX_UNSPOOLED_BYTES = 256 << 10

@@ -11,8 +11,8 @@ from __future__ import annotations
 
 from collections import OrderedDict
 
-from cloudgrpc.actions.transfers.upload_receiver import IDS_AHEAD
 from cloudgrpc.core.transfers.content import ContentDigest
+from cloudgrpc.gateway.actions.transfers.upload_receiver import IDS_AHEAD
 
 UPLOADS = 256
 # The number of digests kept per upload. The last chunk received is at most this far ahead of the first chunk that

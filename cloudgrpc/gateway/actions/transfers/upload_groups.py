@@ -17,14 +17,14 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, cast
 
+from cloudgrpc.common.system.shielding import run_shielded
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.errors import CloudError
-from cloudgrpc.meta.files.tree import get_key_id
-from cloudgrpc.system.shielding import run_shielded
+from cloudgrpc.gateway.meta.files.tree import get_key_id
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.transfers.small_uploads import SmallFile, SmallUploads
-    from cloudgrpc.meta.transfers.uploads import UploadRequest, UploadResult
+    from cloudgrpc.gateway.actions.transfers.small_uploads import SmallFile, SmallUploads
+    from cloudgrpc.gateway.meta.transfers.uploads import UploadRequest, UploadResult
 
     Storing = asyncio.Task[list[UploadResult | CloudError]]
 

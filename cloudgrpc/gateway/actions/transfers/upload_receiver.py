@@ -15,35 +15,35 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.actions.transfers.upload_buffer import UploadBuffer
-from cloudgrpc.chunks.cache import CachePriority, ChunkCache
-from cloudgrpc.chunks.sealed_store import INLINE_BYTES, build_chunk, compute_saved_bytes
+from cloudgrpc.common.system.fair_semaphore import visitor_queue_name
+from cloudgrpc.common.system.shielding import run_shielded
 from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.core.photos.media import CHUNKS_READ
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, DIRECT_THRESHOLD_BYTES, count_chunks
 from cloudgrpc.core.webdav.phones import get_idle_timeout_s
 from cloudgrpc.errors import CloudError, PeerSilent, UploadEnded
-from cloudgrpc.meta.replication import unused_chunks
-from cloudgrpc.meta.transfers import uploads
-from cloudgrpc.meta.transfers.uploads import PlannedChunk, StoredChunk
-from cloudgrpc.system.fair_semaphore import visitor_queue_name
-from cloudgrpc.system.shielding import run_shielded
+from cloudgrpc.gateway.actions.transfers.upload_buffer import UploadBuffer
+from cloudgrpc.gateway.chunks.cache import CachePriority, ChunkCache
+from cloudgrpc.gateway.chunks.sealed_store import INLINE_BYTES, build_chunk, compute_saved_bytes
+from cloudgrpc.gateway.meta.replication import unused_chunks
+from cloudgrpc.gateway.meta.transfers import uploads
+from cloudgrpc.gateway.meta.transfers.uploads import PlannedChunk, StoredChunk
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
     from pathlib import Path
 
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
-    from cloudgrpc.actions.transfers.budget import MemoryBudget
-    from cloudgrpc.actions.transfers.chunk_writer import ChunkWriter
-    from cloudgrpc.actions.visitors.access_check import DownloadAccessCheck
-    from cloudgrpc.chunks.base import ChunkData
+    from cloudgrpc.common.chunks.base import ChunkData
+    from cloudgrpc.common.system.fair_semaphore import Share
+    from cloudgrpc.common.system.meters import ProcessMetrics
     from cloudgrpc.core.encryption.sealing import ContentCipher
     from cloudgrpc.core.transfers.content import ContentDigest
     from cloudgrpc.errors import BadInput
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.system.fair_semaphore import Share
-    from cloudgrpc.system.meters import ProcessMetrics
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.gateway.actions.transfers.budget import MemoryBudget
+    from cloudgrpc.gateway.actions.transfers.chunk_writer import ChunkWriter
+    from cloudgrpc.gateway.actions.visitors.access_check import DownloadAccessCheck
+    from cloudgrpc.gateway.meta.db import Database
 
     # Returns the next bytes, or an empty view at the end of the stream.
     Read = Callable[[], Awaitable[memoryview]]

@@ -15,14 +15,6 @@ import secrets
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.files.files import limits_from_settings
-from cloudgrpc.actions.page_tokens import read_token, write_token
-from cloudgrpc.actions.transfers import rejected_overwrites
-from cloudgrpc.actions.transfers.access_recheck import with_access_checks
-from cloudgrpc.actions.transfers.budget import deprioritise_if_large
-from cloudgrpc.actions.transfers.downloads import FileChunks
-from cloudgrpc.actions.transfers.upload_digests import UploadDigests
-from cloudgrpc.actions.transfers.upload_receiver import ChunkRange, UploadReceiver
 from cloudgrpc.core import field_errors
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.core.paging import check_page_size, count_fitting
@@ -39,17 +31,25 @@ from cloudgrpc.errors import (
     UploadEnded,
     UploadUnfinished,
 )
-from cloudgrpc.meta.links.visits import VisitorPrincipal
-from cloudgrpc.meta.transfers import upload_sessions as sessions
-from cloudgrpc.meta.transfers import uploads
+from cloudgrpc.gateway.actions.files.files import limits_from_settings
+from cloudgrpc.gateway.actions.page_tokens import read_token, write_token
+from cloudgrpc.gateway.actions.transfers import rejected_overwrites
+from cloudgrpc.gateway.actions.transfers.access_recheck import with_access_checks
+from cloudgrpc.gateway.actions.transfers.budget import deprioritise_if_large
+from cloudgrpc.gateway.actions.transfers.downloads import FileChunks
+from cloudgrpc.gateway.actions.transfers.upload_digests import UploadDigests
+from cloudgrpc.gateway.actions.transfers.upload_receiver import ChunkRange, UploadReceiver
+from cloudgrpc.gateway.meta.links.visits import VisitorPrincipal
+from cloudgrpc.gateway.meta.transfers import upload_sessions as sessions
+from cloudgrpc.gateway.meta.transfers import uploads
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.transfers.downloads import Downloads
-    from cloudgrpc.actions.transfers.upload_receiver import Read, TransferContext
     from cloudgrpc.config import Drive
-    from cloudgrpc.meta.files.tree import Principal
-    from cloudgrpc.meta.transfers.upload_sessions import Session
-    from cloudgrpc.meta.transfers.uploads import UploadRequest, UploadResult
+    from cloudgrpc.gateway.actions.transfers.downloads import Downloads
+    from cloudgrpc.gateway.actions.transfers.upload_receiver import Read, TransferContext
+    from cloudgrpc.gateway.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.transfers.upload_sessions import Session
+    from cloudgrpc.gateway.meta.transfers.uploads import UploadRequest, UploadResult
 
 MAX_PAGE_SIZE = 100
 

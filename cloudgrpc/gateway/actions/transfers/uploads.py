@@ -14,25 +14,25 @@ import secrets
 import weakref
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.files.files import limits_from_settings
-from cloudgrpc.actions.transfers import rejected_overwrites
-from cloudgrpc.actions.transfers.access_recheck import with_access_checks
-from cloudgrpc.actions.transfers.budget import deprioritise_if_large
-from cloudgrpc.actions.transfers.upload_receiver import ChunkRange, UploadReceiver
 from cloudgrpc.core.photos.media import detect_kind
 from cloudgrpc.core.transfers.checksums import for_upload
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, count_chunks
 from cloudgrpc.core.transfers.content import ContentDigest
 from cloudgrpc.errors import UploadEnded, UploadSizeWrong
-from cloudgrpc.meta.transfers import revoked_uploads, upload_commit, upload_start, uploads
-from cloudgrpc.meta.transfers.uploads import StoredUpload, UploadResult
+from cloudgrpc.gateway.actions.files.files import limits_from_settings
+from cloudgrpc.gateway.actions.transfers import rejected_overwrites
+from cloudgrpc.gateway.actions.transfers.access_recheck import with_access_checks
+from cloudgrpc.gateway.actions.transfers.budget import deprioritise_if_large
+from cloudgrpc.gateway.actions.transfers.upload_receiver import ChunkRange, UploadReceiver
+from cloudgrpc.gateway.meta.transfers import revoked_uploads, upload_commit, upload_start, uploads
+from cloudgrpc.gateway.meta.transfers.uploads import StoredUpload, UploadResult
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from cloudgrpc.actions.transfers.upload_receiver import Read, TransferContext
     from cloudgrpc.config import Drive
-    from cloudgrpc.meta.transfers.uploads import UploadRequest
+    from cloudgrpc.gateway.actions.transfers.upload_receiver import Read, TransferContext
+    from cloudgrpc.gateway.meta.transfers.uploads import UploadRequest
 
 
 class Uploads:

@@ -10,17 +10,17 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import ContentTakenDown, InvitationStopped, LinkPaused, LinksSuspended
-from cloudgrpc.meta.links import access_check
+from cloudgrpc.gateway.meta.links import access_check
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-    from cloudgrpc.actions.visitors.meter import PublicDownloadMeter
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.files.tree import Principal
-    from cloudgrpc.meta.links.access_check import TrafficCharge
-    from cloudgrpc.meta.links.traffic import TrafficPayer
+    from cloudgrpc.gateway.actions.visitors.meter import PublicDownloadMeter
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.files.descriptions import File
+    from cloudgrpc.gateway.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.links.access_check import TrafficCharge
+    from cloudgrpc.gateway.meta.links.traffic import TrafficPayer
 
 ACCESS_ERRORS = (ContentTakenDown, InvitationStopped, LinksSuspended, LinkPaused)
 

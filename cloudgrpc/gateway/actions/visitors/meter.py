@@ -19,12 +19,12 @@ from cloudgrpc.core.accounts.rate_limit import ceil_seconds
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.errors import CloudError, LinkPaused
-from cloudgrpc.meta.links import traffic
+from cloudgrpc.gateway.meta.links import traffic
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Links as Settings
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.links.traffic import TrafficPayer
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.links.traffic import TrafficPayer
 
 # With this interval, all the images in a gallery cost one transaction, and a crash loses only the last second of
 # counts.

@@ -14,16 +14,16 @@ from collections import Counter
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.files.saves import MAX_STEP_GAP_US
 from cloudgrpc.errors import CloudError
-from cloudgrpc.meta.webdav import failed_uploads
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.meta.webdav import failed_uploads
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from cloudgrpc.core.webdav.conditions import Names
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.meta.db import Database
 
 log = logging.getLogger(__name__)
 

@@ -10,14 +10,14 @@ from cloudgrpc.core.transfers.checksums import Checksums
 from cloudgrpc.core.transfers.multipart import is_complete
 from cloudgrpc.core.webdav.conditions import NO_CONDITIONS
 from cloudgrpc.errors import PartsMissing, QuotaExceeded, UploadUnknown
-from cloudgrpc.meta.transfers.uploads import UploadRequest
+from cloudgrpc.gateway.meta.transfers.uploads import UploadRequest
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.transfers.multipart import MultipartUploads
-    from cloudgrpc.actions.transfers.path_writer import IncomingFile
-    from cloudgrpc.actions.webdav.path_uploads import PathUploads
-    from cloudgrpc.meta.transfers.uploads import UploadResult
-    from cloudgrpc.meta.webdav.path_lookup import DavRequest
+    from cloudgrpc.gateway.actions.transfers.multipart import MultipartUploads
+    from cloudgrpc.gateway.actions.transfers.path_writer import IncomingFile
+    from cloudgrpc.gateway.actions.webdav.path_uploads import PathUploads
+    from cloudgrpc.gateway.meta.transfers.uploads import UploadResult
+    from cloudgrpc.gateway.meta.webdav.path_lookup import DavRequest
 
 
 class PartUploads:

@@ -7,27 +7,27 @@ from collections import Counter
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.files.files import limits_from_settings
-from cloudgrpc.actions.transfers.access_recheck import with_access_checks
-from cloudgrpc.actions.transfers.spool import PIECE_BYTES, open_spool
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import PeerSilent
-from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.files import change_tokens
-from cloudgrpc.meta.webdav import checks, read_operations, write_operations
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.actions.files.files import limits_from_settings
+from cloudgrpc.gateway.actions.transfers.access_recheck import with_access_checks
+from cloudgrpc.gateway.actions.transfers.spool import PIECE_BYTES, open_spool
+from cloudgrpc.gateway.meta.accounts import quota
+from cloudgrpc.gateway.meta.files import change_tokens
+from cloudgrpc.gateway.meta.webdav import checks, read_operations, write_operations
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from cloudgrpc.actions.transfers.path_writer import IncomingFile, PathWriter
-    from cloudgrpc.actions.transfers.upload_receiver import Read
     from cloudgrpc.config import Drive
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.transfers.path_writes import PathWrite
-    from cloudgrpc.meta.transfers.uploads import UploadResult
-    from cloudgrpc.meta.webdav.path_lookup import DavRequest
+    from cloudgrpc.gateway.actions.transfers.path_writer import IncomingFile, PathWriter
+    from cloudgrpc.gateway.actions.transfers.upload_receiver import Read
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.transfers.path_writes import PathWrite
+    from cloudgrpc.gateway.meta.transfers.uploads import UploadResult
+    from cloudgrpc.gateway.meta.webdav.path_lookup import DavRequest
 
 
 class PathUploads:

@@ -5,27 +5,27 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.files.files import limits_from_settings
-from cloudgrpc.actions.transfers.downloads import OpenDownload
 from cloudgrpc.errors import NameTaken
-from cloudgrpc.meta.files import change_tokens
-from cloudgrpc.meta.webdav import app_queries, path_lookup, read_operations, write_operations
+from cloudgrpc.gateway.actions.files.files import limits_from_settings
+from cloudgrpc.gateway.actions.transfers.downloads import OpenDownload
+from cloudgrpc.gateway.meta.files import change_tokens
+from cloudgrpc.gateway.meta.webdav import app_queries, path_lookup, read_operations, write_operations
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 
-    from cloudgrpc.actions.large_operations import LargeOperations
-    from cloudgrpc.actions.visitors.access_check import DownloadAccessCheck
     from cloudgrpc.config import Drive
     from cloudgrpc.core.files.attributes import FileAttributes
     from cloudgrpc.core.webdav.locks import LockOptions
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.tree import DriveLimits
-    from cloudgrpc.meta.webdav.app_queries import ExtraResourceFields, WrittenEntry
-    from cloudgrpc.meta.webdav.path_lookup import DavRequest, ResolvedDavPath
-    from cloudgrpc.meta.webdav.read_operations import DavResource, ShownLock
-    from cloudgrpc.meta.webdav.write_operations import DavDestination
+    from cloudgrpc.gateway.actions.large_operations import LargeOperations
+    from cloudgrpc.gateway.actions.visitors.access_check import DownloadAccessCheck
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.files.tree import DriveLimits
+    from cloudgrpc.gateway.meta.webdav.app_queries import ExtraResourceFields, WrittenEntry
+    from cloudgrpc.gateway.meta.webdav.path_lookup import DavRequest, ResolvedDavPath
+    from cloudgrpc.gateway.meta.webdav.read_operations import DavResource, ShownLock
+    from cloudgrpc.gateway.meta.webdav.write_operations import DavDestination
 
 
 class DavResources:

@@ -9,17 +9,17 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.system.fair_semaphore import ACCOUNT, visitor_queue_name
 from cloudgrpc.core.accounts.device_links import StreamRequest
 from cloudgrpc.errors import SessionNeeded
-from cloudgrpc.meta.accounts import access_key_auth
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.links.access_check import PlayerPrincipal
-from cloudgrpc.system.fair_semaphore import ACCOUNT, visitor_queue_name
+from cloudgrpc.gateway.meta.accounts import access_key_auth
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.links.access_check import PlayerPrincipal
 
 if TYPE_CHECKING:
     from cloudgrpc.core.accounts.device_links import DeviceLinks
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.db import Database
 
 
 class StreamLinks:

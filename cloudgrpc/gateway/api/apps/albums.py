@@ -10,30 +10,30 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 from urllib.parse import quote
 
-from cloudgrpc.api.http.compression import CompressedResponse
-from cloudgrpc.api.http.parameters import parse_number
-from cloudgrpc.api.http.streamed_response import StreamedResponse
-from cloudgrpc.api.webdav import bodies, headers, mounts, replies
-from cloudgrpc.api.webdav.methods import ENTRIES_PER_WRITE, read_xml_body
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.link_policy import make_archive_name
 from cloudgrpc.errors import AlbumsReadOnly, AlbumUnknown
-from cloudgrpc.meta.files.descriptions import File
+from cloudgrpc.gateway.api.http.compression import CompressedResponse
+from cloudgrpc.gateway.api.http.parameters import parse_number
+from cloudgrpc.gateway.api.http.streamed_response import StreamedResponse
+from cloudgrpc.gateway.api.webdav import bodies, headers, mounts, replies
+from cloudgrpc.gateway.api.webdav.methods import ENTRIES_PER_WRITE, read_xml_body
+from cloudgrpc.gateway.meta.files.descriptions import File
 
 if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.responses import Response
     from starlette.routing import Route
 
-    from cloudgrpc.actions.links.albums import Albums
-    from cloudgrpc.actions.webdav.resources import DavResources
-    from cloudgrpc.api.http.downloads import FileDownloadRoute
-    from cloudgrpc.api.http.streamed_response import BodyWriter
-    from cloudgrpc.api.webdav.key_calls import AccessKeyRequestRunner
-    from cloudgrpc.api.webdav.methods import DavMethods
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.links.albums import ListedAlbum
-    from cloudgrpc.meta.webdav.read_operations import DavResource
+    from cloudgrpc.gateway.actions.links.albums import Albums
+    from cloudgrpc.gateway.actions.webdav.resources import DavResources
+    from cloudgrpc.gateway.api.http.downloads import FileDownloadRoute
+    from cloudgrpc.gateway.api.http.streamed_response import BodyWriter
+    from cloudgrpc.gateway.api.webdav.key_calls import AccessKeyRequestRunner
+    from cloudgrpc.gateway.api.webdav.methods import DavMethods
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.links.albums import ListedAlbum
+    from cloudgrpc.gateway.meta.webdav.read_operations import DavResource
 
 WRITE_METHODS = ("MKCOL", "PUT", "DELETE", "MOVE", "COPY", "PROPPATCH")
 NO_COVER = -1

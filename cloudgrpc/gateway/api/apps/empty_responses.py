@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING
 from starlette.responses import Response
 from starlette.routing import Route
 
-from cloudgrpc.api.apps import ocs
+from cloudgrpc.gateway.api.apps import ocs
 
 if TYPE_CHECKING:
     from starlette.requests import Request
 
-    from cloudgrpc.api.webdav.key_calls import AccessKeyRequestRunner
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.api.webdav.key_calls import AccessKeyRequestRunner
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 _NO_SHAREES: dict[str, object] = dict.fromkeys(
     ("users", "groups", "remotes", "remote_groups", "emails", "circles", "rooms"), ()

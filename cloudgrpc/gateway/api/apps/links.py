@@ -5,13 +5,13 @@ from __future__ import annotations
 from datetime import UTC, date, datetime, time
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.apps import ocs
-from cloudgrpc.api.webdav.app_properties import LINK_SHARE, has_preview
 from cloudgrpc.core.files.paths import split_path
 from cloudgrpc.errors import InvalidField, LinkUnknown, SessionNeeded
-from cloudgrpc.meta.files.descriptions import File
-from cloudgrpc.meta.webdav.app_queries import get_entry_id
-from cloudgrpc.meta.webdav.path_lookup import DavRequest
+from cloudgrpc.gateway.api.apps import ocs
+from cloudgrpc.gateway.api.webdav.app_properties import LINK_SHARE, has_preview
+from cloudgrpc.gateway.meta.files.descriptions import File
+from cloudgrpc.gateway.meta.webdav.app_queries import get_entry_id
+from cloudgrpc.gateway.meta.webdav.path_lookup import DavRequest
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -19,13 +19,13 @@ if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.routing import Route
 
-    from cloudgrpc.actions.links.links import PublicLinks
-    from cloudgrpc.actions.webdav.resources import DavResources
-    from cloudgrpc.api.webdav.key_calls import AccessKeyRequestRunner
     from cloudgrpc.core.webdav.conditions import Names
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.links.links import ListedLink
-    from cloudgrpc.meta.webdav.read_operations import DavResource
+    from cloudgrpc.gateway.actions.links.links import PublicLinks
+    from cloudgrpc.gateway.actions.webdav.resources import DavResources
+    from cloudgrpc.gateway.api.webdav.key_calls import AccessKeyRequestRunner
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.links.links import ListedLink
+    from cloudgrpc.gateway.meta.webdav.read_operations import DavResource
 
 PATH = "/apps/files_sharing/api/v1/shares"
 

@@ -6,17 +6,17 @@ from typing import TYPE_CHECKING
 
 from starlette.responses import JSONResponse, Response
 
-from cloudgrpc.api.apps import ocs
-from cloudgrpc.api.webdav.headers import get_access_key
+from cloudgrpc.gateway.api.apps import ocs
+from cloudgrpc.gateway.api.webdav.headers import get_access_key
 
 if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.routing import Route
 
-    from cloudgrpc.actions.accounts.access_keys import AccessKeys
-    from cloudgrpc.actions.accounts.device_sign_in import DeviceSignIn
-    from cloudgrpc.api.webdav.key_calls import AccessKeyRequestRunner
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.actions.accounts.access_keys import AccessKeys
+    from cloudgrpc.gateway.actions.accounts.device_sign_in import DeviceSignIn
+    from cloudgrpc.gateway.api.webdav.key_calls import AccessKeyRequestRunner
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 BEGIN_PATH = "/index.php/login/v2"
 POLL_PATH = "/index.php/login/v2/poll"

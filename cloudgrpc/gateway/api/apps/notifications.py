@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.apps import ocs
 from cloudgrpc.core.units import format_rfc3339
+from cloudgrpc.gateway.api.apps import ocs
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -16,9 +16,9 @@ if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.routing import Route
 
-    from cloudgrpc.actions.accounts.notification_lists import NotificationLists, TranslatedNotification
-    from cloudgrpc.api.webdav.key_calls import AccessKeyRequestRunner
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.actions.accounts.notification_lists import NotificationLists, TranslatedNotification
+    from cloudgrpc.gateway.api.webdav.key_calls import AccessKeyRequestRunner
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 PATH = "/apps/notifications/api/v2/notifications"
 

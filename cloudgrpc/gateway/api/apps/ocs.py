@@ -10,10 +10,10 @@ from xml.etree.ElementTree import Element, SubElement, tostring
 import msgspec
 from starlette.responses import JSONResponse, Response
 
-from cloudgrpc.api.http import origins
-from cloudgrpc.api.http.http_calls import read_body
-from cloudgrpc.api.webdav import replies
 from cloudgrpc.errors import CrossSite, InvalidField
+from cloudgrpc.gateway.api.http import origins
+from cloudgrpc.gateway.api.http.http_calls import read_body
+from cloudgrpc.gateway.api.webdav import replies
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping
@@ -21,9 +21,9 @@ if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.routing import Route
 
-    from cloudgrpc.api.webdav.key_calls import AccessKeyRequestRunner
     from cloudgrpc.errors import CloudError
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.api.webdav.key_calls import AccessKeyRequestRunner
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
     OcsEndpoint = Callable[[Request, Caller], Awaitable[object]]
 

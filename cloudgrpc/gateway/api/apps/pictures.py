@@ -4,23 +4,23 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.http import conditional
-from cloudgrpc.api.http.parameters import parse_number
-from cloudgrpc.api.http.previews import build_picture_response
 from cloudgrpc.core.files.paths import split_path
-from cloudgrpc.meta.webdav.checks import get_etags
-from cloudgrpc.meta.webdav.path_lookup import DavRequest
+from cloudgrpc.gateway.api.http import conditional
+from cloudgrpc.gateway.api.http.parameters import parse_number
+from cloudgrpc.gateway.api.http.previews import build_picture_response
+from cloudgrpc.gateway.meta.webdav.checks import get_etags
+from cloudgrpc.gateway.meta.webdav.path_lookup import DavRequest
 
 if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.responses import Response
     from starlette.routing import Route
 
-    from cloudgrpc.actions.photos.previews import PreviewProvider
-    from cloudgrpc.actions.webdav.resources import DavResources
-    from cloudgrpc.api.webdav.key_calls import AccessKeyRequestRunner
     from cloudgrpc.core.photos.media import Size
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.actions.photos.previews import PreviewProvider
+    from cloudgrpc.gateway.actions.webdav.resources import DavResources
+    from cloudgrpc.gateway.api.webdav.key_calls import AccessKeyRequestRunner
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 PATHS = (
     "/index.php/core/preview",

@@ -10,21 +10,21 @@ from urllib.parse import quote
 
 from starlette.responses import Response
 
-from cloudgrpc.actions.files.file_search import SearchTerms
-from cloudgrpc.api.apps import ocs
-from cloudgrpc.api.apps.search_query import MAX_RESULTS, SearchQuery, parse_report, parse_search
-from cloudgrpc.api.http import parameters
-from cloudgrpc.api.http.compression import CompressedResponse
-from cloudgrpc.api.http.streamed_response import StreamedResponse
-from cloudgrpc.api.webdav import bodies, headers, mounts, replies
-from cloudgrpc.api.webdav.app_properties import has_preview
-from cloudgrpc.api.webdav.methods import ENTRIES_PER_WRITE, read_xml_body
+from cloudgrpc.base.text.collation import sort_key
 from cloudgrpc.core.files import paths
 from cloudgrpc.errors import Missing
-from cloudgrpc.meta.files.descriptions import File
-from cloudgrpc.meta.photos.timeline import PhotoFilter
-from cloudgrpc.meta.webdav.path_lookup import DavRequest
-from cloudgrpc.text.collation import sort_key
+from cloudgrpc.gateway.actions.files.file_search import SearchTerms
+from cloudgrpc.gateway.api.apps import ocs
+from cloudgrpc.gateway.api.apps.search_query import MAX_RESULTS, SearchQuery, parse_report, parse_search
+from cloudgrpc.gateway.api.http import parameters
+from cloudgrpc.gateway.api.http.compression import CompressedResponse
+from cloudgrpc.gateway.api.http.streamed_response import StreamedResponse
+from cloudgrpc.gateway.api.webdav import bodies, headers, mounts, replies
+from cloudgrpc.gateway.api.webdav.app_properties import has_preview
+from cloudgrpc.gateway.api.webdav.methods import ENTRIES_PER_WRITE, read_xml_body
+from cloudgrpc.gateway.meta.files.descriptions import File
+from cloudgrpc.gateway.meta.photos.timeline import PhotoFilter
+from cloudgrpc.gateway.meta.webdav.path_lookup import DavRequest
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -32,16 +32,16 @@ if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.routing import Route
 
-    from cloudgrpc.actions.backups.listing_guard import ListingGuard
-    from cloudgrpc.actions.files.file_search import FileSearch
-    from cloudgrpc.actions.webdav.resources import DavResources
-    from cloudgrpc.api.http.streamed_response import BodyWriter
-    from cloudgrpc.api.webdav.key_calls import AccessKeyRequestRunner
-    from cloudgrpc.api.webdav.methods import DavMethods
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.files.descriptions import Folder
-    from cloudgrpc.meta.files.file_search import SearchHit
-    from cloudgrpc.meta.webdav.read_operations import DavResource
+    from cloudgrpc.gateway.actions.backups.listing_guard import ListingGuard
+    from cloudgrpc.gateway.actions.files.file_search import FileSearch
+    from cloudgrpc.gateway.actions.webdav.resources import DavResources
+    from cloudgrpc.gateway.api.http.streamed_response import BodyWriter
+    from cloudgrpc.gateway.api.webdav.key_calls import AccessKeyRequestRunner
+    from cloudgrpc.gateway.api.webdav.methods import DavMethods
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.files.descriptions import Folder
+    from cloudgrpc.gateway.meta.files.file_search import SearchHit
+    from cloudgrpc.gateway.meta.webdav.read_operations import DavResource
 
     # A function that fetches one page, given a page size and a page token.
     PageFetcher = Callable[[int, str], Awaitable[tuple[list[SearchHit], str]]]

@@ -6,12 +6,12 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.http.parameters import parse_number
-from cloudgrpc.api.webdav import bodies
-from cloudgrpc.api.webdav.headers import time_ns
-from cloudgrpc.api.webdav.replies import NC, OC
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.errors import InvalidField
+from cloudgrpc.gateway.api.http.parameters import parse_number
+from cloudgrpc.gateway.api.webdav import bodies
+from cloudgrpc.gateway.api.webdav.headers import time_ns
+from cloudgrpc.gateway.api.webdav.replies import NC, OC
 
 if TYPE_CHECKING:
     from xml.etree.ElementTree import Element

@@ -7,20 +7,20 @@ from typing import TYPE_CHECKING
 from starlette.responses import JSONResponse
 from starlette.routing import Route
 
-from cloudgrpc.api.apps import links, ocs
 from cloudgrpc.config import MIB
 from cloudgrpc.core.webdav.phones import detect_phone
+from cloudgrpc.gateway.api.apps import links, ocs
 
 if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.responses import Response
 
-    from cloudgrpc.actions.accounts.site import SiteAdmin
-    from cloudgrpc.actions.files.files import Files
-    from cloudgrpc.actions.links.links import PublicLinks
-    from cloudgrpc.api.webdav.key_calls import AccessKeyRequestRunner
     from cloudgrpc.config import Config
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.actions.accounts.site import SiteAdmin
+    from cloudgrpc.gateway.actions.files.files import Files
+    from cloudgrpc.gateway.actions.links.links import PublicLinks
+    from cloudgrpc.gateway.api.webdav.key_calls import AccessKeyRequestRunner
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 # Android rejects capabilities that have no poll interval. The desktop app ignores it and polls every 30 s.
 POLL_INTERVAL_S = 60

@@ -8,19 +8,19 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.apps import ocs
-from cloudgrpc.api.http.parameters import parse_number
+from cloudgrpc.gateway.api.apps import ocs
+from cloudgrpc.gateway.api.http.parameters import parse_number
 
 if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.responses import Response
     from starlette.routing import Route
 
-    from cloudgrpc.actions.webdav.resources import DavResources
-    from cloudgrpc.actions.webdav.stream_links import StreamLinks
-    from cloudgrpc.api.http.downloads import FileDownloadRoute
-    from cloudgrpc.api.webdav.key_calls import AccessKeyRequestRunner
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.actions.webdav.resources import DavResources
+    from cloudgrpc.gateway.actions.webdav.stream_links import StreamLinks
+    from cloudgrpc.gateway.api.http.downloads import FileDownloadRoute
+    from cloudgrpc.gateway.api.webdav.key_calls import AccessKeyRequestRunner
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 PATH = "/remote.php/direct"
 

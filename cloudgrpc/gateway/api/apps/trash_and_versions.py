@@ -7,13 +7,13 @@ from wsgiref.handlers import format_date_time
 
 from starlette.responses import Response
 
-from cloudgrpc.api.http.compression import CompressedResponse
-from cloudgrpc.api.http.parameters import parse_number
-from cloudgrpc.api.http.streamed_response import StreamedResponse
-from cloudgrpc.api.webdav import replies
 from cloudgrpc.core.photos.media import detect_kind
 from cloudgrpc.errors import Missing
-from cloudgrpc.meta.files.trash import RestoreTarget
+from cloudgrpc.gateway.api.http.compression import CompressedResponse
+from cloudgrpc.gateway.api.http.parameters import parse_number
+from cloudgrpc.gateway.api.http.streamed_response import StreamedResponse
+from cloudgrpc.gateway.api.webdav import replies
+from cloudgrpc.gateway.meta.files.trash import RestoreTarget
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -21,16 +21,16 @@ if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.routing import Route
 
-    from cloudgrpc.actions.files.trash import Trash
-    from cloudgrpc.actions.files.versions import FileVersions
-    from cloudgrpc.actions.webdav.resources import DavResources
-    from cloudgrpc.api.http.downloads import FileDownloadRoute
-    from cloudgrpc.api.http.streamed_response import BodyWriter
-    from cloudgrpc.api.webdav.key_calls import AccessKeyRequestRunner
     from cloudgrpc.core.webdav.conditions import Names
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.files.trash import TrashRecord
-    from cloudgrpc.meta.files.versions import ListedVersion
+    from cloudgrpc.gateway.actions.files.trash import Trash
+    from cloudgrpc.gateway.actions.files.versions import FileVersions
+    from cloudgrpc.gateway.actions.webdav.resources import DavResources
+    from cloudgrpc.gateway.api.http.downloads import FileDownloadRoute
+    from cloudgrpc.gateway.api.http.streamed_response import BodyWriter
+    from cloudgrpc.gateway.api.webdav.key_calls import AccessKeyRequestRunner
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.files.trash import TrashRecord
+    from cloudgrpc.gateway.meta.files.versions import ListedVersion
 
 ROOT = "/remote.php/dav"
 

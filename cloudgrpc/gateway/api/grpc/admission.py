@@ -8,17 +8,17 @@ from typing import TYPE_CHECKING, Any
 import grpc
 
 from cloudgrpc import __version__
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.servers.interceptors import wrap_with_check
 from cloudgrpc.core import version_check
 from cloudgrpc.core.accounts.clients import parse_shell_version
 from cloudgrpc.core.nodes.peers import TrustedProxies, identify_visitor
-from cloudgrpc.network import rpc
-from cloudgrpc.servers.interceptors import wrap_with_check
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    from cloudgrpc.api import calls
-    from cloudgrpc.servers.interceptors import Context, Handler
+    from cloudgrpc.common.servers.interceptors import Context, Handler
+    from cloudgrpc.gateway.api import calls
 
 
 VISITOR_METADATA_KEYS = frozenset({rpc.CLIENT_KEY, "user-agent"})

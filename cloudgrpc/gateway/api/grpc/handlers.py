@@ -11,13 +11,13 @@ from typing import TYPE_CHECKING, Any
 import grpc
 from google.protobuf.message_factory import GetMessageClass
 
-from cloudgrpc.api.grpc.services.upload_stream import MessageStream
+from cloudgrpc.gateway.api.grpc.services.upload_stream import MessageStream
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterable
 
-    from cloudgrpc.api.calls import GuardedRpc
-    from cloudgrpc.servers.interceptors import Context, Handler
+    from cloudgrpc.common.servers.interceptors import Context, Handler
+    from cloudgrpc.gateway.api.calls import GuardedRpc
 
 # These RPCs send or receive messages as raw bytes, to avoid copying file content: see network/wire.py. Each upload RPC
 # maps to the field that its first message must contain.

@@ -4,20 +4,20 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.http import conditional
-from cloudgrpc.api.http.content_headers import build_content_headers
-from cloudgrpc.api.http.streamed_response import StreamedResponse
 from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE
+from cloudgrpc.gateway.api.http import conditional
+from cloudgrpc.gateway.api.http.content_headers import build_content_headers
+from cloudgrpc.gateway.api.http.streamed_response import StreamedResponse
 
 if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.responses import Response
     from starlette.routing import Route
 
-    from cloudgrpc.actions.accounts.accounts import Accounts
-    from cloudgrpc.actions.accounts.self_service import AccountSelfService
-    from cloudgrpc.api.http.http_calls import HttpRequestRunner
-    from cloudgrpc.api.http.streamed_response import BodyWriter
+    from cloudgrpc.gateway.actions.accounts.accounts import Accounts
+    from cloudgrpc.gateway.actions.accounts.self_service import AccountSelfService
+    from cloudgrpc.gateway.api.http.http_calls import HttpRequestRunner
+    from cloudgrpc.gateway.api.http.streamed_response import BodyWriter
 
 FILENAME = "account.json"
 

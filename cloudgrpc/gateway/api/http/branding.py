@@ -8,21 +8,21 @@ from typing import TYPE_CHECKING
 from starlette.responses import PlainTextResponse
 from starlette.routing import Route
 
-from cloudgrpc import languages
-from cloudgrpc.api.http import conditional
-from cloudgrpc.api.http.content_headers import build_content_headers
-from cloudgrpc.api.http.static_files import CACHE_FOREVER, CACHE_REVALIDATE, CONTENT_TYPES, STATIC
+from cloudgrpc.base import languages
+from cloudgrpc.base.languages import to_tag
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.accounts.site import LOGO_PATH, detect_logo_type, hash_logo
-from cloudgrpc.languages import to_tag
+from cloudgrpc.gateway.api.http import conditional
+from cloudgrpc.gateway.api.http.content_headers import build_content_headers
+from cloudgrpc.gateway.api.http.static_files import CACHE_FOREVER, CACHE_REVALIDATE, CONTENT_TYPES, STATIC
 
 if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.responses import Response
 
-    from cloudgrpc.actions.accounts.site import SiteAdmin
-    from cloudgrpc.api.http.http_calls import HttpRequestRunner
     from cloudgrpc.core.accounts.site import SiteSettings
+    from cloudgrpc.gateway.actions.accounts.site import SiteAdmin
+    from cloudgrpc.gateway.api.http.http_calls import HttpRequestRunner
 
 MANIFEST = "manifest.webmanifest"
 

@@ -12,10 +12,10 @@ from wsgiref.handlers import format_date_time
 
 from starlette.responses import Response
 
-from cloudgrpc.api.http.http_calls import build_error_response
 from cloudgrpc.core.transfers.byte_range import parse_range
 from cloudgrpc.core.transfers.preconditions import NO_PRECONDITIONS, Preconditions, Validators
 from cloudgrpc.errors import ConditionFailed, InvalidField
+from cloudgrpc.gateway.api.http.http_calls import build_error_response
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping

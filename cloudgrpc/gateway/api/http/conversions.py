@@ -21,15 +21,15 @@ from typing import TYPE_CHECKING
 import msgspec
 from starlette.responses import JSONResponse, Response
 
-from cloudgrpc.actions.transfers.downloads import SLOW_PIECE_BYTES
-from cloudgrpc.api.http import conditional, parameters
-from cloudgrpc.api.http.content_headers import build_content_headers
-from cloudgrpc.api.http.downloads import FileDownloadRoute
-from cloudgrpc.api.http.streamed_response import StreamedResponse
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.core.photos import video_copies
 from cloudgrpc.core.photos.media import MIME_TYPE
 from cloudgrpc.core.transfers.preconditions import Validators
+from cloudgrpc.gateway.actions.transfers.downloads import SLOW_PIECE_BYTES
+from cloudgrpc.gateway.api.http import conditional, parameters
+from cloudgrpc.gateway.api.http.content_headers import build_content_headers
+from cloudgrpc.gateway.api.http.downloads import FileDownloadRoute
+from cloudgrpc.gateway.api.http.streamed_response import StreamedResponse
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping
@@ -37,11 +37,11 @@ if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.routing import Route
 
-    from cloudgrpc.actions.photos.conversions import ConvertedFile, FileConverter
-    from cloudgrpc.actions.photos.video_copies import VideoCopies
-    from cloudgrpc.actions.transfers.downloads import Downloads, OpenDownload
-    from cloudgrpc.api.http.http_calls import HttpRequestRunner
-    from cloudgrpc.api.http.streamed_response import BodyWriter
+    from cloudgrpc.gateway.actions.photos.conversions import ConvertedFile, FileConverter
+    from cloudgrpc.gateway.actions.photos.video_copies import VideoCopies
+    from cloudgrpc.gateway.actions.transfers.downloads import Downloads, OpenDownload
+    from cloudgrpc.gateway.api.http.http_calls import HttpRequestRunner
+    from cloudgrpc.gateway.api.http.streamed_response import BodyWriter
 
 ETAG_DIGITS = 32
 

@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING
 
 from starlette.responses import Response
 
-from cloudgrpc.api.http import origins
-from cloudgrpc.api.http.session_cookie import MAX_AGE_S
 from cloudgrpc.core.nodes.peers import PeerInfo
+from cloudgrpc.gateway.api.http import origins
+from cloudgrpc.gateway.api.http.session_cookie import MAX_AGE_S
 
 if TYPE_CHECKING:
     from starlette.requests import HTTPConnection

@@ -12,20 +12,20 @@ from typing import TYPE_CHECKING
 from starlette.convertors import StringConvertor, register_url_convertor
 from starlette.responses import Response
 
-from cloudgrpc.api.http import conditional, parameters
-from cloudgrpc.api.http.content_headers import build_content_headers
-from cloudgrpc.api.http.streamed_response import StreamedResponse
 from cloudgrpc.core.transfers.preconditions import NO_HISTORY, Validators, make_file_etags
 from cloudgrpc.errors import Missing
+from cloudgrpc.gateway.api.http import conditional, parameters
+from cloudgrpc.gateway.api.http.content_headers import build_content_headers
+from cloudgrpc.gateway.api.http.streamed_response import StreamedResponse
 
 if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.routing import Route
 
-    from cloudgrpc.actions.transfers.downloads import Downloads, OpenDownload
-    from cloudgrpc.api.http.http_calls import HttpRequestRunner
-    from cloudgrpc.api.http.streamed_response import BodyWriter
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.actions.transfers.downloads import Downloads, OpenDownload
+    from cloudgrpc.gateway.api.http.http_calls import HttpRequestRunner
+    from cloudgrpc.gateway.api.http.streamed_response import BodyWriter
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 
 class _EntryId(StringConvertor):

@@ -11,16 +11,16 @@ from typing import TYPE_CHECKING
 import msgspec
 from starlette.responses import PlainTextResponse, Response
 
-from cloudgrpc.api.http.http_calls import read_body
 from cloudgrpc.core.payments.incoming.forwarder import MAX_SENDER_LENGTH, PATH, SmsEnvelope
 from cloudgrpc.errors import InvalidField
+from cloudgrpc.gateway.api.http.http_calls import read_body
 
 if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.routing import Route
 
-    from cloudgrpc.actions.payments.incoming_transactions import IncomingTransactions
-    from cloudgrpc.api.http.http_calls import HttpRequestRunner
+    from cloudgrpc.gateway.actions.payments.incoming_transactions import IncomingTransactions
+    from cloudgrpc.gateway.api.http.http_calls import HttpRequestRunner
 
 MAX_BYTES = 16 << 10
 PATIENCE_S = 30.0

@@ -14,6 +14,7 @@ from starlette.requests import ClientDisconnect, Request
 from starlette.responses import JSONResponse, Response
 from starlette.routing import Route
 
+from cloudgrpc.common.servers.rpc_outcomes import PREFIX
 from cloudgrpc.core.nodes.peers import PeerInfo, TrustedProxies, identify_visitor
 from cloudgrpc.errors import (
     BodyTooLarge,
@@ -28,18 +29,17 @@ from cloudgrpc.errors import (
     Status,
     TooMany,
 )
-from cloudgrpc.servers.rpc_outcomes import PREFIX
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Sequence
 
     from starlette.types import Message, Receive, Scope, Send
 
-    from cloudgrpc.actions.accounts.accounts import Accounts
-    from cloudgrpc.api.calls import RequestRunner
-    from cloudgrpc.api.http.device_cookie import DeviceCookie
-    from cloudgrpc.api.http.session_cookie import SessionCookie
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.actions.accounts.accounts import Accounts
+    from cloudgrpc.gateway.api.calls import RequestRunner
+    from cloudgrpc.gateway.api.http.device_cookie import DeviceCookie
+    from cloudgrpc.gateway.api.http.session_cookie import SessionCookie
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
     Endpoint = Callable[[Request], Awaitable[Response]]
 

@@ -16,14 +16,14 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import Route
 
-from cloudgrpc.api.http.compression import CompressedResponse
-from cloudgrpc.api.http.http_calls import build_error_response, read_body
-from cloudgrpc.api.http.request_body import get_content_length
+from cloudgrpc.common.network.rpc_rules import method_name
+from cloudgrpc.common.servers import message_limits
 from cloudgrpc.core.accounts.access_keys import is_access_key
 from cloudgrpc.errors import InvalidField, NotOffered, SessionEnded
-from cloudgrpc.network.rpc_rules import method_name
+from cloudgrpc.gateway.api.http.compression import CompressedResponse
+from cloudgrpc.gateway.api.http.http_calls import build_error_response, read_body
+from cloudgrpc.gateway.api.http.request_body import get_content_length
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.servers import message_limits
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable
@@ -32,8 +32,8 @@ if TYPE_CHECKING:
     from google.protobuf.message import Message
     from starlette.types import Receive, Scope, Send
 
-    from cloudgrpc.api.calls import GuardedRpc
-    from cloudgrpc.api.http.http_calls import HttpRequestRunner
+    from cloudgrpc.gateway.api.calls import GuardedRpc
+    from cloudgrpc.gateway.api.http.http_calls import HttpRequestRunner
 
 
 MAX_BYTES = 1 << 20

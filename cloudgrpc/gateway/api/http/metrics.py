@@ -7,23 +7,23 @@ from typing import TYPE_CHECKING
 
 from prometheus_client.metrics_core import CounterMetricFamily, GaugeMetricFamily
 
-from cloudgrpc.actions.single_flight import SingleFlight
+from cloudgrpc.common.servers.metrics import PATIENCE_S, MetricsCollector, build_gauge, build_scalar_gauge
+from cloudgrpc.common.system import clock
+from cloudgrpc.common.system.single_flight import SingleFlight
 from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.errors import CloudError
-from cloudgrpc.servers.metrics import PATIENCE_S, MetricsCollector, build_gauge, build_scalar_gauge
-from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
 
     from prometheus_client import Metric
 
-    from cloudgrpc.actions.monitoring.overview import ClusterStatus, NodeView, StatusCollector
-    from cloudgrpc.actions.monitoring.readiness import ReadinessCheck
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.system.fair_semaphore import FairSemaphore
-    from cloudgrpc.system.meters import ProcessMetrics
+    from cloudgrpc.common.system.fair_semaphore import FairSemaphore
+    from cloudgrpc.common.system.meters import ProcessMetrics
+    from cloudgrpc.gateway.actions.monitoring.overview import ClusterStatus, NodeView, StatusCollector
+    from cloudgrpc.gateway.actions.monitoring.readiness import ReadinessCheck
+    from cloudgrpc.gateway.meta.db import Database
 
 log = logging.getLogger(__name__)
 

@@ -6,19 +6,19 @@ from typing import TYPE_CHECKING
 
 from starlette.responses import Response
 
-from cloudgrpc.actions.photos.previews import MAX_CLIENT_THUMBNAIL_BYTES
-from cloudgrpc.api.http import conditional, parameters
-from cloudgrpc.api.http.content_headers import build_content_headers
-from cloudgrpc.api.http.http_calls import read_body
 from cloudgrpc.core.photos.media import MIME_TYPE
+from cloudgrpc.gateway.actions.photos.previews import MAX_CLIENT_THUMBNAIL_BYTES
+from cloudgrpc.gateway.api.http import conditional, parameters
+from cloudgrpc.gateway.api.http.content_headers import build_content_headers
+from cloudgrpc.gateway.api.http.http_calls import read_body
 
 if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.routing import Route
 
-    from cloudgrpc.actions.photos.previews import PreviewImage, PreviewProvider
-    from cloudgrpc.api.http.http_calls import HttpRequestRunner
     from cloudgrpc.core.photos.media import Size
+    from cloudgrpc.gateway.actions.photos.previews import PreviewImage, PreviewProvider
+    from cloudgrpc.gateway.api.http.http_calls import HttpRequestRunner
 
 # The timeout for receiving a thumbnail.
 PATIENCE_S = 30.0

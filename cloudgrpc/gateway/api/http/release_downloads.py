@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
     from starlette.requests import Request
 
-    from cloudgrpc.actions.nodes.upgrades import NodeUpgrades
+    from cloudgrpc.gateway.actions.nodes.upgrades import NodeUpgrades
 
 
 def build_routes(upgrades: NodeUpgrades, files: Callable[[], list[Path]]) -> list[Route]:

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.system import clock
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
     from starlette.requests import Request

@@ -9,10 +9,10 @@ import msgspec
 from starlette.responses import Response
 from starlette.routing import Route
 
-from cloudgrpc.api.http.http_calls import build_error_response
+from cloudgrpc.common.network import rpc
 from cloudgrpc.core.nodes.proxy_check import CHECK_PATH, ProxyCheck
 from cloudgrpc.errors import ProxyUntrusted
-from cloudgrpc.network import rpc
+from cloudgrpc.gateway.api.http.http_calls import build_error_response
 
 if TYPE_CHECKING:
     from starlette.requests import Request

@@ -9,7 +9,7 @@ from urllib.parse import quote
 from starlette.responses import PlainTextResponse
 from starlette.routing import Route
 
-from cloudgrpc.system import clock
+from cloudgrpc.common.system import clock
 
 if TYPE_CHECKING:
     from starlette.requests import Request

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.http import origins
 from cloudgrpc.core.accounts.access_keys import is_access_key
+from cloudgrpc.gateway.api.http import origins
 
 if TYPE_CHECKING:
     from starlette.requests import Request

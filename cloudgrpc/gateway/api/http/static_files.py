@@ -15,16 +15,16 @@ from typing import TYPE_CHECKING
 
 from starlette.responses import PlainTextResponse, Response
 
-from cloudgrpc.api.http import conditional
-from cloudgrpc.api.http.web_languages import embed_languages
 from cloudgrpc.core.files.mime_types import guess_type
+from cloudgrpc.gateway.api.http import conditional
+from cloudgrpc.gateway.api.http.web_languages import embed_languages
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
     from starlette.requests import Request
 
-STATIC = Path(__file__).resolve().parents[2] / "web" / "static"
+STATIC = Path(__file__).resolve().parents[3] / "web" / "static"
 INDEX = "index.html"
 SERVICE_WORKER = "sw.js"
 

@@ -11,12 +11,12 @@ import json
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.http import conditional, parameters
-from cloudgrpc.api.http.content_headers import build_content_headers
-from cloudgrpc.api.http.streamed_response import StreamedResponse
 from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE
 from cloudgrpc.errors import CloudError, InvalidField
-from cloudgrpc.meta.photos.previews import RequestedVersion
+from cloudgrpc.gateway.api.http import conditional, parameters
+from cloudgrpc.gateway.api.http.content_headers import build_content_headers
+from cloudgrpc.gateway.api.http.streamed_response import StreamedResponse
+from cloudgrpc.gateway.meta.photos.previews import RequestedVersion
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -25,9 +25,9 @@ if TYPE_CHECKING:
     from starlette.responses import Response
     from starlette.routing import Route
 
-    from cloudgrpc.actions.photos.previews import PreviewProvider, PreviewReader
-    from cloudgrpc.api.http.http_calls import HttpRequestRunner
-    from cloudgrpc.api.http.streamed_response import BodyWriter
+    from cloudgrpc.gateway.actions.photos.previews import PreviewProvider, PreviewReader
+    from cloudgrpc.gateway.api.http.http_calls import HttpRequestRunner
+    from cloudgrpc.gateway.api.http.streamed_response import BodyWriter
 
 # More than fit on a phone screen. With SQLite, looking up this many thumbnails blocks the gateway for about 2 ms.
 MAX_THUMBNAILS = 32

@@ -23,12 +23,12 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import Route
 
-from cloudgrpc.api.grpc.services import upload_stream
-from cloudgrpc.api.grpc.services.upload import parse_fingerprint, parse_upload_id
-from cloudgrpc.api.http import parameters
-from cloudgrpc.api.http.http_calls import build_error_response
-from cloudgrpc.api.http.request_body import RequestBody, get_content_length
 from cloudgrpc.errors import InvalidField, UploadEnded, UploadInUse, UploadMoved
+from cloudgrpc.gateway.api.grpc.services import upload_stream
+from cloudgrpc.gateway.api.grpc.services.upload import parse_fingerprint, parse_upload_id
+from cloudgrpc.gateway.api.http import parameters
+from cloudgrpc.gateway.api.http.http_calls import build_error_response
+from cloudgrpc.gateway.api.http.request_body import RequestBody, get_content_length
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
@@ -36,13 +36,13 @@ if TYPE_CHECKING:
 
     from starlette.types import Message, Receive, Scope, Send
 
-    from cloudgrpc.actions.transfers.ordered_uploads import OrderedUploads
-    from cloudgrpc.api.http.http_calls import HttpRequestRunner
     from cloudgrpc.errors import CloudError
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.files.tree import Principal
-    from cloudgrpc.meta.transfers.upload_sessions import Session
-    from cloudgrpc.meta.transfers.upload_tails import OrderedUploadProgress
+    from cloudgrpc.gateway.actions.transfers.ordered_uploads import OrderedUploads
+    from cloudgrpc.gateway.api.http.http_calls import HttpRequestRunner
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.transfers.upload_sessions import Session
+    from cloudgrpc.gateway.meta.transfers.upload_tails import OrderedUploadProgress
 
     # A handler for a request about an existing upload. Takes the request, the caller and the upload ID.
     type UploadHandler = Callable[[Request, Principal, str], Awaitable[Response]]

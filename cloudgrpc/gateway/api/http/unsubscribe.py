@@ -17,8 +17,8 @@ if TYPE_CHECKING:
     from starlette.responses import Response
     from starlette.routing import Route
 
-    from cloudgrpc.actions.accounts.notification_lists import NotificationLists
-    from cloudgrpc.api.http.http_calls import HttpRequestRunner
+    from cloudgrpc.gateway.actions.accounts.notification_lists import NotificationLists
+    from cloudgrpc.gateway.api.http.http_calls import HttpRequestRunner
 
 
 def build_routes(runner: HttpRequestRunner, notifications: NotificationLists) -> list[Route]:

@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING
 
 from starlette.responses import JSONResponse
 
-from cloudgrpc.api.grpc.services import upload_stream
-from cloudgrpc.api.http import parameters
-from cloudgrpc.api.http.checksum_headers import parse_declared_checksums
-from cloudgrpc.api.http.request_body import RequestBody, get_content_length
 from cloudgrpc.errors import BodyTooLarge, InvalidField
+from cloudgrpc.gateway.api.grpc.services import upload_stream
+from cloudgrpc.gateway.api.http import parameters
+from cloudgrpc.gateway.api.http.checksum_headers import parse_declared_checksums
+from cloudgrpc.gateway.api.http.request_body import RequestBody, get_content_length
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
@@ -22,8 +22,8 @@ if TYPE_CHECKING:
     from starlette.responses import Response
     from starlette.routing import Route
 
-    from cloudgrpc.actions.transfers.uploads import Uploads
-    from cloudgrpc.api.http.http_calls import HttpRequestRunner
+    from cloudgrpc.gateway.actions.transfers.uploads import Uploads
+    from cloudgrpc.gateway.api.http.http_calls import HttpRequestRunner
 
 MAX_BYTES = 8 << 20
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from cloudgrpc import languages
+from cloudgrpc.base import languages
 from cloudgrpc.core.accounts.locales import Locale
 
 if TYPE_CHECKING:

@@ -12,16 +12,16 @@ from starlette.responses import RedirectResponse, Response
 from starlette.routing import Route
 
 from cloudgrpc import __version__
-from cloudgrpc.api.http import branding, json_calls, origins
-from cloudgrpc.api.http.http_calls import build_error_response
-from cloudgrpc.api.http.page_requests import build_unsigned_response, guard_page
-from cloudgrpc.api.http.static_files import SERVICE_WORKER, StaticFiles
 from cloudgrpc.config.settings import is_home_url
 from cloudgrpc.core.accounts.email_topics import UNSUBSCRIBE_PATH
 from cloudgrpc.core.files import link_urls
 from cloudgrpc.core.payments.incoming import forwarder
 from cloudgrpc.errors import CrossSite
-from cloudgrpc.integrations.webauthn import get_passkey_host
+from cloudgrpc.gateway.api.http import branding, json_calls, origins
+from cloudgrpc.gateway.api.http.http_calls import build_error_response
+from cloudgrpc.gateway.api.http.page_requests import build_unsigned_response, guard_page
+from cloudgrpc.gateway.api.http.static_files import SERVICE_WORKER, StaticFiles
+from cloudgrpc.gateway.integrations.webauthn import get_passkey_host
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -30,10 +30,10 @@ if TYPE_CHECKING:
     from starlette.routing import BaseRoute
     from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-    from cloudgrpc.actions.accounts.site import SiteAdmin
-    from cloudgrpc.api.calls import GuardedRpc
-    from cloudgrpc.api.http.device_cookie import DeviceCookie
-    from cloudgrpc.api.http.http_calls import HttpRequestRunner
+    from cloudgrpc.gateway.actions.accounts.site import SiteAdmin
+    from cloudgrpc.gateway.api.calls import GuardedRpc
+    from cloudgrpc.gateway.api.http.device_cookie import DeviceCookie
+    from cloudgrpc.gateway.api.http.http_calls import HttpRequestRunner
 
 # The Content-Security-Policy for pages. default-src is 'self' because Firefox before 132 applies it to the icons.
 # There is no stricter object-src because Safari applies a page's object-src to a PDF in its frame.

@@ -5,10 +5,10 @@ from __future__ import annotations
 import html
 from typing import TYPE_CHECKING
 
-from cloudgrpc import languages
-from cloudgrpc.api.http.visitor_language import get_browser_language
+from cloudgrpc.base import languages
+from cloudgrpc.base.languages import to_tag
 from cloudgrpc.core.accounts.locales import Locale
-from cloudgrpc.languages import to_tag
+from cloudgrpc.gateway.api.http.visitor_language import get_browser_language
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence

@@ -19,11 +19,11 @@ from starlette.requests import ClientDisconnect
 from starlette.responses import PlainTextResponse, Response
 from starlette.routing import Route
 
-from cloudgrpc.actions.accounts.rate_limiter import RateLimiter
 from cloudgrpc.core.nodes.peers import NO_PROXIES, TrustedProxies, identify_visitor
 from cloudgrpc.core.payments import payment_ids
 from cloudgrpc.errors import CloudError, TooManyCalls
-from cloudgrpc.integrations.campay.webhook import is_signed
+from cloudgrpc.gateway.actions.accounts.rate_limiter import RateLimiter
+from cloudgrpc.gateway.integrations.campay.webhook import is_signed
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -11,17 +11,17 @@ from contextlib import aclosing
 from typing import TYPE_CHECKING
 from urllib.parse import parse_qs
 
-from cloudgrpc.api.grpc.services import serializers
-from cloudgrpc.api.http import conditional
-from cloudgrpc.api.http.content_headers import build_content_headers
-from cloudgrpc.api.http.http_calls import read_body
-from cloudgrpc.api.http.streamed_response import StreamedResponse
+from cloudgrpc.base.languages import TranslatableText
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.attributes import stays_inside
 from cloudgrpc.core.files.zip_format import UNIX, WINDOWS, ZipEntry, ZipWriter
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.languages import TranslatableText
+from cloudgrpc.gateway.api.grpc.services import serializers
+from cloudgrpc.gateway.api.http import conditional
+from cloudgrpc.gateway.api.http.content_headers import build_content_headers
+from cloudgrpc.gateway.api.http.http_calls import read_body
+from cloudgrpc.gateway.api.http.streamed_response import StreamedResponse
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -30,13 +30,13 @@ if TYPE_CHECKING:
     from starlette.responses import Response
     from starlette.routing import Route
 
-    from cloudgrpc.actions.transfers.archiving import ArchiveSource
-    from cloudgrpc.actions.transfers.downloads import Downloads
-    from cloudgrpc.api.http.http_calls import HttpRequestRunner
-    from cloudgrpc.api.http.streamed_response import BodyWriter
-    from cloudgrpc.meta.files.descriptions import File, Folder
-    from cloudgrpc.meta.files.tree import Principal
-    from cloudgrpc.meta.transfers.archive_listing import ArchiveMember
+    from cloudgrpc.gateway.actions.transfers.archiving import ArchiveSource
+    from cloudgrpc.gateway.actions.transfers.downloads import Downloads
+    from cloudgrpc.gateway.api.http.http_calls import HttpRequestRunner
+    from cloudgrpc.gateway.api.http.streamed_response import BodyWriter
+    from cloudgrpc.gateway.meta.files.descriptions import File, Folder
+    from cloudgrpc.gateway.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.transfers.archive_listing import ArchiveMember
 
 MAX_FORM_BYTES = 1 << 20
 

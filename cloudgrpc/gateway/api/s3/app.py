@@ -12,18 +12,7 @@ from typing import TYPE_CHECKING
 
 from starlette.requests import Request
 
-from cloudgrpc.api.calls import is_write
-from cloudgrpc.api.s3 import features, replies
-from cloudgrpc.api.s3.object_headers import RESPONSE_PARAMETERS
-from cloudgrpc.api.s3.requests import (
-    COPY_SOURCE,
-    S3Request,
-    check_version_id,
-    is_duckdb,
-    split_path,
-    to_signed_request,
-)
-from cloudgrpc.api.webdav.upload_outcomes import WatchedUpload
+from cloudgrpc.common.system import clock
 from cloudgrpc.core.s3 import presigned, signature
 from cloudgrpc.errors import (
     AccessKeyExpired,
@@ -37,7 +26,18 @@ from cloudgrpc.errors import (
     S3NotImplemented,
     S3SignatureInvalid,
 )
-from cloudgrpc.system import clock
+from cloudgrpc.gateway.api.calls import is_write
+from cloudgrpc.gateway.api.s3 import features, replies
+from cloudgrpc.gateway.api.s3.object_headers import RESPONSE_PARAMETERS
+from cloudgrpc.gateway.api.s3.requests import (
+    COPY_SOURCE,
+    S3Request,
+    check_version_id,
+    is_duckdb,
+    split_path,
+    to_signed_request,
+)
+from cloudgrpc.gateway.api.webdav.upload_outcomes import WatchedUpload
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping
@@ -45,14 +45,14 @@ if TYPE_CHECKING:
     from starlette.responses import Response
     from starlette.types import ASGIApp, Receive, Scope, Send
 
-    from cloudgrpc.actions.accounts.accounts import Accounts
-    from cloudgrpc.actions.webdav.failed_uploads import FailedUploads
-    from cloudgrpc.api.http.http_calls import HttpRequestRunner
-    from cloudgrpc.api.s3.buckets import BucketOperations
-    from cloudgrpc.api.s3.multipart import MultipartOperations
-    from cloudgrpc.api.s3.objects import ObjectOperations
-    from cloudgrpc.api.s3.policy import S3Policy
     from cloudgrpc.core.s3.signature import SignedRequest
+    from cloudgrpc.gateway.actions.accounts.accounts import Accounts
+    from cloudgrpc.gateway.actions.webdav.failed_uploads import FailedUploads
+    from cloudgrpc.gateway.api.http.http_calls import HttpRequestRunner
+    from cloudgrpc.gateway.api.s3.buckets import BucketOperations
+    from cloudgrpc.gateway.api.s3.multipart import MultipartOperations
+    from cloudgrpc.gateway.api.s3.objects import ObjectOperations
+    from cloudgrpc.gateway.api.s3.policy import S3Policy
 
 
 # These would tell a presigned URL's visitor about the key or its owner, such as why an admin disabled the account.

@@ -5,19 +5,19 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING, NoReturn
 
-from cloudgrpc.api.http.http_calls import read_body
-from cloudgrpc.api.s3.requests import check_version_id, parse_number
-from cloudgrpc.api.webdav.bodies import parse_xml
 from cloudgrpc.core.s3 import checksums
 from cloudgrpc.core.s3.completion import MAX_PART_NUMBER, ListedPart
 from cloudgrpc.core.s3.payload import Payload
 from cloudgrpc.errors import InvalidField, S3NotImplemented, S3RequestInvalid
+from cloudgrpc.gateway.api.http.http_calls import read_body
+from cloudgrpc.gateway.api.s3.requests import check_version_id, parse_number
+from cloudgrpc.gateway.api.webdav.bodies import parse_xml
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
     from xml.etree.ElementTree import Element
 
-    from cloudgrpc.api.s3.requests import S3Request
+    from cloudgrpc.gateway.api.s3.requests import S3Request
 
 # Enough for 10,000 parts with their checksums, or for 1,000 long keys.
 MAX_BYTES = 4 << 20

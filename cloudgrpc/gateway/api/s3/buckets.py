@@ -8,21 +8,21 @@ from urllib.parse import quote
 
 from starlette.responses import Response
 
-from cloudgrpc.api.http.compression import CompressedResponse
-from cloudgrpc.api.s3 import bodies
-from cloudgrpc.api.s3.replies import build_response, format_element, format_fields, format_owner
-from cloudgrpc.api.s3.requests import NULL_VERSION
 from cloudgrpc.core.s3.listing import MAX_PAGE_SIZE, ListingQuery
 from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.errors import S3RequestInvalid
+from cloudgrpc.gateway.api.http.compression import CompressedResponse
+from cloudgrpc.gateway.api.s3 import bodies
+from cloudgrpc.gateway.api.s3.replies import build_response, format_element, format_fields, format_owner
+from cloudgrpc.gateway.api.s3.requests import NULL_VERSION
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from cloudgrpc.actions.s3.objects import S3Objects
-    from cloudgrpc.api.s3.requests import S3Request
     from cloudgrpc.core.s3.listing import ListingPage
-    from cloudgrpc.meta.s3.lookup import StoredObject
+    from cloudgrpc.gateway.actions.s3.objects import S3Objects
+    from cloudgrpc.gateway.api.s3.requests import S3Request
+    from cloudgrpc.gateway.meta.s3.lookup import StoredObject
 
 MAX_BUCKETS_PER_PAGE = 10_000
 # Requests may name any region. This is the one that GetBucketLocation's empty answer stands for.

@@ -9,19 +9,25 @@ from urllib.parse import quote
 
 from starlette.responses import Response
 
-from cloudgrpc.api.s3 import bodies, replies
-from cloudgrpc.api.s3.buckets import encode_key, format_common_prefixes, parse_listing_query
-from cloudgrpc.api.s3.replies import build_response, format_document, format_element, format_fields, format_owner
-from cloudgrpc.api.s3.requests import COPY_SOURCE, parse_number
 from cloudgrpc.core.s3 import checksums, metadata
 from cloudgrpc.core.s3.completion import MAX_PART_NUMBER, Completion
 from cloudgrpc.core.s3.listing import MAX_PAGE_SIZE, build_upload_page
 from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.errors import S3RequestInvalid
+from cloudgrpc.gateway.api.s3 import bodies, replies
+from cloudgrpc.gateway.api.s3.buckets import encode_key, format_common_prefixes, parse_listing_query
+from cloudgrpc.gateway.api.s3.replies import (
+    build_response,
+    format_document,
+    format_element,
+    format_fields,
+    format_owner,
+)
+from cloudgrpc.gateway.api.s3.requests import COPY_SOURCE, parse_number
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.s3.multipart import S3MultipartUploads
-    from cloudgrpc.api.s3.requests import S3Request
+    from cloudgrpc.gateway.actions.s3.multipart import S3MultipartUploads
+    from cloudgrpc.gateway.api.s3.requests import S3Request
 
 _COPY_RANGE = re.compile(r"bytes=([0-9]{1,18})-([0-9]{1,18})")
 

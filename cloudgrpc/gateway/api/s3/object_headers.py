@@ -5,15 +5,15 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.http import content_headers
 from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE
 from cloudgrpc.core.s3 import metadata
 from cloudgrpc.errors import S3RequestInvalid
+from cloudgrpc.gateway.api.http import content_headers
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from cloudgrpc.api.s3.requests import S3Request
+    from cloudgrpc.gateway.api.s3.requests import S3Request
 
 # The parameters with which a GET chooses its response's headers. The last one is accepted, but has no effect.
 RESPONSE_PARAMETERS = (*(f"response-{name}" for name in metadata.STANDARD_HEADERS), "response-cache-control")

@@ -10,29 +10,29 @@ from typing import TYPE_CHECKING
 
 from starlette.responses import Response
 
-from cloudgrpc.api.http import conditional
-from cloudgrpc.api.s3 import bodies, replies
-from cloudgrpc.api.s3.features import ENCRYPTION_HEADER, SERVER_KEY_ENCRYPTION
-from cloudgrpc.api.s3.object_headers import build_headers
-from cloudgrpc.api.s3.replies import format_document, format_element, format_fields
-from cloudgrpc.api.s3.requests import is_duckdb
-from cloudgrpc.api.webdav.replies import build_xml_response
 from cloudgrpc.core.s3 import checksums, metadata
 from cloudgrpc.core.transfers.preconditions import Preconditions
 from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.errors import ConditionFailed, S3RequestInvalid
-from cloudgrpc.meta.s3.write_operations import ObjectCopy
+from cloudgrpc.gateway.api.http import conditional
+from cloudgrpc.gateway.api.s3 import bodies, replies
+from cloudgrpc.gateway.api.s3.features import ENCRYPTION_HEADER, SERVER_KEY_ENCRYPTION
+from cloudgrpc.gateway.api.s3.object_headers import build_headers
+from cloudgrpc.gateway.api.s3.replies import format_document, format_element, format_fields
+from cloudgrpc.gateway.api.s3.requests import is_duckdb
+from cloudgrpc.gateway.api.webdav.replies import build_xml_response
+from cloudgrpc.gateway.meta.s3.write_operations import ObjectCopy
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from cloudgrpc.actions.s3.objects import S3Objects
-    from cloudgrpc.actions.webdav.failed_uploads import FailedUploads
-    from cloudgrpc.api.http.conditional import ByteSelection
-    from cloudgrpc.api.http.downloads import FileDownloadRoute
-    from cloudgrpc.api.s3.requests import S3Request
     from cloudgrpc.core.transfers.preconditions import Validators
-    from cloudgrpc.meta.s3.lookup import ObjectRequest
+    from cloudgrpc.gateway.actions.s3.objects import S3Objects
+    from cloudgrpc.gateway.actions.webdav.failed_uploads import FailedUploads
+    from cloudgrpc.gateway.api.http.conditional import ByteSelection
+    from cloudgrpc.gateway.api.http.downloads import FileDownloadRoute
+    from cloudgrpc.gateway.api.s3.requests import S3Request
+    from cloudgrpc.gateway.meta.s3.lookup import ObjectRequest
 
 _FROM_OFFSET = re.compile(r"bytes=[0-9]")
 

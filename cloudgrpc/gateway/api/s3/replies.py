@@ -8,18 +8,18 @@ from typing import TYPE_CHECKING
 from starlette.responses import Response
 
 from cloudgrpc import errors
-from cloudgrpc.api.http.streamed_response import KEEP_ALIVE_S, StreamedResponse, await_with_keep_alive
-from cloudgrpc.api.webdav.replies import HEADERS, PROLOG, build_xml_response, escape_text
+from cloudgrpc.common.system.shielding import retrieve_error
 from cloudgrpc.core.s3 import checksums
 from cloudgrpc.errors import Status
-from cloudgrpc.system.shielding import retrieve_error
+from cloudgrpc.gateway.api.http.streamed_response import KEEP_ALIVE_S, StreamedResponse, await_with_keep_alive
+from cloudgrpc.gateway.api.webdav.replies import HEADERS, PROLOG, build_xml_response, escape_text
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable
 
-    from cloudgrpc.api.http.streamed_response import BodyWriter
     from cloudgrpc.core.s3.metadata import ObjectMetadata
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.api.http.streamed_response import BodyWriter
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 NAMESPACE = "http://s3.amazonaws.com/doc/2006-03-01/"
 

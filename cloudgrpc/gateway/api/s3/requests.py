@@ -8,23 +8,23 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 from urllib.parse import unquote_to_bytes
 
-from cloudgrpc.actions.s3 import content
-from cloudgrpc.api.http.conditional import parse_date_s, parse_preconditions
-from cloudgrpc.api.http.request_body import RequestBody
 from cloudgrpc.core.s3.payload import Payload
 from cloudgrpc.core.s3.signature import SignedRequest
 from cloudgrpc.core.transfers.preconditions import Preconditions
 from cloudgrpc.errors import S3NotImplemented, S3RequestInvalid
-from cloudgrpc.meta.s3.lookup import ObjectRequest
+from cloudgrpc.gateway.actions.s3 import content
+from cloudgrpc.gateway.api.http.conditional import parse_date_s, parse_preconditions
+from cloudgrpc.gateway.api.http.request_body import RequestBody
+from cloudgrpc.gateway.meta.s3.lookup import ObjectRequest
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from starlette.requests import Request
 
-    from cloudgrpc.actions.s3.content import IncomingContent
     from cloudgrpc.core.s3.signature import SignatureChain
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.actions.s3.content import IncomingContent
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 COPY_SOURCE = "x-amz-copy-source"
 

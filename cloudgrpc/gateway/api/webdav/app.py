@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING
 
 from starlette.requests import Request
 
-from cloudgrpc.api.webdav import headers, replies
-from cloudgrpc.api.webdav.key_calls import AccessKeyEndpoint
-from cloudgrpc.api.webdav.methods import build_options_response
-from cloudgrpc.api.webdav.mounts import check_user, find_mount
-from cloudgrpc.api.webdav.upload_outcomes import WatchedUpload
 from cloudgrpc.errors import CloudError, NotOffered
+from cloudgrpc.gateway.api.webdav import headers, replies
+from cloudgrpc.gateway.api.webdav.key_calls import AccessKeyEndpoint
+from cloudgrpc.gateway.api.webdav.methods import build_options_response
+from cloudgrpc.gateway.api.webdav.mounts import check_user, find_mount
+from cloudgrpc.gateway.api.webdav.upload_outcomes import WatchedUpload
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -20,11 +20,11 @@ if TYPE_CHECKING:
     from starlette.responses import Response
     from starlette.types import ASGIApp, Receive, Scope, Send
 
-    from cloudgrpc.actions.webdav.failed_uploads import FailedUploads
-    from cloudgrpc.api.webdav.key_calls import AccessKeyRequestRunner
-    from cloudgrpc.api.webdav.methods import DavMethods
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.webdav.path_lookup import DavRequest
+    from cloudgrpc.gateway.actions.webdav.failed_uploads import FailedUploads
+    from cloudgrpc.gateway.api.webdav.key_calls import AccessKeyRequestRunner
+    from cloudgrpc.gateway.api.webdav.methods import DavMethods
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.webdav.path_lookup import DavRequest
 
     Method = Callable[[Request, DavRequest], Awaitable[Response]]
 

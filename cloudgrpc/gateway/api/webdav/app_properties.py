@@ -10,18 +10,18 @@ import zlib
 from typing import TYPE_CHECKING
 from wsgiref.handlers import format_date_time
 
-from cloudgrpc.api.webdav import bodies, replies
-from cloudgrpc.api.webdav.replies import NC, OC
-from cloudgrpc.meta.files.descriptions import File
-from cloudgrpc.meta.webdav.checks import get_etags, get_modified_s
+from cloudgrpc.gateway.api.webdav import bodies, replies
+from cloudgrpc.gateway.api.webdav.replies import NC, OC
+from cloudgrpc.gateway.meta.files.descriptions import File
+from cloudgrpc.gateway.meta.webdav.checks import get_etags, get_modified_s
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from cloudgrpc.core.photos.media import MediaInfo
     from cloudgrpc.core.webdav.conditions import Names
-    from cloudgrpc.meta.webdav.path_lookup import DavRequest
-    from cloudgrpc.meta.webdav.read_operations import DavResource
+    from cloudgrpc.gateway.meta.webdav.path_lookup import DavRequest
+    from cloudgrpc.gateway.meta.webdav.read_operations import DavResource
 
 FAVOURITE = f"{OC}favorite"
 SHARE_TYPES = f"{OC}share-types"

@@ -14,23 +14,23 @@ from typing import TYPE_CHECKING
 
 from starlette.responses import Response
 
-from cloudgrpc.api.http.request_body import RequestBody
-from cloudgrpc.api.webdav import headers, replies
-from cloudgrpc.api.webdav.methods import build_incoming_file
-from cloudgrpc.api.webdav.mounts import DavMount
 from cloudgrpc.core.files.paths import check_name
 from cloudgrpc.core.transfers.checksums import Checksums
 from cloudgrpc.errors import InvalidField, QuotaExceeded
+from cloudgrpc.gateway.api.http.request_body import RequestBody
+from cloudgrpc.gateway.api.webdav import headers, replies
+from cloudgrpc.gateway.api.webdav.methods import build_incoming_file
+from cloudgrpc.gateway.api.webdav.mounts import DavMount
 
 if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.routing import Route
 
-    from cloudgrpc.actions.webdav.part_uploads import PartUploads
-    from cloudgrpc.api.webdav.key_calls import AccessKeyRequestRunner
-    from cloudgrpc.api.webdav.methods import DavMethods
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.webdav.path_lookup import DavRequest
+    from cloudgrpc.gateway.actions.webdav.part_uploads import PartUploads
+    from cloudgrpc.gateway.api.webdav.key_calls import AccessKeyRequestRunner
+    from cloudgrpc.gateway.api.webdav.methods import DavMethods
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.webdav.path_lookup import DavRequest
 
 ROOT = "/remote.php/dav/uploads"
 _UPLOAD_NAME = re.compile(r"[\w.-]{1,100}", re.ASCII)

@@ -9,23 +9,23 @@ from functools import lru_cache
 from typing import TYPE_CHECKING
 from urllib.parse import unquote_to_bytes
 
-from cloudgrpc.api.http.conditional import READ_METHODS, parse_date_s, parse_preconditions
-from cloudgrpc.api.http.request_body import get_content_length
-from cloudgrpc.api.webdav import mounts
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, TIME_RANGE_NS, FileAttributes
 from cloudgrpc.core.webdav import phones
 from cloudgrpc.core.webdav.conditions import NO_CONDITIONS, DavRequestConditions, parse_if_header
 from cloudgrpc.core.webdav.locks import MAX_TIMEOUT_S
 from cloudgrpc.errors import AlbumsReadOnly, DavRefused, InvalidField
-from cloudgrpc.meta.webdav.path_lookup import DavRequest
-from cloudgrpc.meta.webdav.write_operations import DavDestination
+from cloudgrpc.gateway.api.http.conditional import READ_METHODS, parse_date_s, parse_preconditions
+from cloudgrpc.gateway.api.http.request_body import get_content_length
+from cloudgrpc.gateway.api.webdav import mounts
+from cloudgrpc.gateway.meta.webdav.path_lookup import DavRequest
+from cloudgrpc.gateway.meta.webdav.write_operations import DavDestination
 
 if TYPE_CHECKING:
     from starlette.requests import Request
 
     from cloudgrpc.core.webdav.conditions import Names
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 INFINITY = "infinity"
 

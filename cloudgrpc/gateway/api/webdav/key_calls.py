@@ -14,11 +14,11 @@ from urllib.parse import unquote
 from starlette.requests import Request
 from starlette.routing import Route
 
-from cloudgrpc.api.calls import is_write
-from cloudgrpc.api.webdav import headers, replies
-from cloudgrpc.api.webdav.mounts import check_user
 from cloudgrpc.errors import AccessKeyReadOnly, BodyTooLarge, Missing, PeerSilent, QuotaExceeded, ServerFull
-from cloudgrpc.meta.accounts.devices import REJECTION_ERRORS
+from cloudgrpc.gateway.api.calls import is_write
+from cloudgrpc.gateway.api.webdav import headers, replies
+from cloudgrpc.gateway.api.webdav.mounts import check_user
+from cloudgrpc.gateway.meta.accounts.devices import REJECTION_ERRORS
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -26,11 +26,11 @@ if TYPE_CHECKING:
     from starlette.responses import Response
     from starlette.types import Receive, Scope, Send
 
-    from cloudgrpc.actions.accounts.access_keys import AccessKeys
-    from cloudgrpc.actions.accounts.accounts import Accounts
-    from cloudgrpc.api.http.http_calls import HttpRequestRunner
     from cloudgrpc.errors import CloudError
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.actions.accounts.access_keys import AccessKeys
+    from cloudgrpc.gateway.actions.accounts.accounts import Accounts
+    from cloudgrpc.gateway.api.http.http_calls import HttpRequestRunner
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
     KeyEndpoint = Callable[[Request, Caller], Awaitable[Response]]
     ErrorRenderer = Callable[[Request, CloudError], Response]

@@ -10,46 +10,46 @@ from typing import TYPE_CHECKING
 
 from starlette.responses import Response
 
-from cloudgrpc.actions.transfers.path_writer import IncomingFile
-from cloudgrpc.actions.visitors.access_check import ACCESS_ERRORS
-from cloudgrpc.api.http import conditional
-from cloudgrpc.api.http.checksum_headers import parse_declared_checksums
-from cloudgrpc.api.http.compression import CompressedResponse
-from cloudgrpc.api.http.content_headers import TEXT
-from cloudgrpc.api.http.http_calls import read_body
-from cloudgrpc.api.http.request_body import RequestBody
-from cloudgrpc.api.http.streamed_response import StreamedResponse, await_with_keep_alive
-from cloudgrpc.api.webdav import app_properties, bodies, headers, properties, replies
-from cloudgrpc.api.webdav.headers import INFINITY
 from cloudgrpc.core.files.mime_types import guess_type
 from cloudgrpc.core.photos.media import MediaInfo
 from cloudgrpc.core.photos.raw_size import read_dimensions
 from cloudgrpc.core.transfers.checksums import make_placeholder_checksums
 from cloudgrpc.core.webdav.conditions import make_etag
 from cloudgrpc.errors import DepthInfinite, InvalidField, Missing, PropertiesTooLarge
-from cloudgrpc.meta.files.descriptions import File
-from cloudgrpc.meta.transfers.path_writes import FileDetails
-from cloudgrpc.meta.webdav.app_queries import WrittenEntry, get_entry_id
-from cloudgrpc.meta.webdav.checks import get_etags, get_modified_s
+from cloudgrpc.gateway.actions.transfers.path_writer import IncomingFile
+from cloudgrpc.gateway.actions.visitors.access_check import ACCESS_ERRORS
+from cloudgrpc.gateway.api.http import conditional
+from cloudgrpc.gateway.api.http.checksum_headers import parse_declared_checksums
+from cloudgrpc.gateway.api.http.compression import CompressedResponse
+from cloudgrpc.gateway.api.http.content_headers import TEXT
+from cloudgrpc.gateway.api.http.http_calls import read_body
+from cloudgrpc.gateway.api.http.request_body import RequestBody
+from cloudgrpc.gateway.api.http.streamed_response import StreamedResponse, await_with_keep_alive
+from cloudgrpc.gateway.api.webdav import app_properties, bodies, headers, properties, replies
+from cloudgrpc.gateway.api.webdav.headers import INFINITY
+from cloudgrpc.gateway.meta.files.descriptions import File
+from cloudgrpc.gateway.meta.transfers.path_writes import FileDetails
+from cloudgrpc.gateway.meta.webdav.app_queries import WrittenEntry, get_entry_id
+from cloudgrpc.gateway.meta.webdav.checks import get_etags, get_modified_s
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from starlette.requests import Request
 
-    from cloudgrpc.actions.backups.listing_guard import ListingGuard
-    from cloudgrpc.actions.photos.previews import PreviewProvider
-    from cloudgrpc.actions.transfers.checksums import ContentChecksums
-    from cloudgrpc.actions.transfers.downloads import Downloads
-    from cloudgrpc.actions.webdav.failed_uploads import FailedUploads
-    from cloudgrpc.actions.webdav.path_uploads import PathUploads
-    from cloudgrpc.actions.webdav.resources import DavResources
-    from cloudgrpc.api.http.downloads import FileDownloadRoute
-    from cloudgrpc.api.http.streamed_response import BodyWriter
-    from cloudgrpc.api.http.zip_downloads import ZipDownloadRoute
-    from cloudgrpc.meta.transfers.uploads import UploadResult
-    from cloudgrpc.meta.webdav.path_lookup import DavRequest
-    from cloudgrpc.meta.webdav.read_operations import DavResource
+    from cloudgrpc.gateway.actions.backups.listing_guard import ListingGuard
+    from cloudgrpc.gateway.actions.photos.previews import PreviewProvider
+    from cloudgrpc.gateway.actions.transfers.checksums import ContentChecksums
+    from cloudgrpc.gateway.actions.transfers.downloads import Downloads
+    from cloudgrpc.gateway.actions.webdav.failed_uploads import FailedUploads
+    from cloudgrpc.gateway.actions.webdav.path_uploads import PathUploads
+    from cloudgrpc.gateway.actions.webdav.resources import DavResources
+    from cloudgrpc.gateway.api.http.downloads import FileDownloadRoute
+    from cloudgrpc.gateway.api.http.streamed_response import BodyWriter
+    from cloudgrpc.gateway.api.http.zip_downloads import ZipDownloadRoute
+    from cloudgrpc.gateway.meta.transfers.uploads import UploadResult
+    from cloudgrpc.gateway.meta.webdav.path_lookup import DavRequest
+    from cloudgrpc.gateway.meta.webdav.read_operations import DavResource
 
 # The timeout for receiving a request's XML body.
 BODY_TIMEOUT_S = 30.0

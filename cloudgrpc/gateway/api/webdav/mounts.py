@@ -13,7 +13,7 @@ from cloudgrpc.errors import Missing
 if TYPE_CHECKING:
     from starlette.types import Scope
 
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 DAV = "/dav"
 # The path under which the apps look for albums.

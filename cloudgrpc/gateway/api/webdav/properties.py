@@ -7,22 +7,22 @@ from time import gmtime, strftime
 from typing import TYPE_CHECKING
 from wsgiref.handlers import format_date_time
 
-from cloudgrpc.api.webdav import app_properties, replies
-from cloudgrpc.api.webdav.bodies import serialize
-from cloudgrpc.api.webdav.headers import time_ns
-from cloudgrpc.api.webdav.replies import NC, OC
-from cloudgrpc.meta.files.descriptions import File
-from cloudgrpc.meta.webdav.app_queries import ExtraResourceFields
-from cloudgrpc.meta.webdav.checks import get_etags, get_modified_s
-from cloudgrpc.meta.webdav.properties import MAX_BYTES
+from cloudgrpc.gateway.api.webdav import app_properties, replies
+from cloudgrpc.gateway.api.webdav.bodies import serialize
+from cloudgrpc.gateway.api.webdav.headers import time_ns
+from cloudgrpc.gateway.api.webdav.replies import NC, OC
+from cloudgrpc.gateway.meta.files.descriptions import File
+from cloudgrpc.gateway.meta.webdav.app_queries import ExtraResourceFields
+from cloudgrpc.gateway.meta.webdav.checks import get_etags, get_modified_s
+from cloudgrpc.gateway.meta.webdav.properties import MAX_BYTES
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
     from xml.etree.ElementTree import Element
 
-    from cloudgrpc.api.webdav.bodies import RequestedProperties
-    from cloudgrpc.meta.webdav.path_lookup import DavRequest
-    from cloudgrpc.meta.webdav.read_operations import DavResource
+    from cloudgrpc.gateway.api.webdav.bodies import RequestedProperties
+    from cloudgrpc.gateway.meta.webdav.path_lookup import DavRequest
+    from cloudgrpc.gateway.meta.webdav.read_operations import DavResource
 
 QUOTA = frozenset({"{DAV:}quota-available-bytes", "{DAV:}quota-used-bytes"})
 CHECKSUMS = f"{OC}checksums"

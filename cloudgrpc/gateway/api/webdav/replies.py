@@ -13,13 +13,13 @@ from xml.etree.ElementTree import Element, tostring
 from starlette.responses import Response
 
 from cloudgrpc import errors
-from cloudgrpc.api.http.http_calls import HTTP_STATUS, STATUS_OVERRIDES
+from cloudgrpc.gateway.api.http.http_calls import HTTP_STATUS, STATUS_OVERRIDES
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from cloudgrpc.core.webdav.conditions import Names
-    from cloudgrpc.meta.webdav.read_operations import ShownLock
+    from cloudgrpc.gateway.meta.webdav.read_operations import ShownLock
 
 PROLOG = '<?xml version="1.0" encoding="utf-8"?>\n'
 OC = "{http://owncloud.org/ns}"

@@ -11,8 +11,8 @@ if TYPE_CHECKING:
 
     from starlette.types import Message, Scope, Send
 
-    from cloudgrpc.actions.webdav.failed_uploads import FailedUploads
     from cloudgrpc.core.webdav.conditions import Names
+    from cloudgrpc.gateway.actions.webdav.failed_uploads import FailedUploads
 
 
 @dataclass(frozen=True)

@@ -8,9 +8,9 @@ from dataclasses import dataclass
 from email.utils import parsedate_to_datetime
 from typing import TYPE_CHECKING
 
-from cloudgrpc.integrations.campay.client import CampayToken
-from cloudgrpc.integrations.campay.http import CampayTransport
-from cloudgrpc.integrations.campay.responses import NoCampayResponse
+from cloudgrpc.gateway.integrations.campay.client import CampayToken
+from cloudgrpc.gateway.integrations.campay.http import CampayTransport
+from cloudgrpc.gateway.integrations.campay.responses import NoCampayResponse
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Campay as Settings

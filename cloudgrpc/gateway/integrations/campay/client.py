@@ -20,13 +20,13 @@ from datetime import UTC, timedelta
 from typing import TYPE_CHECKING, Any, TypeVar
 from urllib.parse import quote
 
+from cloudgrpc.common.system.shielding import run_shielded
 from cloudgrpc.core.payments import payment_ids
 from cloudgrpc.core.payments.payment_states import CURRENCY
 from cloudgrpc.core.payments.phone import mask
 from cloudgrpc.errors import CampayDown, MobileMoneyDown
-from cloudgrpc.integrations.campay import responses
-from cloudgrpc.integrations.campay.responses import CampayResponse, NoCampayResponse
-from cloudgrpc.system.shielding import run_shielded
+from cloudgrpc.gateway.integrations.campay import responses
+from cloudgrpc.gateway.integrations.campay.responses import CampayResponse, NoCampayResponse
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.config import Campay as Settings
     from cloudgrpc.core.payments.payment_states import CampayHistoryEntry, CampayRecord
-    from cloudgrpc.integrations.campay.http import CampayTransport
+    from cloudgrpc.gateway.integrations.campay.http import CampayTransport
 
 log = logging.getLogger(__name__)
 T = TypeVar("T")
@@ -89,7 +89,7 @@ class CampayClient:
         on_answer: Callable[[str, CampayResponse], object] = lambda *_: None,
     ) -> None:
         # Imported lazily: importing requests takes 0.1 s, and a gateway without payments doesn't need it.
-        from cloudgrpc.integrations.campay.http import CampayTransport
+        from cloudgrpc.gateway.integrations.campay.http import CampayTransport
 
         self.mode = settings.mode
         # Removed from Campay's error messages before they're shown or logged.

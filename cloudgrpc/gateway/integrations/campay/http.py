@@ -6,10 +6,10 @@ import json
 from typing import TYPE_CHECKING, Any
 lazy import ssl
 
+from cloudgrpc.common.network import system_cas
 from cloudgrpc.errors import SettingsWrong
-from cloudgrpc.integrations.campay.responses import CampayResponse, NoCampayResponse
-from cloudgrpc.integrations.http_transport import HttpFailure, HttpTransport
-from cloudgrpc.network import system_cas
+from cloudgrpc.gateway.integrations.campay.responses import CampayResponse, NoCampayResponse
+from cloudgrpc.gateway.integrations.http_transport import HttpFailure, HttpTransport
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping

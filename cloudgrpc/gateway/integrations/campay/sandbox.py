@@ -20,11 +20,16 @@ from starlette.routing import Route
 from cloudgrpc.config import Payments
 from cloudgrpc.core.payments.phone import COUNTRY, LOCAL_DIGITS, USSD, get_network, mask
 from cloudgrpc.errors import PhoneWrong
-from cloudgrpc.integrations.campay.responses import parse_whole_xaf
-from cloudgrpc.integrations.campay.sandbox_ledger import SandboxLedger, SandboxTransaction
-from cloudgrpc.integrations.campay.sandbox_scenarios import SUCCESSFUL, SandboxReply, SandboxScenario, get_scenario
-from cloudgrpc.integrations.campay.webhook import sign_claims
-from cloudgrpc.integrations.http_transport import HttpFailure, HttpTransport
+from cloudgrpc.gateway.integrations.campay.responses import parse_whole_xaf
+from cloudgrpc.gateway.integrations.campay.sandbox_ledger import SandboxLedger, SandboxTransaction
+from cloudgrpc.gateway.integrations.campay.sandbox_scenarios import (
+    SUCCESSFUL,
+    SandboxReply,
+    SandboxScenario,
+    get_scenario,
+)
+from cloudgrpc.gateway.integrations.campay.webhook import sign_claims
+from cloudgrpc.gateway.integrations.http_transport import HttpFailure, HttpTransport
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable

@@ -13,7 +13,7 @@ from dataclasses import asdict, dataclass, field
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import LocalFile
-from cloudgrpc.integrations.campay.sandbox_scenarios import FAILED, PENDING, SUCCESSFUL
+from cloudgrpc.gateway.integrations.campay.sandbox_scenarios import FAILED, PENDING, SUCCESSFUL
 
 if TYPE_CHECKING:
     from pathlib import Path

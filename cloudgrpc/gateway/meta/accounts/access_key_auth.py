@@ -12,19 +12,19 @@ from cloudgrpc.core.accounts.access_keys import KeyScope
 from cloudgrpc.core.accounts.notifications import DeviceAdded
 from cloudgrpc.core.units import format_day, format_minute
 from cloudgrpc.errors import AccessKeyExpired, AccessKeyFolderGone, AccessKeyWrong, AccountClosed, DatabaseUnavailable
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import notifications
-from cloudgrpc.meta.accounts.accounts import ACCOUNT_COLUMNS, AccountRow, Caller, check_enabled
-from cloudgrpc.meta.accounts.models import AccessKey, Account
-from cloudgrpc.meta.backups import restore_mode
-from cloudgrpc.meta.db import clock_column, now
-from cloudgrpc.meta.files import tree
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import notifications
+from cloudgrpc.gateway.meta.accounts.accounts import ACCOUNT_COLUMNS, AccountRow, Caller, check_enabled
+from cloudgrpc.gateway.meta.accounts.models import AccessKey, Account
+from cloudgrpc.gateway.meta.backups import restore_mode
+from cloudgrpc.gateway.meta.db import clock_column, now
+from cloudgrpc.gateway.meta.files import tree
 
 if TYPE_CHECKING:
     from peewee import ModelSelect
 
     from cloudgrpc.core.nodes.peers import PeerInfo
-    from cloudgrpc.meta.models import Columns
+    from cloudgrpc.gateway.meta.models import Columns
 
 
 @dataclass(frozen=True)

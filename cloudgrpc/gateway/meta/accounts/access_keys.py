@@ -24,24 +24,24 @@ from cloudgrpc.errors import (
     NoServiceAccount,
     TooManyAccessKeys,
 )
-from cloudgrpc.meta.accounts import accounts, notifications, users
-from cloudgrpc.meta.accounts.models import AccessKey, Account
-from cloudgrpc.meta.backups import revocations
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import changes, tree
-from cloudgrpc.meta.links import links
-from cloudgrpc.meta.links.models import Link
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.transfers import uploads
-from cloudgrpc.meta.transfers.models import Upload
+from cloudgrpc.gateway.meta.accounts import accounts, notifications, users
+from cloudgrpc.gateway.meta.accounts.models import AccessKey, Account
+from cloudgrpc.gateway.meta.backups import revocations
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import changes, tree
+from cloudgrpc.gateway.meta.links import links
+from cloudgrpc.gateway.meta.links.models import Link
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.transfers import uploads
+from cloudgrpc.gateway.meta.transfers.models import Upload
 
 if TYPE_CHECKING:
     from peewee import Expression
 
     from cloudgrpc.core.accounts.access_keys import AccessKeyOptions
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.files.tree import DriveLimits
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.files.tree import DriveLimits
 
 # The maximum number of keys per account.
 MAX_KEYS = 100

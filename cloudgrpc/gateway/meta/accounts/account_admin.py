@@ -20,7 +20,7 @@ from cloudgrpc.core.payments.offers import TRANSFER
 from cloudgrpc.core.payments.payment_states import OPEN
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import InvalidField, PaymentOpen, PoolPromised, QuotaMoved, UserUnknown
-from cloudgrpc.meta.accounts import (
+from cloudgrpc.gateway.meta.accounts import (
     access_keys,
     accounts,
     closed_accounts,
@@ -31,18 +31,18 @@ from cloudgrpc.meta.accounts import (
     passkeys,
     users,
 )
-from cloudgrpc.meta.accounts.models import Account, Session
-from cloudgrpc.meta.backups import revocations
-from cloudgrpc.meta.db import locked, now
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import preconditions
-from cloudgrpc.meta.links import links
-from cloudgrpc.meta.payments import paid_storage
-from cloudgrpc.meta.payments.models import Payment
+from cloudgrpc.gateway.meta.accounts.models import Account, Session
+from cloudgrpc.gateway.meta.backups import revocations
+from cloudgrpc.gateway.meta.db import locked, now
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import preconditions
+from cloudgrpc.gateway.meta.links import links
+from cloudgrpc.gateway.meta.payments import paid_storage
+from cloudgrpc.gateway.meta.payments.models import Payment
 
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import PeerInfo
-    from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
+    from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
 
 
 @dataclass(frozen=True)

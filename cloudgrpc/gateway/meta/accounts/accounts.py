@@ -25,17 +25,17 @@ from cloudgrpc.errors import (
     TooManyCodes,
     TooManyTries,
 )
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import invitations, mailboxes, oidc_reviews, overcommit, pairing, rate_limits
-from cloudgrpc.meta.accounts.email_budget import EmailGrant
-from cloudgrpc.meta.accounts.models import Account, OperatorLink, OtpChallenge, Proof, Session, UsedChallenge
-from cloudgrpc.meta.backups import revocations
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.db import locked, now
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.prepared import insert_row, update_row
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import invitations, mailboxes, oidc_reviews, overcommit, pairing, rate_limits
+from cloudgrpc.gateway.meta.accounts.email_budget import EmailGrant
+from cloudgrpc.gateway.meta.accounts.models import Account, OperatorLink, OtpChallenge, Proof, Session, UsedChallenge
+from cloudgrpc.gateway.meta.backups import revocations
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.gateway.meta.db import locked, now
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.prepared import insert_row, update_row
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -45,7 +45,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.accounts.access_keys import KeyScope
     from cloudgrpc.core.accounts.rate_limit import RateLimit
     from cloudgrpc.core.nodes.peers import PeerInfo
-    from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
+    from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
 
 
 @dataclass(frozen=True)

@@ -8,16 +8,16 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text.collation import sort_key
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.admin_roles import CONSOLE_SESSION_S, AdminIdentity, AdminRole
 from cloudgrpc.errors import AdminKeyTaken, AdminKeyUnknown, AdminKeyWrong
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import rate_limits
-from cloudgrpc.meta.accounts.models import AdminKey, ConsoleSignOut
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.db import locked, now
-from cloudgrpc.meta.events import events
-from cloudgrpc.text.collation import sort_key
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import rate_limits
+from cloudgrpc.gateway.meta.accounts.models import AdminKey, ConsoleSignOut
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.gateway.meta.db import locked, now
+from cloudgrpc.gateway.meta.events import events
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

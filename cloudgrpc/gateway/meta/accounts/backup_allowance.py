@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING
 from peewee import JOIN, Case, ColumnBase, ModelDelete, ModelInsert, ModelSelect, Value, fn
 
 from cloudgrpc.core.accounts.backup_allowance import MAX_FILE_BYTES, MIN_FILE_BYTES
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.files.models import AllowanceVersion, Entry, Version
-from cloudgrpc.meta.transfers.models import Upload
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.files.models import AllowanceVersion, Entry, Version
+from cloudgrpc.gateway.meta.transfers.models import Upload
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

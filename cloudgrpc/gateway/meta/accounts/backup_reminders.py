@@ -11,10 +11,10 @@ from peewee import fn
 from cloudgrpc.core.accounts.notifications import BackupCheckDue
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.webdav.phones import ANDROID, detect_phone
-from cloudgrpc.meta.accounts import notifications
-from cloudgrpc.meta.accounts.models import AccessKey, Account
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.db import now
+from cloudgrpc.gateway.meta.accounts import notifications
+from cloudgrpc.gateway.meta.accounts.models import AccessKey, Account
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.gateway.meta.db import now
 
 INTERVAL_US = 30 * DAY_US
 

@@ -17,10 +17,10 @@ from cloudgrpc.core.accounts.notifications import (
 )
 from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.core.payments.offers import TRANSFER
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import notifications, quota, sessions, waiting_time
-from cloudgrpc.meta.accounts.accounts import revoke_proofs, use_proof
-from cloudgrpc.meta.accounts.models import (
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import notifications, quota, sessions, waiting_time
+from cloudgrpc.gateway.meta.accounts.accounts import revoke_proofs, use_proof
+from cloudgrpc.gateway.meta.accounts.models import (
     AccessKey,
     Account,
     ListedNotice,
@@ -31,30 +31,30 @@ from cloudgrpc.meta.accounts.models import (
     Passkey,
     Session,
 )
-from cloudgrpc.meta.backups import revocations
-from cloudgrpc.meta.backups.models import ErasedAccount
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.db import locked, now, rows
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import authors, entry_updates, kept_items, tree
-from cloudgrpc.meta.files.models import Entry, Favourite, FormerState
-from cloudgrpc.meta.jobs import continuations, queue
-from cloudgrpc.meta.jobs.continuations import ITEMS_PER_STEP, Step
-from cloudgrpc.meta.links import takedowns
-from cloudgrpc.meta.links.models import Album
-from cloudgrpc.meta.models import ROWS_PER_STEP, limit_condition
-from cloudgrpc.meta.payments.incoming import reversals, transactions
-from cloudgrpc.meta.payments.models import Countdown, Payment, Plan, RejectedSale
-from cloudgrpc.meta.search import index_rows
-from cloudgrpc.meta.sharing import contacts, past_transfers, share_names
-from cloudgrpc.meta.sharing.models import FolderOffer, Share
-from cloudgrpc.meta.transfers import uploads
-from cloudgrpc.meta.transfers.models import Original, Upload
-from cloudgrpc.meta.webdav.models import DavLock
+from cloudgrpc.gateway.meta.backups import revocations
+from cloudgrpc.gateway.meta.backups.models import ErasedAccount
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.gateway.meta.db import locked, now, rows
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import authors, entry_updates, kept_items, tree
+from cloudgrpc.gateway.meta.files.models import Entry, Favourite, FormerState
+from cloudgrpc.gateway.meta.jobs import continuations, queue
+from cloudgrpc.gateway.meta.jobs.continuations import ITEMS_PER_STEP, Step
+from cloudgrpc.gateway.meta.links import takedowns
+from cloudgrpc.gateway.meta.links.models import Album
+from cloudgrpc.gateway.meta.models import ROWS_PER_STEP, limit_condition
+from cloudgrpc.gateway.meta.payments.incoming import reversals, transactions
+from cloudgrpc.gateway.meta.payments.models import Countdown, Payment, Plan, RejectedSale
+from cloudgrpc.gateway.meta.search import index_rows
+from cloudgrpc.gateway.meta.sharing import contacts, past_transfers, share_names
+from cloudgrpc.gateway.meta.sharing.models import FolderOffer, Share
+from cloudgrpc.gateway.meta.transfers import uploads
+from cloudgrpc.gateway.meta.transfers.models import Original, Upload
+from cloudgrpc.gateway.meta.webdav.models import DavLock
 
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import PeerInfo
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 
 def close(caller: Caller, proof: str, grace_us: int, peer: PeerInfo) -> int:

@@ -22,19 +22,19 @@ from cloudgrpc.core.files.paths import replace_control_chars
 from cloudgrpc.core.photos.media import detect_kind
 from cloudgrpc.core.units import SizeFact
 from cloudgrpc.core.webdav.phones import detect_phone
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import notifications, quota
-from cloudgrpc.meta.accounts.models import AccessKey, Account, MissingFile
-from cloudgrpc.meta.clock import uptime
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.models import Entry
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import notifications, quota
+from cloudgrpc.gateway.meta.accounts.models import AccessKey, Account, MissingFile
+from cloudgrpc.gateway.meta.clock import uptime
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.files.models import Entry
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 # Clients control the names and sizes of rejected files, so everything stored about them is capped. `MAX_MISSING_FILES`
 # is the maximum number of these files per account.

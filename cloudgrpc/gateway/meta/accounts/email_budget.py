@@ -19,13 +19,13 @@ from cloudgrpc.core.accounts.rate_limit import ceil_seconds, per_hour
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.monitoring import admin_warnings as warnings
 from cloudgrpc.errors import MailBudgetSpent
-from cloudgrpc.meta import named_locks, prepared
-from cloudgrpc.meta.accounts import rate_limits
-from cloudgrpc.meta.accounts.models import Account, MailedCode
-from cloudgrpc.meta.clock.confirmed_time import earliest_now
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.payments.models import Payment
+from cloudgrpc.gateway.meta import named_locks, prepared
+from cloudgrpc.gateway.meta.accounts import rate_limits
+from cloudgrpc.gateway.meta.accounts.models import Account, MailedCode
+from cloudgrpc.gateway.meta.clock.confirmed_time import earliest_now
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.payments.models import Payment
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -13,20 +13,20 @@ from cloudgrpc.core.accounts.notifications import NOTIFICATION_TYPES, EmailChang
 from cloudgrpc.core.accounts.site import DOMAIN
 from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.errors import EmailTaken, SessionEnded
-from cloudgrpc.meta.accounts import invitations, mailboxes, notifications, overcommit, sessions, site
-from cloudgrpc.meta.accounts.accounts import check_enabled, revoke_proofs, revoke_sign_in_link, use_proof
-from cloudgrpc.meta.accounts.models import Account, Notice
-from cloudgrpc.meta.backups import revocations
-from cloudgrpc.meta.db import locked, now, rows
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import authors, tree
-from cloudgrpc.meta.sharing import contacts, share_names, share_tombstones, typed_addresses
-from cloudgrpc.meta.sharing.models import Share, is_unexpired
+from cloudgrpc.gateway.meta.accounts import invitations, mailboxes, notifications, overcommit, sessions, site
+from cloudgrpc.gateway.meta.accounts.accounts import check_enabled, revoke_proofs, revoke_sign_in_link, use_proof
+from cloudgrpc.gateway.meta.accounts.models import Account, Notice
+from cloudgrpc.gateway.meta.backups import revocations
+from cloudgrpc.gateway.meta.db import locked, now, rows
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import authors, tree
+from cloudgrpc.gateway.meta.sharing import contacts, share_names, share_tombstones, typed_addresses
+from cloudgrpc.gateway.meta.sharing.models import Share, is_unexpired
 
 if TYPE_CHECKING:
     from cloudgrpc.core.accounts.site import SiteSettings
     from cloudgrpc.core.nodes.peers import PeerInfo
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 
 @dataclass(frozen=True)

@@ -7,22 +7,22 @@ from typing import Any
 
 from cloudgrpc.core.photos import dates
 from cloudgrpc.core.units import format_rfc3339
-from cloudgrpc.meta.accounts import access_keys, oidc_links, passkeys, terms
-from cloudgrpc.meta.accounts.models import Account, Session
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.events import history
-from cloudgrpc.meta.files import authors, favourites
-from cloudgrpc.meta.files.ancestry import Ancestry
-from cloudgrpc.meta.files.digests import get_trusted_digest
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.files.tree import Principal, split_batches
-from cloudgrpc.meta.links import links
-from cloudgrpc.meta.links.models import Album, AlbumMember
-from cloudgrpc.meta.payments import payment_lists
-from cloudgrpc.meta.photos import on_this_day
-from cloudgrpc.meta.photos.models import Media, StoredCaption
-from cloudgrpc.meta.sharing import sharing
-from cloudgrpc.meta.transfers.models import Original
+from cloudgrpc.gateway.meta.accounts import access_keys, oidc_links, passkeys, terms
+from cloudgrpc.gateway.meta.accounts.models import Account, Session
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.events import history
+from cloudgrpc.gateway.meta.files import authors, favourites
+from cloudgrpc.gateway.meta.files.ancestry import Ancestry
+from cloudgrpc.gateway.meta.files.digests import get_trusted_digest
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.files.tree import Principal, split_batches
+from cloudgrpc.gateway.meta.links import links
+from cloudgrpc.gateway.meta.links.models import Album, AlbumMember
+from cloudgrpc.gateway.meta.payments import payment_lists
+from cloudgrpc.gateway.meta.photos import on_this_day
+from cloudgrpc.gateway.meta.photos.models import Media, StoredCaption
+from cloudgrpc.gateway.meta.sharing import sharing
+from cloudgrpc.gateway.meta.transfers.models import Original
 
 Row = dict[str, Any]
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.units import format_day
 from cloudgrpc.errors import AccountClosed
-from cloudgrpc.meta.accounts import accounts, users
-from cloudgrpc.meta.events import events
+from cloudgrpc.gateway.meta.accounts import accounts, users
+from cloudgrpc.gateway.meta.events import events
 
 
 def begin(user: str, session: accounts.NewSession, folder_name: str, operator: str) -> None:

@@ -12,14 +12,14 @@ from cloudgrpc.core.accounts.notifications import InvitationNotification
 from cloudgrpc.core.accounts.site import CLOSED, OPEN
 from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.errors import JoiningClosed, Missing, NotInvited
-from cloudgrpc.meta.accounts import notifications, overcommit, site
-from cloudgrpc.meta.accounts.models import Account, Invitation, Notice, RevokedInvitation
-from cloudgrpc.meta.backups import revocations
-from cloudgrpc.meta.backups.models import ErasedAccount
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files.ancestry import Ancestry
-from cloudgrpc.meta.sharing.models import Share, is_unexpired
+from cloudgrpc.gateway.meta.accounts import notifications, overcommit, site
+from cloudgrpc.gateway.meta.accounts.models import Account, Invitation, Notice, RevokedInvitation
+from cloudgrpc.gateway.meta.backups import revocations
+from cloudgrpc.gateway.meta.backups.models import ErasedAccount
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files.ancestry import Ancestry
+from cloudgrpc.gateway.meta.sharing.models import Share, is_unexpired
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -11,7 +11,7 @@ from cloudgrpc.core.accounts.locales import Locale
 if TYPE_CHECKING:
     from datetime import tzinfo
 
-    from cloudgrpc.meta.accounts.models import Account
+    from cloudgrpc.gateway.meta.accounts.models import Account
 
 
 def for_account(account: Account | None, default_zone: tzinfo) -> Locale:

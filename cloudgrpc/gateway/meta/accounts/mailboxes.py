@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from cloudgrpc.core.accounts.mailboxes import hash_mailbox
-from cloudgrpc.meta.accounts.models import Mailbox
+from cloudgrpc.gateway.meta.accounts.models import Mailbox
 
 
 def has_claimed_free_storage(email: str) -> bool:

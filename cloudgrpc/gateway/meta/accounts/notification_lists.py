@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING, Any, TypedDict
 
 from cloudgrpc.core.accounts import notifications
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import sms
-from cloudgrpc.meta.accounts.models import Account, ListedNotice
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.payments.models import Countdown
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import sms
+from cloudgrpc.gateway.meta.accounts.models import Account, ListedNotice
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.payments.models import Countdown
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Sequence

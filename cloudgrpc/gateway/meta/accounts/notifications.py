@@ -20,17 +20,17 @@ from cloudgrpc.core.accounts.rate_limit import RateLimit
 from cloudgrpc.core.accounts.sign_in_links import NO_EMAIL_DOMAIN, has_no_mailbox
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.jobs import EMAIL, EXPIRED
-from cloudgrpc.meta import named_locks, prepared
-from cloudgrpc.meta.accounts import email_budget, locales, notification_lists, rate_limits
-from cloudgrpc.meta.accounts.models import Account, MutedMailbox, Notice
-from cloudgrpc.meta.clock import uptime
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.jobs.models import Job
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.payments.models import Countdown
+from cloudgrpc.gateway.meta import named_locks, prepared
+from cloudgrpc.gateway.meta.accounts import email_budget, locales, notification_lists, rate_limits
+from cloudgrpc.gateway.meta.accounts.models import Account, MutedMailbox, Notice
+from cloudgrpc.gateway.meta.clock import uptime
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.jobs import queue
+from cloudgrpc.gateway.meta.jobs.models import Job
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.payments.models import Countdown
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence

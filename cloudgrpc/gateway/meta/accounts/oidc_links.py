@@ -14,15 +14,15 @@ from cloudgrpc.core.accounts.notifications import OidcLinkedNotification
 from cloudgrpc.core.accounts.oidc import NextStep, decide_next_step
 from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.errors import OidcFailed, OidcLinkTaken, OidcReviewNeeded, ProofMissing
-from cloudgrpc.meta.accounts import accounts, invitations, notifications, oidc_reviews
-from cloudgrpc.meta.accounts.models import Account, OidcLink, Session
-from cloudgrpc.meta.accounts.oidc_reviews import ReviewState
-from cloudgrpc.meta.backups import revocations
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.prepared import fetch_records, update_row
+from cloudgrpc.gateway.meta.accounts import accounts, invitations, notifications, oidc_reviews
+from cloudgrpc.gateway.meta.accounts.models import Account, OidcLink, Session
+from cloudgrpc.gateway.meta.accounts.oidc_reviews import ReviewState
+from cloudgrpc.gateway.meta.backups import revocations
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.prepared import fetch_records, update_row
 
 if TYPE_CHECKING:
     from peewee import Expression
@@ -30,8 +30,8 @@ if TYPE_CHECKING:
     from cloudgrpc.core.accounts.oidc import AddressPolicy, OidcIdentity, OidcTicket
     from cloudgrpc.core.accounts.site import SiteSettings
     from cloudgrpc.core.nodes.peers import PeerInfo
-    from cloudgrpc.meta.accounts.accounts import Caller, NewSession
-    from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller, NewSession
+    from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
 
 
 @dataclass(frozen=True)

@@ -5,13 +5,13 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import OidcReviewNeeded
-from cloudgrpc.meta.accounts import access_keys, accounts, oidc_links, oidc_reviews, sessions
-from cloudgrpc.meta.files import tree
+from cloudgrpc.gateway.meta.accounts import access_keys, accounts, oidc_links, oidc_reviews, sessions
+from cloudgrpc.gateway.meta.files import tree
 
 if TYPE_CHECKING:
     from cloudgrpc.core.accounts.oidc import AddressPolicy
     from cloudgrpc.core.nodes.peers import PeerInfo
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 
 def remove(caller: Caller, addresses: AddressPolicy, peer: PeerInfo, *, revokes_all_access: bool) -> None:

@@ -13,11 +13,11 @@ from urllib.parse import urlsplit
 
 from cloudgrpc.core.accounts.notifications import OidcLinkedNotification
 from cloudgrpc.errors import OidcReviewNeeded
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import notifications
-from cloudgrpc.meta.accounts.models import OidcLink, Session
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.prepared import update_row
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import notifications
+from cloudgrpc.gateway.meta.accounts.models import OidcLink, Session
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.prepared import update_row
 
 if TYPE_CHECKING:
     from peewee import ModelSelect

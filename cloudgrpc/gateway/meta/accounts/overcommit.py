@@ -7,20 +7,20 @@ from typing import TYPE_CHECKING
 
 from peewee import SQL, Case, Expression, Select, fn
 
+from cloudgrpc.base.old_formats.shared_space import is_measured_quota
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.replication.pool import compute_storable_bytes, compute_zone_safe_bytes
 from cloudgrpc.core.units import SizeFact
 from cloudgrpc.errors import PoolPromised, SoldOut
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import mailboxes
-from cloudgrpc.meta.accounts.models import AccessKey, Account, Session
-from cloudgrpc.meta.db import locked, now
-from cloudgrpc.meta.models import DATABASE, Cluster
-from cloudgrpc.meta.payments import payment_numbers
-from cloudgrpc.meta.payments.models import Payment, Voucher
-from cloudgrpc.meta.prepared import Sum
-from cloudgrpc.meta.replication.spread import load_members
-from cloudgrpc.old_formats.shared_space import is_measured_quota
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import mailboxes
+from cloudgrpc.gateway.meta.accounts.models import AccessKey, Account, Session
+from cloudgrpc.gateway.meta.db import locked, now
+from cloudgrpc.gateway.meta.models import DATABASE, Cluster
+from cloudgrpc.gateway.meta.payments import payment_numbers
+from cloudgrpc.gateway.meta.payments.models import Payment, Voucher
+from cloudgrpc.gateway.meta.prepared import Sum
+from cloudgrpc.gateway.meta.replication.spread import load_members
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -13,14 +13,14 @@ from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.notifications import DevicePaired
 from cloudgrpc.core.accounts.sessions import PAIRING_VALID_US
 from cloudgrpc.errors import PairingCodeEnded
-from cloudgrpc.meta.accounts import notifications
-from cloudgrpc.meta.accounts.models import Account, Session
-from cloudgrpc.meta.db import locked, now
-from cloudgrpc.meta.events import events
+from cloudgrpc.gateway.meta.accounts import notifications
+from cloudgrpc.gateway.meta.accounts.models import Account, Session
+from cloudgrpc.gateway.meta.db import locked, now
+from cloudgrpc.gateway.meta.events import events
 
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import PeerInfo
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 
 def create(principal: Principal, session_id: str, digest: str, peer: PeerInfo) -> int:

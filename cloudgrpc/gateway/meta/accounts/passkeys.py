@@ -13,20 +13,20 @@ from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.notifications import PasskeyAddedNotification
 from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.errors import PasskeyRefused, TooManyPasskeys
-from cloudgrpc.meta.accounts import accounts, notifications
-from cloudgrpc.meta.accounts.models import Account, Passkey, Session
-from cloudgrpc.meta.backups import revocations
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.prepared import fetch_records, update_row
+from cloudgrpc.gateway.meta.accounts import accounts, notifications
+from cloudgrpc.gateway.meta.accounts.models import Account, Passkey, Session
+from cloudgrpc.gateway.meta.backups import revocations
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.prepared import fetch_records, update_row
 
 if TYPE_CHECKING:
     from peewee import ColumnBase, ModelSelect
 
     from cloudgrpc.core.nodes.peers import PeerInfo
-    from cloudgrpc.meta.accounts.accounts import Caller, NewSession
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller, NewSession
 
 # The limit per account.
 MAX_PASSKEYS = 20

@@ -24,21 +24,21 @@ from cloudgrpc.errors import (
     TooManyUploads,
     TooManyVersions,
 )
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import backup_allowance
-from cloudgrpc.meta.accounts.models import Account, MissingFile
-from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.files import damage, holds, item_counts, trash_and_versions, tree
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.payments.models import Plan
-from cloudgrpc.meta.transfers import reservations
-from cloudgrpc.meta.transfers.models import Upload
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import backup_allowance
+from cloudgrpc.gateway.meta.accounts.models import Account, MissingFile
+from cloudgrpc.gateway.meta.db import rows
+from cloudgrpc.gateway.meta.files import damage, holds, item_counts, trash_and_versions, tree
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.payments.models import Plan
+from cloudgrpc.gateway.meta.transfers import reservations
+from cloudgrpc.gateway.meta.transfers.models import Upload
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from cloudgrpc.core.accounts.access_keys import KeyScope
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 # The maximum number of uploads that one claim aborts, to keep its transaction short. Retrying the upload aborts the
 # next batch.

@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING
 from peewee import ModelDelete, ModelInsert, ModelSelect, ModelUpdate, fn
 
 from cloudgrpc.core.accounts.rate_limit import try_acquire
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import Pace
-from cloudgrpc.meta.db import now
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import Pace
+from cloudgrpc.gateway.meta.db import now
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

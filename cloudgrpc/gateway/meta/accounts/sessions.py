@@ -9,19 +9,19 @@ from peewee import Case, ModelUpdate
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.errors import SessionUnknown
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import oidc_links, oidc_reviews, pairing, passkeys
-from cloudgrpc.meta.accounts.accounts import find_caller, revoke_sign_in_link
-from cloudgrpc.meta.accounts.models import Session
-from cloudgrpc.meta.backups import revocations
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.prepared import fetch_records
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import oidc_links, oidc_reviews, pairing, passkeys
+from cloudgrpc.gateway.meta.accounts.accounts import find_caller, revoke_sign_in_link
+from cloudgrpc.gateway.meta.accounts.models import Session
+from cloudgrpc.gateway.meta.backups import revocations
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.prepared import fetch_records
 
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import PeerInfo
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 
 @dataclass(frozen=True)

@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING
 from peewee import Case, ColumnBase, Expression
 
 from cloudgrpc.core.accounts.shared_quotas import TOLERANCE
-from cloudgrpc.meta.accounts import overcommit
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import rows
+from cloudgrpc.gateway.meta.accounts import overcommit
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import rows
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
+    from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
 
 
 def list_outdated(policy: OvercommitPolicy) -> list[str]:

@@ -5,19 +5,19 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text.collation import fold
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.notifications import NewSignInLinkNotification, SignInLinkUsedNotification
 from cloudgrpc.core.accounts.sign_in_links import VALID_US
 from cloudgrpc.errors import AccountNameDiffers, OperatorLinkEnded
-from cloudgrpc.meta.accounts import account_admin, accounts, notifications, overcommit
-from cloudgrpc.meta.accounts.models import Account, OperatorLink
-from cloudgrpc.meta.db import locked, now
-from cloudgrpc.meta.events import events
-from cloudgrpc.text.collation import fold
+from cloudgrpc.gateway.meta.accounts import account_admin, accounts, notifications, overcommit
+from cloudgrpc.gateway.meta.accounts.models import Account, OperatorLink
+from cloudgrpc.gateway.meta.db import locked, now
+from cloudgrpc.gateway.meta.events import events
 
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import PeerInfo
-    from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
+    from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
 
 
 @dataclass(frozen=True)

@@ -9,11 +9,11 @@ import msgspec
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.sign_up_rules import RULE_FIELDS
 from cloudgrpc.core.accounts.site import FIELDS, INVITATION, OPEN, STORED_FIELDS, hash_logo
-from cloudgrpc.meta import open_defaults, prepared
-from cloudgrpc.meta.accounts import overcommit
-from cloudgrpc.meta.accounts.models import SignUpChange, SiteSetting
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.events import events
+from cloudgrpc.gateway.meta import open_defaults, prepared
+from cloudgrpc.gateway.meta.accounts import overcommit
+from cloudgrpc.gateway.meta.accounts.models import SignUpChange, SiteSetting
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.events import events
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

@@ -6,9 +6,9 @@ from datetime import datetime
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.accounts.site import from_config
-from cloudgrpc.meta.accounts import locales, site
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.models import Cluster
+from cloudgrpc.gateway.meta.accounts import locales, site
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.models import Cluster
 
 if TYPE_CHECKING:
     from datetime import tzinfo

@@ -15,16 +15,16 @@ from cloudgrpc.core.accounts import notifications
 from cloudgrpc.core.accounts.rate_limit import per_day
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.jobs import EXPIRED, SMS
-from cloudgrpc.meta import named_locks
-from cloudgrpc.meta.accounts import locales, rate_limits
-from cloudgrpc.meta.accounts.models import ListedNotice, SentSms
-from cloudgrpc.meta.clock import uptime
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now, earliest_now
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.jobs.models import Job
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.payments.models import Payment
+from cloudgrpc.gateway.meta import named_locks
+from cloudgrpc.gateway.meta.accounts import locales, rate_limits
+from cloudgrpc.gateway.meta.accounts.models import ListedNotice, SentSms
+from cloudgrpc.gateway.meta.clock import uptime
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now, earliest_now
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.jobs import queue
+from cloudgrpc.gateway.meta.jobs.models import Job
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.payments.models import Payment
 
 if TYPE_CHECKING:
     from datetime import tzinfo

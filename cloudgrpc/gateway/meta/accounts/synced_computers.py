@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.webdav.phones import detect_phone
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import AccessKey, Account
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import AccessKey, Account
 
 if TYPE_CHECKING:
     from peewee import ModelSelect

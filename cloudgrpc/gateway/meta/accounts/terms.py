@@ -8,8 +8,8 @@ import json
 from typing import Any
 
 from cloudgrpc.core.units import format_rfc3339
-from cloudgrpc.meta.accounts.models import Acceptance, TermsVersion
-from cloudgrpc.meta.db import now
+from cloudgrpc.gateway.meta.accounts.models import Acceptance, TermsVersion
+from cloudgrpc.gateway.meta.db import now
 lazy from cloudgrpc.core.accounts.terms import Terms
 
 

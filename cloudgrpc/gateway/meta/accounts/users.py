@@ -7,30 +7,30 @@ from typing import TYPE_CHECKING
 
 from peewee import SQL, ModelSelect, fn
 
+from cloudgrpc.base.text.collation import fold
 from cloudgrpc.core.accounts.sign_in_links import expand_user_name
 from cloudgrpc.errors import UserUnknown
-from cloudgrpc.meta.accounts import oidc_links, passkeys, sessions
-from cloudgrpc.meta.accounts.models import Account, Session
-from cloudgrpc.meta.db import now, prefer_indexes, rows
-from cloudgrpc.meta.events import event_lists
-from cloudgrpc.meta.files import change_tokens, descriptions, preconditions, storage_use, totals, tree
-from cloudgrpc.meta.files.models import DriveTotal, Entry
-from cloudgrpc.meta.payments import gifts, paid_storage, plans
-from cloudgrpc.meta.payments.models import Payment
-from cloudgrpc.text.collation import fold
+from cloudgrpc.gateway.meta.accounts import oidc_links, passkeys, sessions
+from cloudgrpc.gateway.meta.accounts.models import Account, Session
+from cloudgrpc.gateway.meta.db import now, prefer_indexes, rows
+from cloudgrpc.gateway.meta.events import event_lists
+from cloudgrpc.gateway.meta.files import change_tokens, descriptions, preconditions, storage_use, totals, tree
+from cloudgrpc.gateway.meta.files.models import DriveTotal, Entry
+from cloudgrpc.gateway.meta.payments import gifts, paid_storage, plans
+from cloudgrpc.gateway.meta.payments.models import Payment
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from cloudgrpc.core.payments.paid_storage import QuotaParts
-    from cloudgrpc.meta.accounts.oidc_links import ListedOidcLink
-    from cloudgrpc.meta.accounts.passkeys import ListedPasskey
-    from cloudgrpc.meta.accounts.sessions import ActiveSession
-    from cloudgrpc.meta.events.event_lists import EventRecord
-    from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.files.storage_use import StorageBreakdown
-    from cloudgrpc.meta.payments.gifts import UnredeemedGift
-    from cloudgrpc.meta.payments.plans import QuotaSource
+    from cloudgrpc.gateway.meta.accounts.oidc_links import ListedOidcLink
+    from cloudgrpc.gateway.meta.accounts.passkeys import ListedPasskey
+    from cloudgrpc.gateway.meta.accounts.sessions import ActiveSession
+    from cloudgrpc.gateway.meta.events.event_lists import EventRecord
+    from cloudgrpc.gateway.meta.files.descriptions import File
+    from cloudgrpc.gateway.meta.files.storage_use import StorageBreakdown
+    from cloudgrpc.gateway.meta.payments.gifts import UnredeemedGift
+    from cloudgrpc.gateway.meta.payments.plans import QuotaSource
 
 # Number of accounts read per query during a search.
 USER_BATCH_SIZE = 1000

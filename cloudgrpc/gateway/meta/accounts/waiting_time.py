@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.config import Upkeep
 from cloudgrpc.core.retention import CLOSED_ACCOUNT_S
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.models import Cluster
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.models import Cluster
 
 if TYPE_CHECKING:
     from peewee import ColumnBase

@@ -15,13 +15,13 @@ from peewee import ModelSelect, fn
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.backups.timelines import LogPoint
 from cloudgrpc.errors import FilesNotRecovered
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.backups import change_log, revocations
-from cloudgrpc.meta.backups.models import AbandonedTimeline, Backup, SettledTimeline
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.models import Cluster
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.backups import change_log, revocations
+from cloudgrpc.gateway.meta.backups.models import AbandonedTimeline, Backup, SettledTimeline
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.models import Cluster
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

@@ -9,15 +9,15 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.accounts.mailboxes import hash_email
-from cloudgrpc.meta.accounts import invitations
-from cloudgrpc.meta.accounts.models import Account, Invitation
-from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.sharing import share_names
-from cloudgrpc.meta.sharing.models import Share
+from cloudgrpc.gateway.meta.accounts import invitations
+from cloudgrpc.gateway.meta.accounts.models import Account, Invitation
+from cloudgrpc.gateway.meta.db import rows
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.sharing import share_names
+from cloudgrpc.gateway.meta.sharing.models import Share
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.backups.journal import JournalRecords
+    from cloudgrpc.gateway.meta.backups.journal import JournalRecords
 
 
 def withdraw(email_hash: str, given_up_at: int, records: JournalRecords) -> bool:

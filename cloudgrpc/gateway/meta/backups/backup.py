@@ -10,8 +10,8 @@ from peewee import BooleanField, Select
 from cloudgrpc.core.backups import backup_format
 from cloudgrpc.core.backups.backup_format import FORMAT, BackupHeader, BackupTableHeading, TableRows
 from cloudgrpc.core.jobs import SEARCH_KIND_NAMES
-from cloudgrpc.meta import schema
-from cloudgrpc.meta.accounts.models import (
+from cloudgrpc.gateway.meta import schema
+from cloudgrpc.gateway.meta.accounts.models import (
     AccessKey,
     DeletingKey,
     ListedNotice,
@@ -28,7 +28,7 @@ from cloudgrpc.meta.accounts.models import (
     Session,
     UsedChallenge,
 )
-from cloudgrpc.meta.backups.models import (
+from cloudgrpc.gateway.meta.backups.models import (
     AbandonedTimeline,
     Backup,
     ChangeLog,
@@ -37,25 +37,25 @@ from cloudgrpc.meta.backups.models import (
     NodeBackup,
     ReplayCount,
 )
-from cloudgrpc.meta.clock.models import Clock
-from cloudgrpc.meta.db import disable_timeouts, is_postgres, now
-from cloudgrpc.meta.encryption.models import GatewayKey, RemovedMasterKey
-from cloudgrpc.meta.files.models import DisplacedEntry, DriveTotal, Entry, EntryChange, Rewind, RewindHold
-from cloudgrpc.meta.files.tree import subtree_cte
-from cloudgrpc.meta.jobs.models import Job
-from cloudgrpc.meta.models import DATABASE, Cluster, Lease, NamedLock, Table, get_fields
-from cloudgrpc.meta.monitoring.models import AlertLog, OverloadWarning, TaskErrorLog
-from cloudgrpc.meta.nodes.models import Invite
-from cloudgrpc.meta.payments.models import Countdown, RejectedSale
-from cloudgrpc.meta.photos.models import Thumbnail
-from cloudgrpc.meta.replication.models import AuditNote, AuditRange, RangeTally, Stray, TotalTally
-from cloudgrpc.meta.retention.models import GatewayRetention, RetentionReduction
-from cloudgrpc.meta.s3.models import S3Upload
-from cloudgrpc.meta.search.models import SearchIndex, SearchKey, SearchLocalNode, SearchRow
-from cloudgrpc.meta.sharing.models import FolderOffer
-from cloudgrpc.meta.tables import TABLES
-from cloudgrpc.meta.transfers.models import UploadPart, UploadTail
-from cloudgrpc.meta.webdav.models import FailedUpload
+from cloudgrpc.gateway.meta.clock.models import Clock
+from cloudgrpc.gateway.meta.db import disable_timeouts, is_postgres, now
+from cloudgrpc.gateway.meta.encryption.models import GatewayKey, RemovedMasterKey
+from cloudgrpc.gateway.meta.files.models import DisplacedEntry, DriveTotal, Entry, EntryChange, Rewind, RewindHold
+from cloudgrpc.gateway.meta.files.tree import subtree_cte
+from cloudgrpc.gateway.meta.jobs.models import Job
+from cloudgrpc.gateway.meta.models import DATABASE, Cluster, Lease, NamedLock, Table, get_fields
+from cloudgrpc.gateway.meta.monitoring.models import AlertLog, OverloadWarning, TaskErrorLog
+from cloudgrpc.gateway.meta.nodes.models import Invite
+from cloudgrpc.gateway.meta.payments.models import Countdown, RejectedSale
+from cloudgrpc.gateway.meta.photos.models import Thumbnail
+from cloudgrpc.gateway.meta.replication.models import AuditNote, AuditRange, RangeTally, Stray, TotalTally
+from cloudgrpc.gateway.meta.retention.models import GatewayRetention, RetentionReduction
+from cloudgrpc.gateway.meta.s3.models import S3Upload
+from cloudgrpc.gateway.meta.search.models import SearchIndex, SearchKey, SearchLocalNode, SearchRow
+from cloudgrpc.gateway.meta.sharing.models import FolderOffer
+from cloudgrpc.gateway.meta.tables import TABLES
+from cloudgrpc.gateway.meta.transfers.models import UploadPart, UploadTail
+from cloudgrpc.gateway.meta.webdav.models import FailedUpload
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -15,17 +15,17 @@ from typing import TYPE_CHECKING, Any, Protocol
 import peewee
 from psycopg2.extras import execute_values
 
-from cloudgrpc.meta import bulk
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.backups import copy_target
-from cloudgrpc.meta.backups.backup import get_table_name
-from cloudgrpc.meta.db import is_postgres, require_temp_files
-from cloudgrpc.meta.files.models import Entry, Extent, Version
-from cloudgrpc.meta.models import DATABASE, Table, get_primary_key
-from cloudgrpc.meta.nodes.models import Node
-from cloudgrpc.meta.photos.models import Media
-from cloudgrpc.meta.replication.models import Chunk, Copy
-from cloudgrpc.meta.sqlite_writer import WRITER_CACHE_KIB
+from cloudgrpc.gateway.meta import bulk
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.backups import copy_target
+from cloudgrpc.gateway.meta.backups.backup import get_table_name
+from cloudgrpc.gateway.meta.db import is_postgres, require_temp_files
+from cloudgrpc.gateway.meta.files.models import Entry, Extent, Version
+from cloudgrpc.gateway.meta.models import DATABASE, Table, get_primary_key
+from cloudgrpc.gateway.meta.nodes.models import Node
+from cloudgrpc.gateway.meta.photos.models import Media
+from cloudgrpc.gateway.meta.replication.models import Chunk, Copy
+from cloudgrpc.gateway.meta.sqlite_writer import WRITER_CACHE_KIB
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

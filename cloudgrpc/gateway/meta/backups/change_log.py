@@ -18,16 +18,16 @@ from peewee import ModelSelect, fn
 from cloudgrpc.core.backups.node_backups import make_next_name
 from cloudgrpc.core.backups.timelines import ANY_WRITER, History, LogPoint, extend_history
 from cloudgrpc.core.clock import SECOND_US
-from cloudgrpc.meta import named_locks, prepared, schema
-from cloudgrpc.meta.backups import change_marks, change_triggers
-from cloudgrpc.meta.backups.models import ChangeLog, NodeBackup
-from cloudgrpc.meta.db import disable_timeouts, now
-from cloudgrpc.meta.models import DATABASE, new_id
+from cloudgrpc.gateway.meta import named_locks, prepared, schema
+from cloudgrpc.gateway.meta.backups import change_marks, change_triggers
+from cloudgrpc.gateway.meta.backups.models import ChangeLog, NodeBackup
+from cloudgrpc.gateway.meta.db import disable_timeouts, now
+from cloudgrpc.gateway.meta.models import DATABASE, new_id
 
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from cloudgrpc.meta.backups.change_marks import WrittenSegment
+    from cloudgrpc.gateway.meta.backups.change_marks import WrittenSegment
 
 WRITER_DIGITS = 8
 

@@ -14,17 +14,17 @@ from typing import TYPE_CHECKING, Any
 from peewee import JOIN, SQL, ModelDelete, ModelSelect, Select, TextField, fn
 
 from cloudgrpc.core.backups.change_log import REMOVED_PREFIX
-from cloudgrpc.meta import prepared, schema, schema_steps
-from cloudgrpc.meta.backups import backup
-from cloudgrpc.meta.backups.change_triggers import KEY_FIELDS
-from cloudgrpc.meta.backups.models import ChangeLog, ChangeMark
-from cloudgrpc.meta.db import disable_timeouts, now, prefer_indexes, rows
-from cloudgrpc.meta.models import DATABASE, get_fields, get_primary_key
+from cloudgrpc.gateway.meta import prepared, schema, schema_steps
+from cloudgrpc.gateway.meta.backups import backup
+from cloudgrpc.gateway.meta.backups.change_triggers import KEY_FIELDS
+from cloudgrpc.gateway.meta.backups.models import ChangeLog, ChangeMark
+from cloudgrpc.gateway.meta.db import disable_timeouts, now, prefer_indexes, rows
+from cloudgrpc.gateway.meta.models import DATABASE, get_fields, get_primary_key
 
 if TYPE_CHECKING:
     from typing import BinaryIO
 
-    from cloudgrpc.meta.models import Table
+    from cloudgrpc.gateway.meta.models import Table
 
 # Removing a row from these tables is a permanent deletion, so the data must also be removed from the backups within the
 # retention period.

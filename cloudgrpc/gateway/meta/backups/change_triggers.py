@@ -10,20 +10,20 @@ from __future__ import annotations
 from typing import Any
 
 from cloudgrpc.core.jobs import SEARCH_KIND_NAMES
-from cloudgrpc.meta.accounts.models import AccessKey, Account, AdminKey, OidcLink, Passkey
-from cloudgrpc.meta.backups.backup import TABLES_WITH_KEYS, get_column_names, get_table_name
-from cloudgrpc.meta.backups.models import ChangeMark
-from cloudgrpc.meta.clock.models import Downtime
-from cloudgrpc.meta.db import is_postgres
-from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.jobs.models import Job
-from cloudgrpc.meta.links.models import Link, LinkDownload
-from cloudgrpc.meta.models import Cluster, Table, get_primary_key
-from cloudgrpc.meta.nodes.models import Node
-from cloudgrpc.meta.payments.models import LastDelivery, Payment, Plan
-from cloudgrpc.meta.schema import CHANGE_TRIGGER_PREFIX
-from cloudgrpc.meta.sharing.models import ShareName
-from cloudgrpc.meta.webdav.models import DavLock
+from cloudgrpc.gateway.meta.accounts.models import AccessKey, Account, AdminKey, OidcLink, Passkey
+from cloudgrpc.gateway.meta.backups.backup import TABLES_WITH_KEYS, get_column_names, get_table_name
+from cloudgrpc.gateway.meta.backups.models import ChangeMark
+from cloudgrpc.gateway.meta.clock.models import Downtime
+from cloudgrpc.gateway.meta.db import is_postgres
+from cloudgrpc.gateway.meta.events.models import Event
+from cloudgrpc.gateway.meta.jobs.models import Job
+from cloudgrpc.gateway.meta.links.models import Link, LinkDownload
+from cloudgrpc.gateway.meta.models import Cluster, Table, get_primary_key
+from cloudgrpc.gateway.meta.nodes.models import Node
+from cloudgrpc.gateway.meta.payments.models import LastDelivery, Payment, Plan
+from cloudgrpc.gateway.meta.schema import CHANGE_TRIGGER_PREFIX
+from cloudgrpc.gateway.meta.sharing.models import ShareName
+from cloudgrpc.gateway.meta.webdav.models import DavLock
 
 KEY_FIELDS: tuple[Any, ...] = (ChangeMark.key_1, ChangeMark.key_2, ChangeMark.key_3, ChangeMark.key_4)
 

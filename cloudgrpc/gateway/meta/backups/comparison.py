@@ -6,13 +6,13 @@ from itertools import zip_longest
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import RowDiffers
-from cloudgrpc.meta.backups import copy_target
-from cloudgrpc.meta.models import DATABASE
+from cloudgrpc.gateway.meta.backups import copy_target
+from cloudgrpc.gateway.meta.models import DATABASE
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from cloudgrpc.meta.backups.sqlite_source import Row, SqliteSource, SqliteTableHeading
+    from cloudgrpc.gateway.meta.backups.sqlite_source import Row, SqliteSource, SqliteTableHeading
 
 
 def compare(source: SqliteSource, heading: SqliteTableHeading) -> Iterator[int]:

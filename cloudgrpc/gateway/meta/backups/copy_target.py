@@ -18,14 +18,14 @@ import psycopg2
 import psycopg2.errors
 
 from cloudgrpc.errors import DatabaseInUse, DatabaseNotEmpty, DatabaseUnavailable, DatabaseUnfit, RowNotCopied
-from cloudgrpc.meta import bulk, connection, schema
-from cloudgrpc.meta.models import DATABASE
+from cloudgrpc.gateway.meta import bulk, connection, schema
+from cloudgrpc.gateway.meta.models import DATABASE
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
 
     from cloudgrpc import config
-    from cloudgrpc.meta.backups.sqlite_source import Row, SqliteSource, SqliteTableHeading
+    from cloudgrpc.gateway.meta.backups.sqlite_source import Row, SqliteSource, SqliteTableHeading
 
 # The number of rows to read at a time, to limit memory use.
 BATCH = 10_000

@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING, Any
 
 import peewee
 
+from cloudgrpc.base.old_formats.backups import FORMER_TABLES
 from cloudgrpc.errors import DatabaseInUse, DatabaseUnavailable
-from cloudgrpc.meta import connection, db, schema
-from cloudgrpc.meta.backups.backup import get_table_name
-from cloudgrpc.meta.models import DATABASE
-from cloudgrpc.meta.tables import TABLES
-from cloudgrpc.old_formats.backups import FORMER_TABLES
+from cloudgrpc.gateway.meta import connection, db, schema
+from cloudgrpc.gateway.meta.backups.backup import get_table_name
+from cloudgrpc.gateway.meta.models import DATABASE
+from cloudgrpc.gateway.meta.tables import TABLES
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -14,10 +14,10 @@ import psycopg2
 from cloudgrpc.core.backups.key_check import ACCOUNT, StoredKey
 from cloudgrpc.core.clock import ClockState
 from cloudgrpc.errors import DatabaseUnavailable
-from cloudgrpc.meta.clock import confirmed_time
-from cloudgrpc.meta.connection import build_parameters
-from cloudgrpc.meta.db_errors import reports_damage
-from cloudgrpc.meta.postgres_slots import read_tightest_limit
+from cloudgrpc.gateway.meta.clock import confirmed_time
+from cloudgrpc.gateway.meta.connection import build_parameters
+from cloudgrpc.gateway.meta.db_errors import reports_damage
+from cloudgrpc.gateway.meta.postgres_slots import read_tightest_limit
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from cloudgrpc.errors import DatabaseDamaged
-from cloudgrpc.meta.backups.backup import get_table_name
-from cloudgrpc.meta.db import disable_timeouts, is_postgres
-from cloudgrpc.meta.models import DATABASE
-from cloudgrpc.meta.tables import TABLES
+from cloudgrpc.gateway.meta.backups.backup import get_table_name
+from cloudgrpc.gateway.meta.db import disable_timeouts, is_postgres
+from cloudgrpc.gateway.meta.models import DATABASE
+from cloudgrpc.gateway.meta.tables import TABLES
 
 
 def check() -> None:

@@ -10,15 +10,15 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.backups.backup_format import BackupHeader, BackupTableHeading, TableRows
 from cloudgrpc.core.backups.change_log import REMOVED_PREFIX
-from cloudgrpc.meta.accounts.models import Account, AdminKey, SignUpChange, SiteSetting
-from cloudgrpc.meta.backups import backup, restoring
-from cloudgrpc.meta.backups.models import InvitationLimit, RetiredShare, Revocation
-from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.links.models import Link, Report, TakenDown
-from cloudgrpc.meta.migrations import old_backups
-from cloudgrpc.meta.models import Cluster
-from cloudgrpc.meta.nodes.models import Certificate
-from cloudgrpc.meta.payments.models import (
+from cloudgrpc.gateway.meta.accounts.models import Account, AdminKey, SignUpChange, SiteSetting
+from cloudgrpc.gateway.meta.backups import backup, restoring
+from cloudgrpc.gateway.meta.backups.models import InvitationLimit, RetiredShare, Revocation
+from cloudgrpc.gateway.meta.db import rows
+from cloudgrpc.gateway.meta.links.models import Link, Report, TakenDown
+from cloudgrpc.gateway.meta.migrations import old_backups
+from cloudgrpc.gateway.meta.models import Cluster
+from cloudgrpc.gateway.meta.nodes.models import Certificate
+from cloudgrpc.gateway.meta.payments.models import (
     IncomingReversal,
     IncomingTransaction,
     Payment,
@@ -27,13 +27,13 @@ from cloudgrpc.meta.payments.models import (
     TransactionAlias,
     Voucher,
 )
-from cloudgrpc.meta.sharing.models import Contact, Share
+from cloudgrpc.gateway.meta.sharing.models import Contact, Share
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
     from typing import BinaryIO
 
-    from cloudgrpc.meta.models import Table
+    from cloudgrpc.gateway.meta.models import Table
 
 # A row from a file, keyed by column name.
 Row = dict[str, Any]

@@ -20,13 +20,13 @@ from cloudgrpc.core.payments.paid_storage import QuotaParts
 from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
 from cloudgrpc.core.payments.reasons import PaymentUsedTwice
 from cloudgrpc.errors import BackupUnreadable
-from cloudgrpc.meta.accounts import accounts, overcommit, sms, waiting_time
-from cloudgrpc.meta.accounts.models import Account, SiteSetting
-from cloudgrpc.meta.backups import journal, restoring
-from cloudgrpc.meta.db import disable_timeouts, now, rows
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.payments import paid_storage, paying_number, payment_numbers, plans, receipt_numbers
-from cloudgrpc.meta.payments.models import (
+from cloudgrpc.gateway.meta.accounts import accounts, overcommit, sms, waiting_time
+from cloudgrpc.gateway.meta.accounts.models import Account, SiteSetting
+from cloudgrpc.gateway.meta.backups import journal, restoring
+from cloudgrpc.gateway.meta.db import disable_timeouts, now, rows
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.payments import paid_storage, paying_number, payment_numbers, plans, receipt_numbers
+from cloudgrpc.gateway.meta.payments.models import (
     IncomingReversal,
     IncomingTransaction,
     Payment,
@@ -35,11 +35,11 @@ from cloudgrpc.meta.payments.models import (
     TransactionAlias,
     Voucher,
 )
-from cloudgrpc.meta.payments.payments import is_same_product
+from cloudgrpc.gateway.meta.payments.payments import is_same_product
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.backups.journal import JournalRecords, Row
-    from cloudgrpc.meta.models import Columns, Table
+    from cloudgrpc.gateway.meta.backups.journal import JournalRecords, Row
+    from cloudgrpc.gateway.meta.models import Columns, Table
 
 # The stages of a payment, in order. A payment that ended unpaid can still be completed if the money arrives late.
 STAGE_UNPAID = 2

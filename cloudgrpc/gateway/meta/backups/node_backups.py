@@ -7,20 +7,20 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.backups import retention
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.backups import change_log, change_marks, recent_backups, restore_mode
-from cloudgrpc.meta.backups.models import Backup, ChangeLog, NodeBackup
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.models import new_id
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.backups import change_log, change_marks, recent_backups, restore_mode
+from cloudgrpc.gateway.meta.backups.models import Backup, ChangeLog, NodeBackup
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.models import new_id
 
 if TYPE_CHECKING:
     from collections.abc import Collection
 
     from peewee import ModelSelect
 
-    from cloudgrpc.meta.backups.backup import BackupResult
+    from cloudgrpc.gateway.meta.backups.backup import BackupResult
 
 
 @dataclass(frozen=True)

@@ -5,12 +5,12 @@ from __future__ import annotations
 from peewee import Case, Expression, ModelDelete, fn
 
 from cloudgrpc.core.clock import MINUTE_US
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.backups.models import AbandonedTimeline, Backup
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now, earliest_now
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.replication.models import Chunk
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.backups.models import AbandonedTimeline, Backup
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now, earliest_now
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.replication.models import Chunk
 
 # The maximum time between the start of a backup and its snapshot.
 MAX_SNAPSHOT_DELAY_US = 10 * MINUTE_US

@@ -11,25 +11,25 @@ from cloudgrpc.core.accounts.notifications import EssentialAnnouncement
 from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.core.files.paths import find_free_name
 from cloudgrpc.errors import NameTaken
-from cloudgrpc.meta.accounts import notifications, overcommit
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.backups import money_replay, revocations
-from cloudgrpc.meta.backups.models import RecoveredVersion
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import actors, authors, changes, tree
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.photos import hidden_filter, received_photos
-from cloudgrpc.meta.transfers import upload_commit
-from cloudgrpc.meta.transfers.models import Upload
+from cloudgrpc.gateway.meta.accounts import notifications, overcommit
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.backups import money_replay, revocations
+from cloudgrpc.gateway.meta.backups.models import RecoveredVersion
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import actors, authors, changes, tree
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.photos import hidden_filter, received_photos
+from cloudgrpc.gateway.meta.transfers import upload_commit
+from cloudgrpc.gateway.meta.transfers.models import Upload
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from cloudgrpc.meta.backups.journal import JournalRecords
-    from cloudgrpc.meta.export.timeline_files import PathPart, TimelineFile, VersionOrigin
-    from cloudgrpc.meta.files.actors import Actor
-    from cloudgrpc.meta.files.tree import DriveLimits
-    from cloudgrpc.meta.transfers.uploads import StoredUpload, UploadResult
+    from cloudgrpc.gateway.meta.backups.journal import JournalRecords
+    from cloudgrpc.gateway.meta.export.timeline_files import PathPart, TimelineFile, VersionOrigin
+    from cloudgrpc.gateway.meta.files.actors import Actor
+    from cloudgrpc.gateway.meta.files.tree import DriveLimits
+    from cloudgrpc.gateway.meta.transfers.uploads import StoredUpload, UploadResult
 
 FOLDER_NAME = "Recovered"
 

@@ -12,19 +12,19 @@ from cloudgrpc.core.backups.node_backups import compute_next_generation
 from cloudgrpc.core.payments.offers import TRANSFER, VOUCHER
 from cloudgrpc.core.payments.payment_states import CREDITABLE, PaymentState
 from cloudgrpc.errors import BackupAwaited, DriveMoving, DriveReplaced, DriveRestored, NotReconciled, NotRestored
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.backups import abandoned_timelines
-from cloudgrpc.meta.backups.models import Backup, LastRestore, ReplayCount
-from cloudgrpc.meta.db import locked, now, rows
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import kept_items
-from cloudgrpc.meta.models import Cluster, new_id
-from cloudgrpc.meta.nodes.models import Node
-from cloudgrpc.meta.payments import payment_rebuild
-from cloudgrpc.meta.payments.models import Payment
-from cloudgrpc.meta.replication import consistency
-from cloudgrpc.meta.replication.models import Chunk, Stray
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.backups import abandoned_timelines
+from cloudgrpc.gateway.meta.backups.models import Backup, LastRestore, ReplayCount
+from cloudgrpc.gateway.meta.db import locked, now, rows
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import kept_items
+from cloudgrpc.gateway.meta.models import Cluster, new_id
+from cloudgrpc.gateway.meta.nodes.models import Node
+from cloudgrpc.gateway.meta.payments import payment_rebuild
+from cloudgrpc.gateway.meta.payments.models import Payment
+from cloudgrpc.gateway.meta.replication import consistency
+from cloudgrpc.gateway.meta.replication.models import Chunk, Stray
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

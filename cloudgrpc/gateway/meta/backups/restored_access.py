@@ -17,18 +17,18 @@ from cloudgrpc.core.backups.backup_format import BackupHeader
 from cloudgrpc.core.backups.revocations import earlier_expiry, intersect_link_options, stricter_permission
 from cloudgrpc.core.files.link_policy import LinkOptions
 from cloudgrpc.errors import BackupAwaited, BackupUnreadable, NotRestored
-from cloudgrpc.meta.accounts import overcommit, users, waiting_time
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.backups import backup, journal, restoring, sign_up_replay
-from cloudgrpc.meta.db import locked, now, rows
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.links import reports
-from cloudgrpc.meta.links.links import describe_target
-from cloudgrpc.meta.links.models import AlbumMember, Link
-from cloudgrpc.meta.migrations import old_backups
-from cloudgrpc.meta.models import Cluster
-from cloudgrpc.meta.sharing.models import Share
+from cloudgrpc.gateway.meta.accounts import overcommit, users, waiting_time
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.backups import backup, journal, restoring, sign_up_replay
+from cloudgrpc.gateway.meta.db import locked, now, rows
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.links import reports
+from cloudgrpc.gateway.meta.links.links import describe_target
+from cloudgrpc.gateway.meta.links.models import AlbumMember, Link
+from cloudgrpc.gateway.meta.migrations import old_backups
+from cloudgrpc.gateway.meta.models import Cluster
+from cloudgrpc.gateway.meta.sharing.models import Share
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

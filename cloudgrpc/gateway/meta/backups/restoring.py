@@ -8,14 +8,15 @@ from typing import TYPE_CHECKING, Any
 import peewee
 from peewee import SQL, fn
 
+from cloudgrpc.base.old_formats import backups as old_files
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.backups.backup_format import DIGEST_BYTES, BackupHeader, TableRows, read
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.errors import BackupUnreadable, GatewayNotEmpty
-from cloudgrpc.meta import schema
-from cloudgrpc.meta.accounts import quota, waiting_time
-from cloudgrpc.meta.accounts.models import (
+from cloudgrpc.gateway.meta import schema
+from cloudgrpc.gateway.meta.accounts import quota, waiting_time
+from cloudgrpc.gateway.meta.accounts.models import (
     AccessKey,
     Account,
     AdminKey,
@@ -27,30 +28,29 @@ from cloudgrpc.meta.accounts.models import (
     SignUpChange,
     SiteSetting,
 )
-from cloudgrpc.meta.backups import bulk_loading, change_log, restore_mode
-from cloudgrpc.meta.backups.backup import (
+from cloudgrpc.gateway.meta.backups import bulk_loading, change_log, restore_mode
+from cloudgrpc.gateway.meta.backups.backup import (
     INCLUDED_TABLES,
     MOVE_ONLY_TABLES,
     TABLES_WITH_KEYS,
     get_column_names,
     get_table_name,
 )
-from cloudgrpc.meta.db import disable_timeouts, is_postgres, now, rows
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.files import totals
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.migrations import backfills, old_backups
-from cloudgrpc.meta.models import DATABASE, Cluster, Table, new_id
-from cloudgrpc.meta.nodes.models import Certificate, Node, RemovedNode
-from cloudgrpc.meta.payments import receipt_numbers
-from cloudgrpc.meta.payments.models import Payment
-from cloudgrpc.meta.replication.models import Chunk, Copy
-from cloudgrpc.meta.search import index_state
-from cloudgrpc.meta.transfers import uploads
-from cloudgrpc.meta.transfers.models import Upload
-from cloudgrpc.old_formats import backups as old_files
+from cloudgrpc.gateway.meta.db import disable_timeouts, is_postgres, now, rows
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.events.models import Event
+from cloudgrpc.gateway.meta.files import totals
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.migrations import backfills, old_backups
+from cloudgrpc.gateway.meta.models import DATABASE, Cluster, Table, new_id
+from cloudgrpc.gateway.meta.nodes.models import Certificate, Node, RemovedNode
+from cloudgrpc.gateway.meta.payments import receipt_numbers
+from cloudgrpc.gateway.meta.payments.models import Payment
+from cloudgrpc.gateway.meta.replication.models import Chunk, Copy
+from cloudgrpc.gateway.meta.search import index_state
+from cloudgrpc.gateway.meta.transfers import uploads
+from cloudgrpc.gateway.meta.transfers.models import Upload
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

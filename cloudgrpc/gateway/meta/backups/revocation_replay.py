@@ -29,7 +29,7 @@ from cloudgrpc.core.backups.revocations import (
 from cloudgrpc.core.files.link_policy import LinkOptions
 from cloudgrpc.core.sharing.consent import BLOCKED, WAITING
 from cloudgrpc.errors import BackupUnreadable
-from cloudgrpc.meta.accounts import (
+from cloudgrpc.gateway.meta.accounts import (
     closed_accounts,
     email_change,
     invitations,
@@ -38,24 +38,31 @@ from cloudgrpc.meta.accounts import (
     users,
     waiting_time,
 )
-from cloudgrpc.meta.accounts.models import AccessKey, Account, AdminKey, OidcLink, Passkey, Session, SiteSetting
-from cloudgrpc.meta.backups import address_replay, journal, restored_access, restoring, revocations, sign_up_replay
-from cloudgrpc.meta.backups.models import InvitationLimit, ReplayCount, RetiredShare, Revocation
-from cloudgrpc.meta.db import disable_timeouts, now, rows
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.links import albums, invitation_limits, links, takedowns, withdrawals
-from cloudgrpc.meta.links.models import AlbumMember, Link, Report, TakenDown
-from cloudgrpc.meta.models import DATABASE
-from cloudgrpc.meta.nodes.models import Certificate
-from cloudgrpc.meta.payments.incoming import forwarder
-from cloudgrpc.meta.sharing import contacts
-from cloudgrpc.meta.sharing.models import Contact, FolderOffer, Share
+from cloudgrpc.gateway.meta.accounts.models import AccessKey, Account, AdminKey, OidcLink, Passkey, Session, SiteSetting
+from cloudgrpc.gateway.meta.backups import (
+    address_replay,
+    journal,
+    restored_access,
+    restoring,
+    revocations,
+    sign_up_replay,
+)
+from cloudgrpc.gateway.meta.backups.models import InvitationLimit, ReplayCount, RetiredShare, Revocation
+from cloudgrpc.gateway.meta.db import disable_timeouts, now, rows
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.links import albums, invitation_limits, links, takedowns, withdrawals
+from cloudgrpc.gateway.meta.links.models import AlbumMember, Link, Report, TakenDown
+from cloudgrpc.gateway.meta.models import DATABASE
+from cloudgrpc.gateway.meta.nodes.models import Certificate
+from cloudgrpc.gateway.meta.payments.incoming import forwarder
+from cloudgrpc.gateway.meta.sharing import contacts
+from cloudgrpc.gateway.meta.sharing.models import Contact, FolderOffer, Share
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from cloudgrpc.meta.backups.journal import JournalRecords, Row
+    from cloudgrpc.gateway.meta.backups.journal import JournalRecords, Row
 
 REMOVED_REASON = "it was removed after the restored backup was created"
 EMAIL_CHANGED_REASON = "its email address was changed after the restored backup was created"

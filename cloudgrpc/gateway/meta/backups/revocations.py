@@ -19,13 +19,13 @@ from peewee import ColumnBase, ModelDelete, ModelInsert, ModelSelect, Value, fn
 from cloudgrpc.core.accounts.mailboxes import hash_email
 from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import Session
-from cloudgrpc.meta.backups.models import InvitationLimit, RetiredShare, Revocation
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.models import get_primary_key
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import Session
+from cloudgrpc.gateway.meta.backups.models import InvitationLimit, RetiredShare, Revocation
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.models import get_primary_key
 
 # How long revocations are kept. Backups include them, so the newest backup can be used to correct a restore from a much
 # older one.

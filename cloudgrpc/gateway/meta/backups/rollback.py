@@ -17,7 +17,7 @@ from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.backups.timelines import FAILOVER_US, LogPoint, compute_expiry
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.errors import NoNewerState
-from cloudgrpc.meta.accounts.models import (
+from cloudgrpc.gateway.meta.accounts.models import (
     AdminKey,
     ConsoleSignOut,
     MailedCode,
@@ -26,7 +26,7 @@ from cloudgrpc.meta.accounts.models import (
     Proof,
     Session,
 )
-from cloudgrpc.meta.backups import (
+from cloudgrpc.gateway.meta.backups import (
     abandoned_timelines,
     change_log,
     journal,
@@ -36,20 +36,20 @@ from cloudgrpc.meta.backups import (
     revocation_replay,
     server_move,
 )
-from cloudgrpc.meta.backups.backup import get_table_name
-from cloudgrpc.meta.backups.models import Backup, ChangeLog
-from cloudgrpc.meta.clock.models import Clock
-from cloudgrpc.meta.db import disable_timeouts, is_postgres, locked, now, require_temp_files
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.models import DATABASE, Cluster, Lease, NamedLock, new_id
-from cloudgrpc.meta.monitoring.models import AlertLog, TaskErrorLog
-from cloudgrpc.meta.nodes.models import Invite, Node
-from cloudgrpc.meta.payments.models import Countdown
-from cloudgrpc.meta.tables import TABLES
+from cloudgrpc.gateway.meta.backups.backup import get_table_name
+from cloudgrpc.gateway.meta.backups.models import Backup, ChangeLog
+from cloudgrpc.gateway.meta.clock.models import Clock
+from cloudgrpc.gateway.meta.db import disable_timeouts, is_postgres, locked, now, require_temp_files
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.models import DATABASE, Cluster, Lease, NamedLock, new_id
+from cloudgrpc.gateway.meta.monitoring.models import AlertLog, TaskErrorLog
+from cloudgrpc.gateway.meta.nodes.models import Invite, Node
+from cloudgrpc.gateway.meta.payments.models import Countdown
+from cloudgrpc.gateway.meta.tables import TABLES
 
 if TYPE_CHECKING:
     from cloudgrpc.core.backups.timelines import TimelineDivergence
-    from cloudgrpc.meta.backups.journal import JournalRecords
+    from cloudgrpc.gateway.meta.backups.journal import JournalRecords
 
 # The change log doesn't cover these credentials, so we can't tell which have since been used or revoked. A restore
 # drops them too.

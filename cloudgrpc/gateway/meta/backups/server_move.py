@@ -10,9 +10,9 @@ from __future__ import annotations
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.backups.node_backups import compute_next_generation
 from cloudgrpc.errors import DriveReplaced, DriveRestored
-from cloudgrpc.meta.db import is_postgres, locked, now
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.models import DATABASE, Cluster
+from cloudgrpc.gateway.meta.db import is_postgres, locked, now
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.models import DATABASE, Cluster
 
 
 def stop(operator: str) -> str:

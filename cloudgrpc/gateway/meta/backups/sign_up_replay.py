@@ -12,15 +12,15 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.sign_up_rules import RULE_FIELDS, choose_stricter_rule, read_rule
 from cloudgrpc.core.backups.revocations import RevocationKind
-from cloudgrpc.meta.accounts import site
-from cloudgrpc.meta.accounts.models import Account, Session, SignUpChange, SiteSetting
-from cloudgrpc.meta.backups import money_replay, revocations
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.payments.models import Plan, StorageGrant
+from cloudgrpc.gateway.meta.accounts import site
+from cloudgrpc.gateway.meta.accounts.models import Account, Session, SignUpChange, SiteSetting
+from cloudgrpc.gateway.meta.backups import money_replay, revocations
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.payments.models import Plan, StorageGrant
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.backups.journal import JournalRecords
+    from cloudgrpc.gateway.meta.backups.journal import JournalRecords
 
 # The journal's tables that this module reads.
 TABLES = (Account, Plan, StorageGrant, SiteSetting, SignUpChange)

@@ -19,11 +19,11 @@ from typing import TYPE_CHECKING, Any
 
 import peewee
 
-from cloudgrpc.meta import db, schema
-from cloudgrpc.meta.backups import copy_target, database_reset
-from cloudgrpc.meta.models import DATABASE
-from cloudgrpc.system.files import exists
-from cloudgrpc.system.flushing import flush_folder
+from cloudgrpc.common.system.files import exists
+from cloudgrpc.common.system.flushing import flush_folder
+from cloudgrpc.gateway.meta import db, schema
+from cloudgrpc.gateway.meta.backups import copy_target, database_reset
+from cloudgrpc.gateway.meta.models import DATABASE
 
 if TYPE_CHECKING:
     from pathlib import Path

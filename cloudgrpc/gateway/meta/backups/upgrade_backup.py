@@ -10,18 +10,18 @@ from typing import TYPE_CHECKING, Any
 
 import peewee
 
-from cloudgrpc.meta import schema
-from cloudgrpc.meta.backups import (
+from cloudgrpc.gateway.meta import schema
+from cloudgrpc.gateway.meta.backups import (
     backup,
     database_reset,
 )
-from cloudgrpc.meta.db import is_postgres
-from cloudgrpc.meta.models import DATABASE, Cluster, get_fields
+from cloudgrpc.gateway.meta.db import is_postgres
+from cloudgrpc.gateway.meta.models import DATABASE, Cluster, get_fields
 
 if TYPE_CHECKING:
     from typing import BinaryIO
 
-    from cloudgrpc.meta.models import Table
+    from cloudgrpc.gateway.meta.models import Table
 
 
 def has_cluster() -> bool:

@@ -11,17 +11,17 @@ from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.clock import MINUTE_US, TOLERANCE_US, ClockReading, ClockState, ClockVerdict, evaluate_reading
 from cloudgrpc.core.units import format_minute
 from cloudgrpc.errors import ClockDiffers
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.clock import confirmed_time, liveness, uptime
-from cloudgrpc.meta.clock.models import Clock
-from cloudgrpc.meta.db import locked, now, read_clock
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.nodes.models import Node
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.clock import confirmed_time, liveness, uptime
+from cloudgrpc.gateway.meta.clock.models import Clock
+from cloudgrpc.gateway.meta.db import locked, now, read_clock
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.nodes.models import Node
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from cloudgrpc.meta.clock.timestamp_repair import TimestampRepair
+    from cloudgrpc.gateway.meta.clock.timestamp_repair import TimestampRepair
 
 # How long an admin has to confirm the displayed time.
 CONFIRMATION_WINDOW_US = 10 * MINUTE_US

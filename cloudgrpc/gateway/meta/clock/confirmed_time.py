@@ -6,10 +6,10 @@ from dataclasses import fields, replace
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.clock import ClockState
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.clock import liveness
-from cloudgrpc.meta.clock.models import Clock
-from cloudgrpc.meta.db import now
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.clock import liveness
+from cloudgrpc.gateway.meta.clock.models import Clock
+from cloudgrpc.gateway.meta.db import now
 
 if TYPE_CHECKING:
     from peewee import ModelSelect

@@ -11,9 +11,9 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 from weakref import WeakKeyDictionary
 
-from cloudgrpc.meta.clock.models import Clock
-from cloudgrpc.meta.models import DATABASE
-from cloudgrpc.meta.nodes.models import Node
+from cloudgrpc.gateway.meta.clock.models import Clock
+from cloudgrpc.gateway.meta.models import DATABASE
+from cloudgrpc.gateway.meta.nodes.models import Node
 
 if TYPE_CHECKING:
     from peewee import Field

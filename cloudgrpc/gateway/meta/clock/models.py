@@ -8,7 +8,7 @@ from peewee import (
     TextField,
 )
 
-from cloudgrpc.meta.models import Table
+from cloudgrpc.gateway.meta.models import Table
 
 
 class Clock(Table):

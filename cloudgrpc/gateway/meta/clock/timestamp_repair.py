@@ -75,8 +75,8 @@ from cloudgrpc.core.accounts import otp, sessions, sign_in_links
 from cloudgrpc.core.accounts.device_links import USED_NONCE_RETENTION_US
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.webdav.locks import MAX_TIMEOUT_S
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import (
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import (
     AccessKey,
     Account,
     AdminKey,
@@ -89,24 +89,31 @@ from cloudgrpc.meta.accounts.models import (
     Session,
     UsedChallenge,
 )
-from cloudgrpc.meta.backups.models import AbandonedTimeline, Backup, ChangeLog, NodeBackup
-from cloudgrpc.meta.files import folder_copies
-from cloudgrpc.meta.files.models import Entry, Rewind, RewindHold
-from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.jobs.models import Job
-from cloudgrpc.meta.links.models import Link, LinkDownload
-from cloudgrpc.meta.models import DATABASE, Cluster, Lease
-from cloudgrpc.meta.monitoring.models import OverloadWarning
-from cloudgrpc.meta.nodes.models import Invite, Node
-from cloudgrpc.meta.payments.models import Countdown, IncomingTransaction, LastClaim, Payment, Plan, StorageGrant
-from cloudgrpc.meta.replication.models import AuditRange, Chunk, Stray
-from cloudgrpc.meta.retention.models import RetentionReduction
-from cloudgrpc.meta.sharing import folder_offers
-from cloudgrpc.meta.sharing.models import FolderOffer, Share, ShareName
-from cloudgrpc.meta.sharing.share_names import RESERVED_US
-from cloudgrpc.meta.transfers.models import Upload
-from cloudgrpc.meta.webdav import failed_uploads
-from cloudgrpc.meta.webdav.models import DavLock, FailedUpload
+from cloudgrpc.gateway.meta.backups.models import AbandonedTimeline, Backup, ChangeLog, NodeBackup
+from cloudgrpc.gateway.meta.files import folder_copies
+from cloudgrpc.gateway.meta.files.models import Entry, Rewind, RewindHold
+from cloudgrpc.gateway.meta.jobs import queue
+from cloudgrpc.gateway.meta.jobs.models import Job
+from cloudgrpc.gateway.meta.links.models import Link, LinkDownload
+from cloudgrpc.gateway.meta.models import DATABASE, Cluster, Lease
+from cloudgrpc.gateway.meta.monitoring.models import OverloadWarning
+from cloudgrpc.gateway.meta.nodes.models import Invite, Node
+from cloudgrpc.gateway.meta.payments.models import (
+    Countdown,
+    IncomingTransaction,
+    LastClaim,
+    Payment,
+    Plan,
+    StorageGrant,
+)
+from cloudgrpc.gateway.meta.replication.models import AuditRange, Chunk, Stray
+from cloudgrpc.gateway.meta.retention.models import RetentionReduction
+from cloudgrpc.gateway.meta.sharing import folder_offers
+from cloudgrpc.gateway.meta.sharing.models import FolderOffer, Share, ShareName
+from cloudgrpc.gateway.meta.sharing.share_names import RESERVED_US
+from cloudgrpc.gateway.meta.transfers.models import Upload
+from cloudgrpc.gateway.meta.webdav import failed_uploads
+from cloudgrpc.gateway.meta.webdav.models import DavLock, FailedUpload
 
 # Tolerance for timestamps that other transactions store while this one is running.
 SLACK_US = 5_000_000

@@ -5,9 +5,9 @@ from __future__ import annotations
 from peewee import ModelSelect, fn
 
 from cloudgrpc.core.clock import MINUTE_US, TOLERANCE_US, ClockReading
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.clock.models import Downtime
-from cloudgrpc.meta.db import now
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.clock.models import Downtime
+from cloudgrpc.gateway.meta.db import now
 
 # A shorter pause, such as a restart, counts as uptime.
 MIN_DOWNTIME_US = 10 * MINUTE_US

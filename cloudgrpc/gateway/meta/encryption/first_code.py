@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from cloudgrpc.core.accounts.smoke_test_account import is_smoke_test_address
 from cloudgrpc.errors import RecoveryCodeNeeded
-from cloudgrpc.meta.backups.models import LastRestore
-from cloudgrpc.meta.encryption import sealing
+from cloudgrpc.gateway.meta.backups.models import LastRestore
+from cloudgrpc.gateway.meta.encryption import sealing
 
 
 def is_awaited() -> bool:

@@ -11,10 +11,10 @@ from peewee import fn
 from cloudgrpc.core.encryption.rotation import FINGERPRINT_DIGITS
 from cloudgrpc.core.encryption.sealing import collect_master_key_ids
 from cloudgrpc.errors import MasterKeyElsewhere, MasterKeyMissing
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import is_postgres, now, rows
-from cloudgrpc.meta.models import Cluster, Lease
-from cloudgrpc.meta.nodes.nodes import acquire_leases
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import is_postgres, now, rows
+from cloudgrpc.gateway.meta.models import Cluster, Lease
+from cloudgrpc.gateway.meta.nodes.nodes import acquire_leases
 
 # Duration of the lease that a gateway takes at startup. It tells other gateways that this one is running until it
 # acquires its regular lease.

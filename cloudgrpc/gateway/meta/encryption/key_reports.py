@@ -6,10 +6,10 @@ Reports aren't backed up, so a restore can't make the gateways go back to an old
 from __future__ import annotations
 
 from cloudgrpc.core.encryption.gateway_keys import GatewayKeys, KeyReport
-from cloudgrpc.meta.db import is_postgres
-from cloudgrpc.meta.encryption.models import GatewayKey, RemovedMasterKey
-from cloudgrpc.meta.models import Cluster
-from cloudgrpc.meta.nodes import live_gateways
+from cloudgrpc.gateway.meta.db import is_postgres
+from cloudgrpc.gateway.meta.encryption.models import GatewayKey, RemovedMasterKey
+from cloudgrpc.gateway.meta.models import Cluster
+from cloudgrpc.gateway.meta.nodes import live_gateways
 
 
 def read() -> GatewayKeys:

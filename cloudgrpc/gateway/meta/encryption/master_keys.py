@@ -10,11 +10,11 @@ from peewee import ModelUpdate, fn
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.encryption.sealing import get_master_key_id
 from cloudgrpc.errors import KeyDamaged, MasterKeyMissing
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.events import events
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import rows
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.events import events
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

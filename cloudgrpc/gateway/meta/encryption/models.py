@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from peewee import BooleanField, CompositeKey, TextField
 
-from cloudgrpc.meta.models import Table
+from cloudgrpc.gateway.meta.models import Table
 
 
 class GatewayKey(Table):

@@ -21,21 +21,21 @@ from peewee import SQL, Cast, ModelDelete, ModelInsert, ModelSelect, ModelUpdate
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.encryption.sealing import KEY_BYTES, TAG_BYTES, AccountKey, ContentCipher
 from cloudgrpc.errors import KeyDamaged, MasterKeyMissing
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import locked, now, rows
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.models import Entry, Extent, Version
-from cloudgrpc.meta.models import Cluster
-from cloudgrpc.meta.nodes.models import Node
-from cloudgrpc.meta.photos.models import Thumbnail
-from cloudgrpc.meta.prepared import update_row
-from cloudgrpc.meta.replication import audit
-from cloudgrpc.meta.replication.models import Chunk, Copy, Stray
-from cloudgrpc.meta.s3.models import S3Upload
-from cloudgrpc.meta.transfers.models import Upload
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import locked, now, rows
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.files.models import Entry, Extent, Version
+from cloudgrpc.gateway.meta.models import Cluster
+from cloudgrpc.gateway.meta.nodes.models import Node
+from cloudgrpc.gateway.meta.photos.models import Thumbnail
+from cloudgrpc.gateway.meta.prepared import update_row
+from cloudgrpc.gateway.meta.replication import audit
+from cloudgrpc.gateway.meta.replication.models import Chunk, Copy, Stray
+from cloudgrpc.gateway.meta.s3.models import S3Upload
+from cloudgrpc.gateway.meta.transfers.models import Upload
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence

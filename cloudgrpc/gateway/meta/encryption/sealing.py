@@ -16,9 +16,9 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.encryption.sealing import KEY_BYTES, ContentCipher, Keyring
 from cloudgrpc.errors import KeyDamaged, MasterKeyMissing, Missing
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.encryption import key_agreement, key_reports
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.encryption import key_agreement, key_reports
 
 if TYPE_CHECKING:
     from collections.abc import Callable

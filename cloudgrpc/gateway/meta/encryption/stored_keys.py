@@ -6,11 +6,11 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.backups.key_check import ACCOUNT, VERSION, KeyCheck, StoredKey
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import disable_timeouts, rows
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files.models import Version
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import disable_timeouts, rows
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files.models import Version
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -12,11 +12,11 @@ from cloudgrpc.core import event_kinds
 from cloudgrpc.core.accounts.sign_in_links import expand_user_name
 from cloudgrpc.core.accounts.smoke_test_account import is_smoke_test_address
 from cloudgrpc.errors import UserUnknown
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.events.events import OPERATOR
-from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.prepared import fetch_records
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.events.events import OPERATOR
+from cloudgrpc.gateway.meta.events.models import Event
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.prepared import fetch_records
 
 if TYPE_CHECKING:
     from collections.abc import Collection

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING
 
 import psycopg2
 
-from cloudgrpc.meta.connection import is_pooled
+from cloudgrpc.gateway.meta.connection import is_pooled
 
 if TYPE_CHECKING:
     from collections.abc import Callable

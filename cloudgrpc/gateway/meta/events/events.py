@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING, TypedDict
 from peewee import ModelDelete, ModelInsert, ModelSelect, ModelUpdate, Select, fn
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.db import locked, now
-from cloudgrpc.meta.events import event_notifier
-from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.models import Cluster
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.gateway.meta.db import locked, now
+from cloudgrpc.gateway.meta.events import event_notifier
+from cloudgrpc.gateway.meta.events.models import Event
+from cloudgrpc.gateway.meta.models import Cluster
 
 if TYPE_CHECKING:
     from cloudgrpc.core.files.folder_history import FolderHistoryChange

@@ -10,21 +10,21 @@ from peewee import JOIN, fn
 
 from cloudgrpc.core.files.folder_history import VisibleChange, make_entry_marker, view_from_folder, was_within
 from cloudgrpc.core.paging import count_fitting
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.events.history import HistoryEvent
-from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.ancestry import Ancestry
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.prepared import fetch_records
-from cloudgrpc.meta.sharing import typed_addresses
-from cloudgrpc.meta.sharing.models import Share
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import rows
+from cloudgrpc.gateway.meta.events.history import HistoryEvent
+from cloudgrpc.gateway.meta.events.models import Event
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.files.ancestry import Ancestry
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.prepared import fetch_records
+from cloudgrpc.gateway.meta.sharing import typed_addresses
+from cloudgrpc.gateway.meta.sharing.models import Share
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, Principal
 
 # The number of events in the owner's drive that are scanned per call. Only a few may concern this folder.
 SCAN_WINDOW = 20_000

@@ -10,15 +10,15 @@ from typing import TYPE_CHECKING, Any
 from peewee import SQL, ColumnBase, ModelSelect
 
 from cloudgrpc.core.paging import count_fitting
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.events.events import OPERATOR
-from cloudgrpc.meta.events.models import Event
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.events.events import OPERATOR
+from cloudgrpc.gateway.meta.events.models import Event
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 # Higher than any event ID.
 MAX_EVENT_ID = (1 << 63) - 1

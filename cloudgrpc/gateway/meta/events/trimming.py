@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING, Any
 from peewee import Expression, ModelSelect, fn
 
 from cloudgrpc.core.accounts import item_limits
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import AccessKey, Account
-from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.files.models import FreedName
-from cloudgrpc.meta.transfers.models import Upload
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import AccessKey, Account
+from cloudgrpc.gateway.meta.db import rows
+from cloudgrpc.gateway.meta.events.models import Event
+from cloudgrpc.gateway.meta.files.models import FreedName
+from cloudgrpc.gateway.meta.transfers.models import Upload
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence

@@ -7,14 +7,14 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.notifications import FilesExportedNotification
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.meta.accounts import notifications, users
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.chunk_lists import VersionChunk
-from cloudgrpc.meta.replication import copies
-from cloudgrpc.meta.replication.models import Chunk
+from cloudgrpc.gateway.meta.accounts import notifications, users
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.files.chunk_lists import VersionChunk
+from cloudgrpc.gateway.meta.replication import copies
+from cloudgrpc.gateway.meta.replication.models import Chunk
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

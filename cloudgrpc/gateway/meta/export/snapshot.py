@@ -17,8 +17,8 @@ from cloudgrpc.core.backups.backup_format import BackupHeader, TableRows
 from cloudgrpc.core.files.exported_account import FORMAT, ExportedAccount, ExportedAlbum, ExportedCaption
 from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.errors import LocalFile
-from cloudgrpc.meta.backups import restoring
-from cloudgrpc.meta.migrations import old_backups
+from cloudgrpc.gateway.meta.backups import restoring
+from cloudgrpc.gateway.meta.migrations import old_backups
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -17,15 +17,15 @@ from cloudgrpc.core.accounts.mailboxes import hash_email
 from cloudgrpc.core.accounts.smoke_test_account import is_smoke_test_address
 from cloudgrpc.core.encryption.sealing import SEALED_PREFIX
 from cloudgrpc.errors import KeyDamaged, MasterKeyMissing
-from cloudgrpc.meta.backups.revocation_replay import REMOVED_REASON
-from cloudgrpc.meta.export.snapshot import COLUMNS, ExportSnapshot, StoredEntry
-from cloudgrpc.meta.links import takedowns
+from cloudgrpc.gateway.meta.backups.revocation_replay import REMOVED_REASON
+from cloudgrpc.gateway.meta.export.snapshot import COLUMNS, ExportSnapshot, StoredEntry
+from cloudgrpc.gateway.meta.links import takedowns
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from cloudgrpc.core.encryption.sealing import ContentCipher, Keyring
-    from cloudgrpc.meta.export.snapshot import SnapshotAccount
+    from cloudgrpc.gateway.meta.export.snapshot import SnapshotAccount
 
 # The entries that are in the trash or being permanently deleted, and since when.
 DELETED = """

@@ -6,8 +6,8 @@ from contextlib import suppress
 from dataclasses import dataclass
 
 from cloudgrpc.errors import Missing
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.files import tree
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.files import tree
 
 
 @dataclass(frozen=True)

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.files.models import Entry
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.files.models import Entry
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence

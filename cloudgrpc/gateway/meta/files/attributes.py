@@ -6,12 +6,12 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.files.attributes import FileAttributes
-from cloudgrpc.meta.files.changes import check_version, lock_entry, record
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.photos import photo_dates
+from cloudgrpc.gateway.meta.files.changes import check_version, lock_entry, record
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.photos import photo_dates
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 
 def set_attributes(principal: Principal, entry_id: str, desired: FileAttributes, expected_version: int | None) -> None:

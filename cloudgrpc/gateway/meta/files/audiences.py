@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import SQL, Case, ColumnBase, Expression, ModelSelect, SelectBase, fn
 
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import undo_log
-from cloudgrpc.meta.links.models import AlbumMember, Link
-from cloudgrpc.meta.sharing.models import Share, is_unexpired
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import undo_log
+from cloudgrpc.gateway.meta.links.models import AlbumMember, Link
+from cloudgrpc.gateway.meta.sharing.models import Share, is_unexpired
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence

@@ -6,19 +6,19 @@ from typing import TYPE_CHECKING
 
 from peewee import SQL, Case, ModelSelect, fn
 
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.jobs import continuations
-from cloudgrpc.meta.jobs.continuations import Step
-from cloudgrpc.meta.models import ROWS_PER_STEP, limit_condition
-from cloudgrpc.meta.sharing import typed_addresses
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.jobs import continuations
+from cloudgrpc.gateway.meta.jobs.continuations import Step
+from cloudgrpc.gateway.meta.models import ROWS_PER_STEP, limit_condition
+from cloudgrpc.gateway.meta.sharing import typed_addresses
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 # Placeholder for an author whose account was removed, or whose new address is hidden from the owner. Unlike "", it
 # doesn't attribute the version to the owner.

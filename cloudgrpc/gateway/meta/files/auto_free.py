@@ -13,17 +13,17 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts import eviction
-from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import changes, trash_and_versions, tree
-from cloudgrpc.meta.jobs import continuations
-from cloudgrpc.meta.jobs.continuations import ITEMS_PER_STEP, Step
+from cloudgrpc.gateway.meta.accounts import quota
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import changes, trash_and_versions, tree
+from cloudgrpc.gateway.meta.jobs import continuations
+from cloudgrpc.gateway.meta.jobs.continuations import ITEMS_PER_STEP, Step
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 MAX_QUEUED_PATH_LENGTH = 400
 

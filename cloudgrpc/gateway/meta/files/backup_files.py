@@ -14,14 +14,14 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import SQL, ColumnBase, Expression, ModelUpdate, fn
 
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import AccessKey
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.photos import hidden_filter
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import AccessKey
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.photos import hidden_filter
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 # SQLite won't match the partial index entry_backup against a bound parameter.
 _EMPTY = SQL("''")

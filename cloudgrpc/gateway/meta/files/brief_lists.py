@@ -8,17 +8,17 @@ import functools
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text.collation import sort_key
 from cloudgrpc.core.files.paths import name_key
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.files import damage, descriptions, folder_lists
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.text.collation import sort_key
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.files import damage, descriptions, folder_lists
+from cloudgrpc.gateway.meta.files.models import Entry, Version
 
 if TYPE_CHECKING:
     from peewee import ModelSelect
 
-    from cloudgrpc.meta.files.descriptions import Folder
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.descriptions import Folder
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 # The columns returned by `_prepare_files_query`.
 BriefFile = tuple[str, str, int, int, int | None, str, int, int | None]

@@ -14,17 +14,17 @@ from typing import TYPE_CHECKING, Any
 from peewee import ModelSelect, Select, Value, fn
 
 from cloudgrpc.core.sharing.consent import ACCEPTED, WAITING
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import now, rerun_in_thread_if
-from cloudgrpc.meta.files import damage, tree
-from cloudgrpc.meta.files.models import Entry, EntryChange, Version
-from cloudgrpc.meta.models import Cluster
-from cloudgrpc.meta.sharing.models import Share, ShareName, is_unexpired
-from cloudgrpc.meta.sharing.share_names import owner_folder_name
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import now, rerun_in_thread_if
+from cloudgrpc.gateway.meta.files import damage, tree
+from cloudgrpc.gateway.meta.files.models import Entry, EntryChange, Version
+from cloudgrpc.gateway.meta.models import Cluster
+from cloudgrpc.gateway.meta.sharing.models import Share, ShareName, is_unexpired
+from cloudgrpc.gateway.meta.sharing.share_names import owner_folder_name
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 FINGERPRINT = Cluster.select(Cluster.fingerprint)
 

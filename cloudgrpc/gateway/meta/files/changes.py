@@ -10,22 +10,22 @@ from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.core.files.folder_history import FolderHistoryChange
 from cloudgrpc.errors import FolderCycle, FolderNotEmpty, Missing, NameTaken, OtherDrive, VersionMoved
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.db import is_postgres, now, rows
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import backup_deletions, entry_updates, kept_items, preconditions, totals, tree
-from cloudgrpc.meta.files.descriptions import Folder
-from cloudgrpc.meta.files.entry_updates import DropEntries, MoveEntry, PurgeEntry, TrashEntries
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.files.names import name_columns
-from cloudgrpc.meta.models import new_id
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import quota
+from cloudgrpc.gateway.meta.db import is_postgres, now, rows
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import backup_deletions, entry_updates, kept_items, preconditions, totals, tree
+from cloudgrpc.gateway.meta.files.descriptions import Folder
+from cloudgrpc.gateway.meta.files.entry_updates import DropEntries, MoveEntry, PurgeEntry, TrashEntries
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.files.names import name_columns
+from cloudgrpc.gateway.meta.models import new_id
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.entry_updates import Update
-    from cloudgrpc.meta.files.tree import AccessibleEntry, DriveLimits, Principal
+    from cloudgrpc.gateway.meta.files.entry_updates import Update
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, DriveLimits, Principal
 
 
 @dataclass(frozen=True)

@@ -11,15 +11,15 @@ from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.jobs import DIGEST
 from cloudgrpc.core.transfers.checksums import is_complete
 from cloudgrpc.errors import Missing
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.jobs.models import Job
-from cloudgrpc.meta.sharing.models import Share
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.jobs import queue
+from cloudgrpc.gateway.meta.jobs.models import Job
+from cloudgrpc.gateway.meta.sharing.models import Share
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

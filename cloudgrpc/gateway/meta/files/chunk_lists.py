@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import JOIN, ModelSelect
 
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files.models import Entry, Extent, Version
-from cloudgrpc.meta.replication.models import Chunk, Copy
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.files.models import Entry, Extent, Version
+from cloudgrpc.gateway.meta.replication.models import Chunk, Copy
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence

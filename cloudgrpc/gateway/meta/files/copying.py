@@ -9,22 +9,22 @@ from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.core.files.folder_history import FolderHistoryChange
 from cloudgrpc.errors import FolderCycle, InvalidField, NameTaken, VersionMoved
-from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.encryption.sealing import Rewrapper
-from cloudgrpc.meta.files import auto_free, folder_copies, provenance, tree, versions
-from cloudgrpc.meta.files.changes import join_path, record
-from cloudgrpc.meta.files.folder_copies import CopyNeedsSteps, Draft, FolderCopy
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.files.names import name_columns
-from cloudgrpc.meta.links import access_check
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.photos import captions
-from cloudgrpc.meta.photos.hidden_filter import LOCKED_FOLDER
+from cloudgrpc.gateway.meta.accounts import quota
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.encryption.sealing import Rewrapper
+from cloudgrpc.gateway.meta.files import auto_free, folder_copies, provenance, tree, versions
+from cloudgrpc.gateway.meta.files.changes import join_path, record
+from cloudgrpc.gateway.meta.files.folder_copies import CopyNeedsSteps, Draft, FolderCopy
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.files.names import name_columns
+from cloudgrpc.gateway.meta.links import access_check
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.photos import captions
+from cloudgrpc.gateway.meta.photos.hidden_filter import LOCKED_FOLDER
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.folder_copies import Listing
-    from cloudgrpc.meta.files.tree import AccessibleEntry, ChildEntry, DriveLimits, Principal
+    from cloudgrpc.gateway.meta.files.folder_copies import Listing
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, ChildEntry, DriveLimits, Principal
 
 
 @dataclass(frozen=True)

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.meta.files import changes, folder_copies, preconditions, saves, tree
-from cloudgrpc.meta.files.copying import CopyTarget
+from cloudgrpc.gateway.meta.files import changes, folder_copies, preconditions, saves, tree
+from cloudgrpc.gateway.meta.files.copying import CopyTarget
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.changes import MoveTarget
-    from cloudgrpc.meta.files.folder_copies import Draft
-    from cloudgrpc.meta.files.tree import DriveLimits, Principal
+    from cloudgrpc.gateway.meta.files.changes import MoveTarget
+    from cloudgrpc.gateway.meta.files.folder_copies import Draft
+    from cloudgrpc.gateway.meta.files.tree import DriveLimits, Principal
 
 
 def move(

@@ -12,11 +12,11 @@ from typing import Any
 from peewee import SQL, Case, ColumnBase, Expression, ModelSelect, fn
 
 from cloudgrpc.core.replication.tally import NO_HOLDERS
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.files.models import IS_CONTENT, Entry, Extent, Version
-from cloudgrpc.meta.models import Cluster
-from cloudgrpc.meta.nodes.models import Node, RemovedNode
-from cloudgrpc.meta.replication.models import IS_BAD, AuditNote, AuditRange, Copy, TotalTally
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.files.models import IS_CONTENT, Entry, Extent, Version
+from cloudgrpc.gateway.meta.models import Cluster
+from cloudgrpc.gateway.meta.nodes.models import Node, RemovedNode
+from cloudgrpc.gateway.meta.replication.models import IS_BAD, AuditNote, AuditRange, Copy, TotalTally
 
 
 def is_lost() -> Expression:

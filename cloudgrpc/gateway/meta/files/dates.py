@@ -6,14 +6,14 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.transfers.preconditions import DateHistory
 from cloudgrpc.errors import Missing
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.files import digests
-from cloudgrpc.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.events.models import Event
+from cloudgrpc.gateway.meta.files import digests
+from cloudgrpc.gateway.meta.files.models import Entry, Version
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.descriptions import File
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 
 def get_history(principal: Principal, file: File) -> DateHistory:

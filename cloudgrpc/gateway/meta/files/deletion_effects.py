@@ -11,19 +11,19 @@ from typing import TYPE_CHECKING
 
 from peewee import ModelSelect, fn
 
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import audiences, file_search, tree
-from cloudgrpc.meta.files.ancestry import Ancestry
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.links.models import Album, AlbumMember
-from cloudgrpc.meta.sharing.models import Share, is_unexpired
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import audiences, file_search, tree
+from cloudgrpc.gateway.meta.files.ancestry import Ancestry
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.links.models import Album, AlbumMember
+from cloudgrpc.gateway.meta.sharing.models import Share, is_unexpired
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.descriptions import File
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 
 @dataclass(frozen=True)

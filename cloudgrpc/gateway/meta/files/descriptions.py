@@ -13,15 +13,15 @@ from peewee import JOIN, Case, ModelSelect, Select, SelectBase, fn
 
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.core.transfers import chunking
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import authors, change_tokens, damage, digests, favourites, marks
-from cloudgrpc.meta.files.models import IS_CONTENT, Entry, Extent, Version
-from cloudgrpc.meta.links.models import Link
-from cloudgrpc.meta.photos import media
-from cloudgrpc.meta.photos.models import Media
-from cloudgrpc.meta.sharing.models import Share, is_unexpired
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.files import authors, change_tokens, damage, digests, favourites, marks
+from cloudgrpc.gateway.meta.files.models import IS_CONTENT, Entry, Extent, Version
+from cloudgrpc.gateway.meta.links.models import Link
+from cloudgrpc.gateway.meta.photos import media
+from cloudgrpc.gateway.meta.photos.models import Media
+from cloudgrpc.gateway.meta.sharing.models import Share, is_unexpired
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.encryption.sealing import ContentCipher
     from cloudgrpc.core.photos.media import MediaInfo
-    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, Principal
 
 # The modification time of either a file or a folder.
 MODIFIED_NS = fn.COALESCE(Version.modified_ns, Entry.modified_ns)

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.meta.jobs.models import Job
+from cloudgrpc.gateway.meta.jobs.models import Job
 
 if TYPE_CHECKING:
     from peewee import ModelSelect

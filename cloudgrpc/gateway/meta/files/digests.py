@@ -8,12 +8,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files.tree import get_key_id
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.files.tree import get_key_id
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.models import Version
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.models import Version
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 
 def uploader_id(principal: Principal) -> str:

@@ -8,15 +8,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import tree, undo_log
-from cloudgrpc.meta.files.models import DisplacedEntry
-from cloudgrpc.meta.jobs import continuations
-from cloudgrpc.meta.jobs.continuations import Step
-from cloudgrpc.meta.models import limit_condition
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import tree, undo_log
+from cloudgrpc.gateway.meta.files.models import DisplacedEntry
+from cloudgrpc.gateway.meta.jobs import continuations
+from cloudgrpc.gateway.meta.jobs.continuations import Step
+from cloudgrpc.gateway.meta.models import limit_condition
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 # After this long, the owner is used to the new location, so the entry stays there.
 MOVE_BACK_WINDOW_US = 3_600_000_000

@@ -15,10 +15,10 @@ from peewee import ModelSelect, Select, fn
 
 from cloudgrpc.core.sharing.audience import reveals_captions
 from cloudgrpc.errors import LastCopy, Missing
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import prefer_indexes
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import (
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import prefer_indexes
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.files import (
     changes,
     damage,
     deletion_effects,
@@ -28,18 +28,18 @@ from cloudgrpc.meta.files import (
     largest_files,
     tree,
 )
-from cloudgrpc.meta.files.contents import VersionFinder
-from cloudgrpc.meta.files.largest_files import SizeCursor
-from cloudgrpc.meta.files.models import Entry, Favourite, Version
-from cloudgrpc.meta.links import albums
-from cloudgrpc.meta.photos import captions, hidden_photos, live_photos, photo_dates, sidecar_files
-from cloudgrpc.meta.sharing import readers
+from cloudgrpc.gateway.meta.files.contents import VersionFinder
+from cloudgrpc.gateway.meta.files.largest_files import SizeCursor
+from cloudgrpc.gateway.meta.files.models import Entry, Favourite, Version
+from cloudgrpc.gateway.meta.links import albums
+from cloudgrpc.gateway.meta.photos import captions, hidden_photos, live_photos, photo_dates, sidecar_files
+from cloudgrpc.gateway.meta.sharing import readers
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.deletion_effects import DeletableFile
-    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
+    from cloudgrpc.gateway.meta.files.deletion_effects import DeletableFile
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, Principal
 
 # The maximum number of versions compared per page, which bounds its time. Decrypting a digest takes about 0.05 ms.
 MAX_VERSIONS_PER_PAGE = 500

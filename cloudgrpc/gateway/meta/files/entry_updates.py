@@ -27,21 +27,29 @@ from typing import TYPE_CHECKING, Any, TypedDict, assert_never
 from peewee import SQL, Case, ModelUpdate, fn
 
 from cloudgrpc.core.accounts import item_limits
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.db import now, prefer_indexes
-from cloudgrpc.meta.files import audiences, backup_files, kept_items, large_deletions, mass_changes, tree, undo_log
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.files.names import name_columns
-from cloudgrpc.meta.links import albums, withdrawals
-from cloudgrpc.meta.models import limit_condition
-from cloudgrpc.meta.photos import hidden_filter, media
-from cloudgrpc.meta.sharing import shared_versions
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import quota
+from cloudgrpc.gateway.meta.db import now, prefer_indexes
+from cloudgrpc.gateway.meta.files import (
+    audiences,
+    backup_files,
+    kept_items,
+    large_deletions,
+    mass_changes,
+    tree,
+    undo_log,
+)
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.files.names import name_columns
+from cloudgrpc.gateway.meta.links import albums, withdrawals
+from cloudgrpc.gateway.meta.models import limit_condition
+from cloudgrpc.gateway.meta.photos import hidden_filter, media
+from cloudgrpc.gateway.meta.sharing import shared_versions
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal, StoredEntry
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, Principal, StoredEntry
 
 
 @dataclass(frozen=True)

@@ -6,16 +6,16 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import Missing
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.files import actors, tree
-from cloudgrpc.meta.files.models import Favourite
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.files import actors, tree
+from cloudgrpc.gateway.meta.files.models import Favourite
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from peewee import ModelDelete, ModelInsert, ModelSelect
 
-    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, Principal
 
 
 @prepared.change

@@ -9,14 +9,14 @@ from peewee import JOIN, SQL, ColumnBase, Expression, ModelSelect, NodeList, Sel
 
 from cloudgrpc.core.files import categories
 from cloudgrpc.core.paging import count_fitting
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import prefer_indexes, rows
-from cloudgrpc.meta.files import damage, descriptions, favourites, files, marks, tree
-from cloudgrpc.meta.files.ancestry import Ancestry
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.files.provenance import is_owners_own
-from cloudgrpc.meta.photos import hidden_filter, received_photos
-from cloudgrpc.meta.photos.models import Media, SideFile
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import prefer_indexes, rows
+from cloudgrpc.gateway.meta.files import damage, descriptions, favourites, files, marks, tree
+from cloudgrpc.gateway.meta.files.ancestry import Ancestry
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.files.provenance import is_owners_own
+from cloudgrpc.gateway.meta.photos import hidden_filter, received_photos
+from cloudgrpc.gateway.meta.photos.models import Media, SideFile
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -24,8 +24,8 @@ if TYPE_CHECKING:
     from cloudgrpc.core.files.name_patterns import NamePattern
     from cloudgrpc.core.search.readable_files import Gap
     from cloudgrpc.core.search.snippets import ContentMatch
-    from cloudgrpc.meta.files.descriptions import File, Folder
-    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
+    from cloudgrpc.gateway.meta.files.descriptions import File, Folder
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, Principal
 
 # (timestamp, entry ID, parent ID, name)
 DatedRow = tuple[int, str, str, str]

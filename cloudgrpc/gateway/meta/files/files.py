@@ -8,19 +8,19 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.files import paths
 from cloudgrpc.errors import InvalidField, KeyDamaged, MasterKeyMissing, Missing, VersionUnknown
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.files import descriptions, tree
-from cloudgrpc.meta.files.descriptions import File, Folder, ListedEntryRow
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.prepared import fetch_records
-from cloudgrpc.meta.sharing import shared_versions
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.files import descriptions, tree
+from cloudgrpc.gateway.meta.files.descriptions import File, Folder, ListedEntryRow
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.prepared import fetch_records
+from cloudgrpc.gateway.meta.sharing import shared_versions
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
     from peewee import ModelSelect
 
-    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, Principal
 
 
 @dataclass(frozen=True)

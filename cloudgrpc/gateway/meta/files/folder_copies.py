@@ -20,23 +20,23 @@ from peewee import JOIN, ModelSelect, fn
 from cloudgrpc.core import jobs
 from cloudgrpc.core.accounts.item_limits import ItemCounts
 from cloudgrpc.errors import CopyInterrupted, CopyTooLarge
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import now, prefer_indexes, refresh_stamps
-from cloudgrpc.meta.encryption.sealing import Rewrapper
-from cloudgrpc.meta.files import entry_updates, favourites, kept_items, purging, tree, undo_log
-from cloudgrpc.meta.files.entry_updates import AttachCopy, DetachFolders, DropEntries
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.files.names import name_columns
-from cloudgrpc.meta.files.new_versions import EntryClone, add_copies, add_transferred
-from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.models import DATABASE, new_id, new_id_prefix, new_nearby_ids
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import quota
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import now, prefer_indexes, refresh_stamps
+from cloudgrpc.gateway.meta.encryption.sealing import Rewrapper
+from cloudgrpc.gateway.meta.files import entry_updates, favourites, kept_items, purging, tree, undo_log
+from cloudgrpc.gateway.meta.files.entry_updates import AttachCopy, DetachFolders, DropEntries
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.files.names import name_columns
+from cloudgrpc.gateway.meta.files.new_versions import EntryClone, add_copies, add_transferred
+from cloudgrpc.gateway.meta.jobs import queue
+from cloudgrpc.gateway.meta.models import DATABASE, new_id, new_id_prefix, new_nearby_ids
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, Principal
 
 # The maximum number of files and folders in a folder being copied. A listing of this size takes about 18 MB.
 MAX_ENTRIES = 100_000

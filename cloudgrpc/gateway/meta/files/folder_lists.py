@@ -7,18 +7,18 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Literal
 
 from cloudgrpc.core.files import paths
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.files import descriptions, tree
-from cloudgrpc.meta.files.descriptions import File, Folder, ListedEntryRow
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.photos import sidecar_files
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.files import descriptions, tree
+from cloudgrpc.gateway.meta.files.descriptions import File, Folder, ListedEntryRow
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.photos import sidecar_files
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from peewee import ColumnBase, ModelSelect
 
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
     _PageQuery = prepared.PreparedQuery[[str, str, str, str, int], list[ListedEntryRow]]
 

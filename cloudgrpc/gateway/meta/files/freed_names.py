@@ -6,15 +6,15 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.core.files.saves import MAX_SAVE_DURATION_US, MAX_WAIT_US, compute_freed_name_window
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.models import FreedName
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.files.models import FreedName
 
 if TYPE_CHECKING:
     from peewee import ModelDelete, ModelInsert, ModelSelect
 
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 
 def add(principal: Principal, file_id: str, folder_id: str, name: str, *, is_retry: bool = False) -> None:

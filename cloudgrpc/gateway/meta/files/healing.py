@@ -11,14 +11,14 @@ from typing import TYPE_CHECKING
 from peewee import SelectBase, Value
 
 from cloudgrpc.errors import DataLost
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import checksums, damage, purging, tree
-from cloudgrpc.meta.files.models import IS_CONTENT, Extent, Version
-from cloudgrpc.meta.jobs.models import Job
-from cloudgrpc.meta.photos import previews
-from cloudgrpc.meta.photos.models import Media, Thumbnail
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.files import checksums, damage, purging, tree
+from cloudgrpc.gateway.meta.files.models import IS_CONTENT, Extent, Version
+from cloudgrpc.gateway.meta.jobs.models import Job
+from cloudgrpc.gateway.meta.photos import previews
+from cloudgrpc.gateway.meta.photos.models import Media, Thumbnail
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

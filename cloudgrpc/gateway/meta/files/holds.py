@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import SQL, ColumnBase, Expression, ModelDelete, ModelInsert, SelectBase, fn
 
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import DeletingKey
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.files.models import Entry, RewindHold, Version
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import DeletingKey
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.gateway.meta.files.models import Entry, RewindHold, Version
 
 if TYPE_CHECKING:
     from collections.abc import Callable

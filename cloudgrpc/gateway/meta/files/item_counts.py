@@ -8,10 +8,10 @@ from peewee import JOIN, ColumnBase, ModelSelect, fn
 
 from cloudgrpc.core import jobs
 from cloudgrpc.core.accounts.item_limits import NEW_FOLDER, NO_ITEMS, ItemCounts
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.files import detached, tree
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.webdav.models import DavProperties
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.files import detached, tree
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.webdav.models import DavProperties
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

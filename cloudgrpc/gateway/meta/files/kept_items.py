@@ -14,19 +14,19 @@ from peewee import JOIN, SQL, ColumnBase, ModelSelect, ModelUpdate, fn
 
 from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.core.accounts.eviction import FreeableItem
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.models import IS_CONTENT, Entry, Extent, Version
-from cloudgrpc.meta.models import ROWS_PER_STEP, limit_condition
-from cloudgrpc.meta.replication.models import Chunk, Copy
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.gateway.meta.db import rows
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.files.models import IS_CONTENT, Entry, Extent, Version
+from cloudgrpc.gateway.meta.models import ROWS_PER_STEP, limit_condition
+from cloudgrpc.gateway.meta.replication.models import Chunk, Copy
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 IS_KEPT = Entry.kept_bytes.is_null(False)
 

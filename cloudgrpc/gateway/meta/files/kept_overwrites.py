@@ -14,17 +14,17 @@ from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files import overwrite_undo
 from cloudgrpc.core.files.overwrite_undo import PastVersion
 from cloudgrpc.core.files.rewind_planner import REWIND_DAYS
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import kept_items, kept_restores, trash, tree
-from cloudgrpc.meta.files.kept_items import HAS_REPLACED_VERSIONS
-from cloudgrpc.meta.files.models import Entry, FormerState, Version
-from cloudgrpc.meta.files.trash import TrashRestoreResult
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import kept_items, kept_restores, trash, tree
+from cloudgrpc.gateway.meta.files.kept_items import HAS_REPLACED_VERSIONS
+from cloudgrpc.gateway.meta.files.models import Entry, FormerState, Version
+from cloudgrpc.gateway.meta.files.trash import TrashRestoreResult
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.tree import DriveLimits, Principal
+    from cloudgrpc.gateway.meta.files.tree import DriveLimits, Principal
 
 _NOTHING = TrashRestoreResult()
 _FAILED = TrashRestoreResult(failed=1)

@@ -17,10 +17,10 @@ from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.item_limits import ItemCounts
 from cloudgrpc.core.paging import count_fitting
 from cloudgrpc.errors import Missing, PathTooLong, QuotaExceeded, TooDeep, TooManyItems
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.db import now, prefer_indexes
-from cloudgrpc.meta.files import (
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import quota
+from cloudgrpc.gateway.meta.db import now, prefer_indexes
+from cloudgrpc.gateway.meta.files import (
     audiences,
     change_tokens,
     changes,
@@ -35,16 +35,16 @@ from cloudgrpc.meta.files import (
     undo_log,
     versions,
 )
-from cloudgrpc.meta.files.entry_updates import DiscardHolder, ReviveEntry
-from cloudgrpc.meta.files.kept_items import HAS_REPLACED_VERSIONS, IS_KEPT
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.files.trash import RestoreTarget, TrashRecord, TrashRestoreResult
-from cloudgrpc.meta.models import DATABASE
+from cloudgrpc.gateway.meta.files.entry_updates import DiscardHolder, ReviveEntry
+from cloudgrpc.gateway.meta.files.kept_items import HAS_REPLACED_VERSIONS, IS_KEPT
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.files.trash import RestoreTarget, TrashRecord, TrashRestoreResult
+from cloudgrpc.gateway.meta.models import DATABASE
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from cloudgrpc.meta.files.tree import AccessibleEntry, DriveLimits, Principal
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, DriveLimits, Principal
 
 
 @dataclass(frozen=True)

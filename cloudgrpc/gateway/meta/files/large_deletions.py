@@ -11,13 +11,13 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, cast
 
 from cloudgrpc.core import jobs
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import prefer_indexes
-from cloudgrpc.meta.files import detached, item_counts, totals, tree
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.jobs import queue
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import quota
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import prefer_indexes
+from cloudgrpc.gateway.meta.files import detached, item_counts, totals, tree
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.jobs import queue
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -10,13 +10,13 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from peewee import JOIN, SQL, Select, Tuple, fn
 
-from cloudgrpc.meta.db import prefer_indexes, rows
-from cloudgrpc.meta.files import backup_files, deletion_effects, tree
-from cloudgrpc.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.db import prefer_indexes, rows
+from cloudgrpc.gateway.meta.files import backup_files, deletion_effects, tree
+from cloudgrpc.gateway.meta.files.models import Entry, Version
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.deletion_effects import DeletableFile
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.deletion_effects import DeletableFile
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 # Written exactly as in the partial index version_video_by_size. SQLite won't match the index if parameters are used.
 _IS_VIDEO = fn.LOWER(fn.SUBSTR(Version.mime_type, SQL("1"), SQL("6"))) == SQL("'video/'")

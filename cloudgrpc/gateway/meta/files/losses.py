@@ -7,13 +7,13 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import Missing, OwnerOnly
-from cloudgrpc.meta.db import prefer_indexes
-from cloudgrpc.meta.files import kept_items, preconditions, totals, trash, tree, versions
+from cloudgrpc.gateway.meta.db import prefer_indexes
+from cloudgrpc.gateway.meta.files import kept_items, preconditions, totals, trash, tree, versions
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 
 @dataclass(frozen=True)

@@ -8,16 +8,16 @@ from typing import TYPE_CHECKING
 from peewee import SQL, SelectBase
 
 from cloudgrpc.core.files.link_policy import INVITATION_PERMISSIONS
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import audiences
-from cloudgrpc.meta.links.models import AlbumMember, Link
-from cloudgrpc.meta.sharing.models import Share, is_unexpired
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import audiences
+from cloudgrpc.gateway.meta.links.models import AlbumMember, Link
+from cloudgrpc.gateway.meta.sharing.models import Share, is_unexpired
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.ancestry import Ancestry
+    from cloudgrpc.gateway.meta.files.ancestry import Ancestry
 
 PUBLIC = "public"
 # Every other kind of access is a public link.

@@ -19,21 +19,21 @@ from cloudgrpc.core import jobs
 from cloudgrpc.core.accounts.notifications import ManyFilesDeleted, ManyFilesOverwritten, Notification
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.errors import Missing
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import notifications
-from cloudgrpc.meta.accounts.models import Account, DeletingKey, MissingFile, Session
-from cloudgrpc.meta.db import now, prefer_indexes, refresh_stamps, rows
-from cloudgrpc.meta.files import moved_originals, tree
-from cloudgrpc.meta.files.models import Entry, FormerState, Version
-from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.sharing import member_deletions
-from cloudgrpc.meta.sharing.member_deletions import FolderCount
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import notifications
+from cloudgrpc.gateway.meta.accounts.models import Account, DeletingKey, MissingFile, Session
+from cloudgrpc.gateway.meta.db import now, prefer_indexes, refresh_stamps, rows
+from cloudgrpc.gateway.meta.files import moved_originals, tree
+from cloudgrpc.gateway.meta.files.models import Entry, FormerState, Version
+from cloudgrpc.gateway.meta.jobs import queue
+from cloudgrpc.gateway.meta.sharing import member_deletions
+from cloudgrpc.gateway.meta.sharing.member_deletions import FolderCount
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from cloudgrpc.meta.files.tree import Principal
-    from cloudgrpc.meta.sharing.member_deletions import SharedFolderLoss
+    from cloudgrpc.gateway.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.sharing.member_deletions import SharedFolderLoss
 
 # How long a device must pause before its changes are counted, so that the email reports the full number.
 DEBOUNCE_US = 30_000_000

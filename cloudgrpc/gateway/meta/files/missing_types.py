@@ -5,10 +5,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE, guess_type
-from cloudgrpc.meta.files.models import Version
+from cloudgrpc.gateway.meta.files.models import Version
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.tree import AccessibleEntry
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry
 
 
 def fill_from_name(file: AccessibleEntry) -> None:

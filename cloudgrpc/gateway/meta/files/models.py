@@ -21,9 +21,9 @@ from peewee import (
     TextField,
 )
 
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.models import Table
-from cloudgrpc.meta.replication.models import Chunk
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.models import Table
+from cloudgrpc.gateway.meta.replication.models import Chunk
 
 
 class Entry(Table):

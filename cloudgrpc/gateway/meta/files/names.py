@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TypedDict
 
+from cloudgrpc.base.text.collation import sort_key
 from cloudgrpc.core.files.paths import name_key
-from cloudgrpc.text.collation import sort_key
 
 
 class NameColumns(TypedDict):

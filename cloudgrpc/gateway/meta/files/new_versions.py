@@ -11,12 +11,12 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import Case, ModelInsert, Value, ValuesList, chunked, fn
 
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.files import backup_files, provenance
-from cloudgrpc.meta.files.models import Entry, Extent, Version
-from cloudgrpc.meta.models import get_fields
-from cloudgrpc.meta.photos import captions, media
-from cloudgrpc.meta.photos.models import Media, SideFile, StoredCaption
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.files import backup_files, provenance
+from cloudgrpc.gateway.meta.files.models import Entry, Extent, Version
+from cloudgrpc.gateway.meta.models import get_fields
+from cloudgrpc.gateway.meta.photos import captions, media
+from cloudgrpc.gateway.meta.photos.models import Media, SideFile, StoredCaption
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence

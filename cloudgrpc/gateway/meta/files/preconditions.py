@@ -9,17 +9,17 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import PreconditionFailed
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import refresh_stamps
-from cloudgrpc.meta.files import change_tokens, tree
-from cloudgrpc.meta.files.models import Entry
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import refresh_stamps
+from cloudgrpc.gateway.meta.files import change_tokens, tree
+from cloudgrpc.gateway.meta.files.models import Entry
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
     from peewee import ModelSelect
 
-    from cloudgrpc.meta.accounts.models import Account
+    from cloudgrpc.gateway.meta.accounts.models import Account
 
 
 def check(if_match: str, current_token: Callable[[], str], name: str) -> None:

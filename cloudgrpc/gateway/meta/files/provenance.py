@@ -6,9 +6,9 @@ from typing import Any
 
 from peewee import Expression, ModelSelect, fn
 
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.files.models import Entry, Version
 
 _Authored = Version.alias("authored")
 _Owner = Account.alias("author")

@@ -13,12 +13,12 @@ from typing import TYPE_CHECKING, Any, cast
 from peewee import Case, Expression, ModelDelete, ModelSelect, ModelUpdate, Select, chunked, fn
 
 from cloudgrpc.core import jobs
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import locked, now
-from cloudgrpc.meta.files import detached, entry_updates
-from cloudgrpc.meta.files.entry_updates import DetachFolders
-from cloudgrpc.meta.files.models import IS_CONTENT, Entry, Extent, Version
-from cloudgrpc.meta.replication.models import Chunk
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import locked, now
+from cloudgrpc.gateway.meta.files import detached, entry_updates
+from cloudgrpc.gateway.meta.files.entry_updates import DetachFolders
+from cloudgrpc.gateway.meta.files.models import IS_CONTENT, Entry, Extent, Version
+from cloudgrpc.gateway.meta.replication.models import Chunk
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence

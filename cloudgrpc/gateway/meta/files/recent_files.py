@@ -12,18 +12,18 @@ from peewee import SQL, ModelSelect
 from cloudgrpc.core.paging import count_fitting
 from cloudgrpc.core.sharing.consent import ACCEPTED
 from cloudgrpc.errors import Missing
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import prefer_indexes, rows
-from cloudgrpc.meta.files import descriptions, file_search, files, tree
-from cloudgrpc.meta.files.file_search import SearchHit
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import prefer_indexes, rows
+from cloudgrpc.gateway.meta.files import descriptions, file_search, files, tree
+from cloudgrpc.gateway.meta.files.file_search import SearchHit
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.sharing import sharing
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.descriptions import File
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 # When a file was stored, and its ID.
 Cursor = tuple[int, str]

@@ -40,12 +40,12 @@ from cloudgrpc.errors import (
     TooDeep,
     TooManyItems,
 )
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import notifications
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import (
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import notifications
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import (
     audiences,
     change_tokens,
     changes,
@@ -59,16 +59,16 @@ from cloudgrpc.meta.files import (
     undo_log,
     versions,
 )
-from cloudgrpc.meta.files.models import Entry, Rewind, Version
-from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.photos.models import Media
+from cloudgrpc.gateway.meta.files.models import Entry, Rewind, Version
+from cloudgrpc.gateway.meta.jobs import queue
+from cloudgrpc.gateway.meta.photos.models import Media
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence, Set
 
     from cloudgrpc.core.files.rewind_changes import RewindChange
     from cloudgrpc.core.files.rewind_planner import RewindSimulation, RewindStep
-    from cloudgrpc.meta.files.tree import DriveLimits, Principal, StoredEntry
+    from cloudgrpc.gateway.meta.files.tree import DriveLimits, Principal, StoredEntry
 
 # The job queue takes over a rewind if no step has been applied for this long.
 IDLE_TIMEOUT_US = 60_000_000

@@ -20,11 +20,11 @@ from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.core.files.temporary_names import is_temporary
 from cloudgrpc.errors import CloudError
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import (
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import quota
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.files import (
     auto_free,
     changes,
     copying,
@@ -39,18 +39,18 @@ from cloudgrpc.meta.files import (
     tree,
     versions,
 )
-from cloudgrpc.meta.files.entry_updates import AbsorbFile, RevertVersion, TakePlace
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.models import DATABASE
-from cloudgrpc.meta.sharing import moved_out
-from cloudgrpc.meta.webdav import properties
+from cloudgrpc.gateway.meta.files.entry_updates import AbsorbFile, RevertVersion, TakePlace
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.models import DATABASE
+from cloudgrpc.gateway.meta.sharing import moved_out
+from cloudgrpc.gateway.meta.webdav import properties
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from peewee import ModelSelect
 
-    from cloudgrpc.meta.files.tree import AccessibleEntry, DriveLimits, Principal
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, DriveLimits, Principal
 
 # For paths that already existed, which don't need to be checked against the limits again.
 _UNLIMITED = tree.DriveLimits(tree.MAX_RECURSION_DEPTH, 1 << 30)

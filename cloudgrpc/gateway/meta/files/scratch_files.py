@@ -11,20 +11,20 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.core.files.saves import MAX_SAVE_DURATION_US, SaveLeftover, classify_leftover
 from cloudgrpc.core.files.temporary_names import is_temporary, parse_backup_name, parse_lock_name
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import damage, digests, tree
-from cloudgrpc.meta.files.models import Entry, ScratchFile, Version
-from cloudgrpc.meta.links.models import AlbumMember, Link
-from cloudgrpc.meta.sharing.models import Share
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.files import damage, digests, tree
+from cloudgrpc.gateway.meta.files.models import Entry, ScratchFile, Version
+from cloudgrpc.gateway.meta.links.models import AlbumMember, Link
+from cloudgrpc.gateway.meta.sharing.models import Share
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from peewee import ModelDelete, ModelInsert, ModelSelect
 
-    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, Principal
 
 # The maximum number of versions to compare with one deleted file.
 MAX_COMPARED_VERSIONS = 100

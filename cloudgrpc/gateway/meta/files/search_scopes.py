@@ -12,20 +12,20 @@ from typing import TYPE_CHECKING, NamedTuple
 from peewee import SQL, ColumnBase, NodeList
 
 from cloudgrpc.core.sharing.consent import ACCEPTED
-from cloudgrpc.meta.db import is_postgres
-from cloudgrpc.meta.files import file_search, tree
-from cloudgrpc.meta.files.descriptions import File
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.models import DATABASE
-from cloudgrpc.meta.photos import hidden_filter
-from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.gateway.meta.db import is_postgres
+from cloudgrpc.gateway.meta.files import file_search, tree
+from cloudgrpc.gateway.meta.files.descriptions import File
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.models import DATABASE
+from cloudgrpc.gateway.meta.photos import hidden_filter
+from cloudgrpc.gateway.meta.sharing import sharing
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
     from cloudgrpc.core.files.search_words import SearchWords
-    from cloudgrpc.meta.files.file_search import SearchFilter, SearchHit
-    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
+    from cloudgrpc.gateway.meta.files.file_search import SearchFilter, SearchHit
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, Principal
 
 SHARES_PER_QUERY = 1000
 

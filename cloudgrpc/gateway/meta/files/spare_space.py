@@ -13,14 +13,14 @@ from peewee import JOIN, SQL, ModelSelect, fn
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts import eviction
 from cloudgrpc.core.accounts.eviction import ContentKind, FreeableItem, Shortage
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import prefer_indexes, rows
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import changes, kept_items, tree
-from cloudgrpc.meta.files.ancestry import Ancestry
-from cloudgrpc.meta.files.models import Entry, Extent, Version
-from cloudgrpc.meta.replication.models import Chunk, Copy
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import prefer_indexes, rows
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import changes, kept_items, tree
+from cloudgrpc.gateway.meta.files.ancestry import Ancestry
+from cloudgrpc.gateway.meta.files.models import Entry, Extent, Version
+from cloudgrpc.gateway.meta.replication.models import Chunk, Copy
 
 
 def find_accounts_with_excess() -> list[str]:

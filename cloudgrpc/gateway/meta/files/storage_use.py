@@ -7,16 +7,16 @@ from typing import TYPE_CHECKING
 
 from peewee import ModelSelect, fn
 
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import prefer_indexes
-from cloudgrpc.meta.files import spare_space, totals, tree
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.transfers import reservations
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import quota
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import prefer_indexes
+from cloudgrpc.gateway.meta.files import spare_space, totals, tree
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.transfers import reservations
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 
 @dataclass(frozen=True)

@@ -15,12 +15,12 @@ from peewee import EXCLUDED, JOIN, ColumnBase, ModelDelete, ModelInsert, ModelSe
 
 from cloudgrpc.core import jobs
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.files import detached, tree
-from cloudgrpc.meta.files.models import DriveTotal, Entry, Version
-from cloudgrpc.meta.photos.models import Media
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import rows
+from cloudgrpc.gateway.meta.files import detached, tree
+from cloudgrpc.gateway.meta.files.models import DriveTotal, Entry, Version
+from cloudgrpc.gateway.meta.photos.models import Media
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence

@@ -27,12 +27,12 @@ from cloudgrpc.errors import (
     TooDeep,
     WouldReveal,
 )
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import (
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.gateway.meta.db import rows
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import (
     actors,
     audiences,
     authors,
@@ -47,17 +47,17 @@ from cloudgrpc.meta.files import (
     preconditions,
     tree,
 )
-from cloudgrpc.meta.files.entry_updates import RestoreEntry
-from cloudgrpc.meta.files.models import DisplacedEntry, Entry, Version
-from cloudgrpc.meta.prepared import fetch_records
-from cloudgrpc.meta.sharing import editor_restores, shared_trash
+from cloudgrpc.gateway.meta.files.entry_updates import RestoreEntry
+from cloudgrpc.gateway.meta.files.models import DisplacedEntry, Entry, Version
+from cloudgrpc.gateway.meta.prepared import fetch_records
+from cloudgrpc.gateway.meta.sharing import editor_restores, shared_trash
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
-    from cloudgrpc.meta.files.entry_updates import Update
-    from cloudgrpc.meta.files.tree import AccessibleEntry, DriveLimits, Principal, StoredEntry
-    from cloudgrpc.meta.sharing.shared_trash import TrashOrigin
+    from cloudgrpc.gateway.meta.files.entry_updates import Update
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, DriveLimits, Principal, StoredEntry
+    from cloudgrpc.gateway.meta.sharing.shared_trash import TrashOrigin
 
 
 @dataclass(frozen=True)

@@ -12,13 +12,13 @@ from peewee import SQL, Expression, ModelSelect, Tuple, fn
 
 from cloudgrpc.core.accounts import eviction
 from cloudgrpc.core.accounts.eviction import ContentKind, FileVersion, FreeableItem, Shortage
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.files import kept_items, tree
-from cloudgrpc.meta.files.holds import covers_trash, covers_version, list_timestamps
-from cloudgrpc.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import rows
+from cloudgrpc.gateway.meta.events.models import Event
+from cloudgrpc.gateway.meta.files import kept_items, tree
+from cloudgrpc.gateway.meta.files.holds import covers_trash, covers_version, list_timestamps
+from cloudgrpc.gateway.meta.files.models import Entry, Version
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Set

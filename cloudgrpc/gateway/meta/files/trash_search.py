@@ -9,17 +9,17 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from peewee import SQL, NodeList
 
-from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.files import changes, trash, tree
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.files.search_scopes import is_one_of
-from cloudgrpc.meta.prepared import fetch_records
-from cloudgrpc.meta.sharing import shared_trash
+from cloudgrpc.gateway.meta.db import rows
+from cloudgrpc.gateway.meta.files import changes, trash, tree
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.files.search_scopes import is_one_of
+from cloudgrpc.gateway.meta.prepared import fetch_records
+from cloudgrpc.gateway.meta.sharing import shared_trash
 
 if TYPE_CHECKING:
     from cloudgrpc.core.files.search_words import SearchWords
-    from cloudgrpc.meta.files.trash import TrashRecord
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.trash import TrashRecord
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 
 class _DeletedFolder(NamedTuple):

@@ -24,12 +24,12 @@ from cloudgrpc.errors import (
     ReadOnlyShare,
     TooDeep,
 )
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import is_postgres, locked, now, rows, start_clock
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.links.models import AlbumMember
-from cloudgrpc.meta.sharing.models import FolderOffer, Share, is_unexpired
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import is_postgres, locked, now, rows, start_clock
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.links.models import AlbumMember
+from cloudgrpc.gateway.meta.sharing.models import FolderOffer, Share, is_unexpired
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence

@@ -11,16 +11,16 @@ from peewee import JOIN, Case, Cast, Expression, ModelDelete, ModelInsert, Model
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files.rewind_planner import REWIND_DAYS
 from cloudgrpc.core.files.timeline import DELETED_VERSION, DriveTimeline, EntryState, PreviousEntryState
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.kept_items import IS_KEPT
-from cloudgrpc.meta.files.models import Entry, FormerState, Version
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.files.kept_items import IS_KEPT
+from cloudgrpc.gateway.meta.files.models import Entry, FormerState, Version
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 # The extra day gives a rewind to the earliest restore point time to finish.
 RETENTION_US = (REWIND_DAYS + 1) * DAY_US

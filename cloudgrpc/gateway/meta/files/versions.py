@@ -15,13 +15,13 @@ from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.core.files.folder_history import FolderHistoryChange
 from cloudgrpc.core.files.retention import StoredVersion
 from cloudgrpc.errors import Missing, VersionNewest, VersionUnknown, WouldReveal
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import (
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import quota
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import (
     audiences,
     authors,
     auto_free,
@@ -33,17 +33,17 @@ from cloudgrpc.meta.files import (
     preconditions,
     tree,
 )
-from cloudgrpc.meta.files.changes import check_version, delete_versions, lock_entry, record
-from cloudgrpc.meta.files.entry_updates import RewindVersion, SetVersion, VersionCause
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.files.new_versions import EntryClone, add_copies
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.sharing import editor_restores, shared_versions
+from cloudgrpc.gateway.meta.files.changes import check_version, delete_versions, lock_entry, record
+from cloudgrpc.gateway.meta.files.entry_updates import RewindVersion, SetVersion, VersionCause
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.files.new_versions import EntryClone, add_copies
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.sharing import editor_restores, shared_versions
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, Principal
 
 
 @dataclass(frozen=True)

@@ -16,19 +16,19 @@ from peewee import JOIN, SQL, ModelSelect, NodeList, Select, Tuple
 
 from cloudgrpc.core.files.search_words import MAX_WORDS
 from cloudgrpc.core.paging import count_fitting
-from cloudgrpc.meta.db import prefer_indexes, rows
-from cloudgrpc.meta.files import file_search, search_scopes
-from cloudgrpc.meta.files.file_search import SearchPage
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.files.search_scopes import FoundPath, SearchedFolder, is_one_of
-from cloudgrpc.meta.models import DATABASE
+from cloudgrpc.gateway.meta.db import prefer_indexes, rows
+from cloudgrpc.gateway.meta.files import file_search, search_scopes
+from cloudgrpc.gateway.meta.files.file_search import SearchPage
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.files.search_scopes import FoundPath, SearchedFolder, is_one_of
+from cloudgrpc.gateway.meta.models import DATABASE
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from cloudgrpc.meta.files.file_search import SearchFilter
-    from cloudgrpc.meta.files.search_scopes import Scope, WordQuery
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.file_search import SearchFilter
+    from cloudgrpc.gateway.meta.files.search_scopes import Scope, WordQuery
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 # (pass, parent ID, kind, sort key). Pass 0 covers the shared entries themselves, with their own ID as the second value.
 Cursor = tuple[int, str, str, str]

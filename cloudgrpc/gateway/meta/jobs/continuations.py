@@ -11,7 +11,7 @@ from enum import StrEnum
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core import jobs
-from cloudgrpc.meta.jobs import queue
+from cloudgrpc.gateway.meta.jobs import queue
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping

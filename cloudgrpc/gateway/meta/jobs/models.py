@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from peewee import BigIntegerField, CompositeKey, ForeignKeyField, IntegerField, TextField
 
-from cloudgrpc.meta.files.models import Version
-from cloudgrpc.meta.models import Table
+from cloudgrpc.gateway.meta.files.models import Version
+from cloudgrpc.gateway.meta.models import Table
 
 
 class Job(Table):

@@ -17,10 +17,10 @@ from typing import TYPE_CHECKING, Any
 from peewee import SQL, ColumnBase, Expression, ModelDelete, ModelInsert, ModelSelect, ModelUpdate, Select, Value, fn
 
 from cloudgrpc.core import jobs
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import locked, now, read_clock
-from cloudgrpc.meta.jobs.models import Job
-from cloudgrpc.meta.models import limit_condition, new_id
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import locked, now, read_clock
+from cloudgrpc.gateway.meta.jobs.models import Job
+from cloudgrpc.gateway.meta.models import limit_condition, new_id
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence

@@ -21,15 +21,15 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import ContentTakenDown, InvitationStopped, LinksSuspended
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.links import takedowns, traffic
-from cloudgrpc.meta.links.models import Report
-from cloudgrpc.meta.links.visits import VisitorPrincipal
-from cloudgrpc.meta.sharing.models import Share, is_unexpired
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.links import takedowns, traffic
+from cloudgrpc.gateway.meta.links.models import Report
+from cloudgrpc.gateway.meta.links.visits import VisitorPrincipal
+from cloudgrpc.gateway.meta.sharing.models import Share, is_unexpired
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -37,10 +37,10 @@ if TYPE_CHECKING:
     from peewee import ModelSelect
 
     from cloudgrpc.core.accounts.access_keys import KeyScope
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
-    from cloudgrpc.meta.links.traffic import TrafficPayer
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.files.descriptions import File
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, Principal
+    from cloudgrpc.gateway.meta.links.traffic import TrafficPayer
 
 
 @dataclass(frozen=True)

@@ -16,23 +16,23 @@ from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.core.photos import search
 from cloudgrpc.errors import AlbumFull, AlbumUnknown, InvalidField, TooManyAlbums
-from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.backups import revocations
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.files import audiences, change_tokens, descriptions, tree
-from cloudgrpc.meta.files.ancestry import Ancestry
-from cloudgrpc.meta.files.file_search import SearchHit
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.links.models import Album, AlbumMember, Link
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.photos import hidden_filter, timeline
-from cloudgrpc.meta.photos.models import Media
+from cloudgrpc.gateway.meta.accounts import quota
+from cloudgrpc.gateway.meta.backups import revocations
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.files import audiences, change_tokens, descriptions, tree
+from cloudgrpc.gateway.meta.files.ancestry import Ancestry
+from cloudgrpc.gateway.meta.files.file_search import SearchHit
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.links.models import Album, AlbumMember, Link
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.photos import hidden_filter, timeline
+from cloudgrpc.gateway.meta.photos.models import Media
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
+    from cloudgrpc.gateway.meta.files.descriptions import File
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, Principal
 
 MAX_NUMBER_DIGITS = 9
 

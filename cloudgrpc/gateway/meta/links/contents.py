@@ -5,21 +5,21 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.base.text.collation import sort_key
 from cloudgrpc.errors import Missing
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.files import descriptions, files
-from cloudgrpc.meta.files.descriptions import File, Folder
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.links import access_check, albums
-from cloudgrpc.meta.photos import hidden_filter, sidecar_files
-from cloudgrpc.text.collation import sort_key
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.files import descriptions, files
+from cloudgrpc.gateway.meta.files.descriptions import File, Folder
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.links import access_check, albums
+from cloudgrpc.gateway.meta.photos import hidden_filter, sidecar_files
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from peewee import ModelSelect
 
-    from cloudgrpc.meta.links.visits import VisitorPrincipal
+    from cloudgrpc.gateway.meta.links.visits import VisitorPrincipal
 
 # Read several members at a time, because some may be in the trash.
 LOOK_AHEAD = 8

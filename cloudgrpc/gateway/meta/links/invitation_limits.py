@@ -12,23 +12,23 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.accounts.mailboxes import hash_email
 from cloudgrpc.core.files.link_policy import INVITATION_PERMISSIONS
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.backups import revocations
-from cloudgrpc.meta.backups.models import InvitationLimit
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.ancestry import Ancestry
-from cloudgrpc.meta.links.models import Link
-from cloudgrpc.meta.sharing.models import Share
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.backups import revocations
+from cloudgrpc.gateway.meta.backups.models import InvitationLimit
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.files.ancestry import Ancestry
+from cloudgrpc.gateway.meta.links.models import Link
+from cloudgrpc.gateway.meta.sharing.models import Share
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
 
     from peewee import ModelSelect
 
-    from cloudgrpc.meta.backups.journal import Row
-    from cloudgrpc.meta.files.tree import AccessibleEntry
+    from cloudgrpc.gateway.meta.backups.journal import Row
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry
 
 
 class LimitKind(StrEnum):

@@ -8,17 +8,17 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.files.link_policy import INVITATION_PERMISSIONS
 from cloudgrpc.core.sharing.consent import ACCEPTED, BLOCKED
 from cloudgrpc.errors import LinkEnded, Missing, OwnerBlocked, RemovedFromFolder
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.links import invitation_limits, takedowns
-from cloudgrpc.meta.links.invitation_limits import LimitKind
-from cloudgrpc.meta.links.links import get_state, select_with_owners
-from cloudgrpc.meta.links.models import Link
-from cloudgrpc.meta.sharing import contacts, sharing
-from cloudgrpc.meta.sharing.models import Share, is_unexpired
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.links import invitation_limits, takedowns
+from cloudgrpc.gateway.meta.links.invitation_limits import LimitKind
+from cloudgrpc.gateway.meta.links.links import get_state, select_with_owners
+from cloudgrpc.gateway.meta.links.models import Link
+from cloudgrpc.gateway.meta.sharing import contacts, sharing
+from cloudgrpc.gateway.meta.sharing.models import Share, is_unexpired
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 
 @dataclass(frozen=True)

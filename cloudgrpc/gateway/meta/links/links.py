@@ -14,29 +14,29 @@ from cloudgrpc.core.files.link_policy import LinkOptions, apply_overrides
 from cloudgrpc.core.paging import count_fitting
 from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.errors import InvalidField, LinksSuspended, LinkUnknown, TooManyLinks
-from cloudgrpc.meta.accounts import quota, users
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.backups import revocations
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import preconditions, tree
-from cloudgrpc.meta.files.ancestry import Ancestry
-from cloudgrpc.meta.files.changes import lock_entry
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.jobs import continuations
-from cloudgrpc.meta.jobs.continuations import ITEMS_PER_STEP, Step
-from cloudgrpc.meta.links import albums, takedowns
-from cloudgrpc.meta.links.models import Album, Link
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.photos import video_copies
+from cloudgrpc.gateway.meta.accounts import quota, users
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.backups import revocations
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import preconditions, tree
+from cloudgrpc.gateway.meta.files.ancestry import Ancestry
+from cloudgrpc.gateway.meta.files.changes import lock_entry
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.jobs import continuations
+from cloudgrpc.gateway.meta.jobs.continuations import ITEMS_PER_STEP, Step
+from cloudgrpc.gateway.meta.links import albums, takedowns
+from cloudgrpc.gateway.meta.links.models import Album, Link
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.photos import video_copies
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
 
     from cloudgrpc.core.files.link_policy import LinkPolicy
     from cloudgrpc.core.nodes.peers import PeerInfo
-    from cloudgrpc.meta.files.tree import Principal
-    from cloudgrpc.meta.sharing.sharing import Cursor
+    from cloudgrpc.gateway.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.sharing.sharing import Cursor
 
     # A subset of the `LinkOptions` fields.
     TermOverrides = Mapping[str, Any]

@@ -14,15 +14,15 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.kept_items import HAS_REPLACED_VERSIONS
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.links import albums, takedowns
-from cloudgrpc.meta.links.models import Link, ReportedFile
-from cloudgrpc.meta.links.takedowns import TakedownContent
-from cloudgrpc.meta.models import new_id
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import rows
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.files.kept_items import HAS_REPLACED_VERSIONS
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.links import albums, takedowns
+from cloudgrpc.gateway.meta.links.models import Link, ReportedFile
+from cloudgrpc.gateway.meta.links.takedowns import TakedownContent
+from cloudgrpc.gateway.meta.models import new_id
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence

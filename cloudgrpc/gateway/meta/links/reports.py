@@ -16,14 +16,14 @@ from cloudgrpc.core.accounts import notifications as words
 from cloudgrpc.core.accounts.rate_limit import RateLimit, ceil_seconds
 from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.errors import InvalidField, LinkEnded, LinkUnknown, TooManyCalls
-from cloudgrpc.meta.accounts import notifications, rate_limits, users
-from cloudgrpc.meta.accounts.models import AccessKey, Account
-from cloudgrpc.meta.backups import revocations
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.links import links, reported_files, takedowns
-from cloudgrpc.meta.links.models import Link, Report, ReportedFile
+from cloudgrpc.gateway.meta.accounts import notifications, rate_limits, users
+from cloudgrpc.gateway.meta.accounts.models import AccessKey, Account
+from cloudgrpc.gateway.meta.backups import revocations
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.links import links, reported_files, takedowns
+from cloudgrpc.gateway.meta.links.models import Link, Report, ReportedFile
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

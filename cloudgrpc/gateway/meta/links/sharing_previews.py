@@ -9,18 +9,18 @@ from peewee import JOIN
 
 from cloudgrpc.core.sharing.audience import GrantKind
 from cloudgrpc.errors import Missing
-from cloudgrpc.meta.db import prefer_indexes, rows
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.ancestry import Ancestry
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.links import albums
-from cloudgrpc.meta.links.models import AlbumMember
-from cloudgrpc.meta.sharing import readers
+from cloudgrpc.gateway.meta.db import prefer_indexes, rows
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.files.ancestry import Ancestry
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.links import albums
+from cloudgrpc.gateway.meta.links.models import AlbumMember
+from cloudgrpc.gateway.meta.sharing import readers
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 # The maximum number of files and folders to read.
 MAX_ENTRIES = 5000

@@ -13,19 +13,19 @@ from typing import TYPE_CHECKING
 from peewee import ModelInsert, ModelSelect, Value
 
 from cloudgrpc.errors import ContentTakenDown
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import digests, tree
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.links.models import AlbumMember, Link, Report, TakenDown
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import rows
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.files import digests, tree
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.links.models import AlbumMember, Link, Report, TakenDown
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.files.tree import AccessibleEntry
+    from cloudgrpc.gateway.meta.files.descriptions import File
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry
 
 UNKNOWN_DIGEST = ""
 

@@ -13,11 +13,11 @@ from peewee import Case, ColumnBase, ModelSelect
 
 from cloudgrpc.core.accounts.notifications import LinksPaused
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import notifications, users
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.links.models import Link
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import notifications, users
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.links.models import Link
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping

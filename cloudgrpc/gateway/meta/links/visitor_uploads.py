@@ -12,19 +12,19 @@ from cloudgrpc.core.accounts.notifications import FilesReceived
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.link_policy import make_archive_name
 from cloudgrpc.errors import AlbumFull, LinkEnded, LinkFull, Missing
-from cloudgrpc.meta.accounts import notifications
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import changes, tree
-from cloudgrpc.meta.links import albums, visits
-from cloudgrpc.meta.links.models import Album, Link
-from cloudgrpc.meta.photos import received_photos
-from cloudgrpc.meta.sharing import readers
-from cloudgrpc.meta.transfers.models import Upload
+from cloudgrpc.gateway.meta.accounts import notifications
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import changes, tree
+from cloudgrpc.gateway.meta.links import albums, visits
+from cloudgrpc.gateway.meta.links.models import Album, Link
+from cloudgrpc.gateway.meta.photos import received_photos
+from cloudgrpc.gateway.meta.sharing import readers
+from cloudgrpc.gateway.meta.transfers.models import Upload
 
 if TYPE_CHECKING:
     from cloudgrpc.core.files.folder_history import FolderHistoryChange
-    from cloudgrpc.meta.links.visits import VisitorPrincipal
+    from cloudgrpc.gateway.meta.links.visits import VisitorPrincipal
 
 # The limit per link, so that visitors can't use up the owner's entry limit with empty files.
 MAX_FILES = 10_000

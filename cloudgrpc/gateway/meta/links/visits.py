@@ -14,18 +14,18 @@ from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files.link_downloads import VisitorDownloadCount, is_continuation
 from cloudgrpc.core.files.link_policy import INVITATION_PERMISSIONS, LinkOptions
 from cloudgrpc.errors import LinkEnded, LinkUsedUp
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import rate_limits
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.backups import revocations
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.db import locked, now
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.links.links import describe_target, get_state, get_terms, select_with_owners
-from cloudgrpc.meta.links.models import Album, Link, LinkDownload
-from cloudgrpc.meta.links.traffic import TrafficPayer
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import rate_limits
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.backups import revocations
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.gateway.meta.db import locked, now
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.links.links import describe_target, get_state, get_terms, select_with_owners
+from cloudgrpc.gateway.meta.links.models import Album, Link, LinkDownload
+from cloudgrpc.gateway.meta.links.traffic import TrafficPayer
 
 if TYPE_CHECKING:
     from cloudgrpc.core.files.link_downloads import DownloadPortion

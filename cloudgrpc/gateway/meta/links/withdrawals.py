@@ -16,19 +16,19 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.backups.revocations import RevocationKind
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.backups import revocations
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.links.models import AlbumMember, Link
-from cloudgrpc.meta.sharing.models import Share
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.backups import revocations
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.links.models import AlbumMember, Link
+from cloudgrpc.gateway.meta.sharing.models import Share
 
 if TYPE_CHECKING:
     from collections.abc import Sequence, Set
 
     from peewee import ModelSelect, SelectBase
 
-    from cloudgrpc.meta.files.tree import AccessibleEntry
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry
 
 # Recorded in place of a non-empty folder's ID. A backup may lack the folder but still have its contents in the link or
 # share, so the revocation must match any entry.

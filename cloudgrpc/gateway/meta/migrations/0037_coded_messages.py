@@ -6,7 +6,7 @@ from typing import Any
 from peewee import Database
 from playhouse.migrate import SchemaMigrator
 
-from cloudgrpc.old_formats import messages
+from cloudgrpc.base.old_formats import messages
 
 PRICE_CURRENCY = """INSERT INTO site_setting (name, value)
     SELECT 'tiers_currency', '"XAF"' FROM site_setting WHERE name = 'tiers' ON CONFLICT DO NOTHING"""

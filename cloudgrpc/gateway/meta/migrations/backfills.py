@@ -11,23 +11,23 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import fn
 
+from cloudgrpc.base.text.collation import sort_key
 from cloudgrpc.core.accounts.mailboxes import hash_mailbox
 from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE, guess_type
 from cloudgrpc.core.files.paths import find_free_name, name_key, replace_control_chars
 from cloudgrpc.core.sharing.consent import ACCEPTED
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import mailboxes, notifications, quota
-from cloudgrpc.meta.accounts.models import Account, Mailbox
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.files import entry_updates, totals, tree
-from cloudgrpc.meta.files.ancestry import Ancestry
-from cloudgrpc.meta.files.entry_updates import RepairName
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.models import DATABASE
-from cloudgrpc.meta.photos import media
-from cloudgrpc.meta.sharing import share_names, share_tombstones
-from cloudgrpc.meta.sharing.models import Share, ShareName
-from cloudgrpc.text.collation import sort_key
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import mailboxes, notifications, quota
+from cloudgrpc.gateway.meta.accounts.models import Account, Mailbox
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.files import entry_updates, totals, tree
+from cloudgrpc.gateway.meta.files.ancestry import Ancestry
+from cloudgrpc.gateway.meta.files.entry_updates import RepairName
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.models import DATABASE
+from cloudgrpc.gateway.meta.photos import media
+from cloudgrpc.gateway.meta.sharing import share_names, share_tombstones
+from cloudgrpc.gateway.meta.sharing.models import Share, ShareName
 
 if TYPE_CHECKING:
     from collections.abc import Collection

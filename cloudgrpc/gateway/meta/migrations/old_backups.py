@@ -18,18 +18,18 @@ from typing import TYPE_CHECKING
 import peewee
 from playhouse.migrations import Runner
 
+from cloudgrpc.base.old_formats import backups as old_files
 from cloudgrpc.core.backups.backup_format import BackupHeader, BackupTableHeading, TableRows
 from cloudgrpc.core.backups.change_log import REMOVED_PREFIX
 from cloudgrpc.errors import BackupUnreadable, LocalFile
-from cloudgrpc.meta import schema_steps, sqlite_writer
-from cloudgrpc.meta.backups import backup
-from cloudgrpc.meta.models import get_fields, get_primary_key
-from cloudgrpc.old_formats import backups as old_files
+from cloudgrpc.gateway.meta import schema_steps, sqlite_writer
+from cloudgrpc.gateway.meta.backups import backup
+from cloudgrpc.gateway.meta.models import get_fields, get_primary_key
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
 
-    from cloudgrpc.meta.models import Table
+    from cloudgrpc.gateway.meta.models import Table
 
     Parts = Iterator[BackupHeader | TableRows]
 

@@ -8,14 +8,14 @@ from typing import Any
 from peewee import Select, fn
 
 from cloudgrpc.core.jobs import KINDS
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.backups.models import ChangeLog
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.jobs.models import Job
-from cloudgrpc.meta.models import DATABASE
-from cloudgrpc.meta.nodes.models import Node
-from cloudgrpc.meta.replication.models import AuditNote
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.backups.models import ChangeLog
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.events.models import Event
+from cloudgrpc.gateway.meta.jobs.models import Job
+from cloudgrpc.gateway.meta.models import DATABASE
+from cloudgrpc.gateway.meta.nodes.models import Node
+from cloudgrpc.gateway.meta.replication.models import AuditNote
 
 
 @dataclass(frozen=True)

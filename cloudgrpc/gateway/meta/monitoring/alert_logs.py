@@ -5,7 +5,7 @@ from __future__ import annotations
 import msgspec
 
 from cloudgrpc.core.monitoring.alerts import AlertState
-from cloudgrpc.meta.monitoring.models import AlertLog
+from cloudgrpc.gateway.meta.monitoring.models import AlertLog
 
 # Built at import time, because msgspec can crash if two threads make the first use of a type concurrently.
 _DECODER = msgspec.json.Decoder(AlertState)

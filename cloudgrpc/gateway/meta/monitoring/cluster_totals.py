@@ -11,9 +11,9 @@ from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.core.replication.placement import count_target_copies
 from cloudgrpc.core.replication.pool import PoolUsage
 from cloudgrpc.core.replication.tally import compute_redundancy, sum_tallies
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.payments.models import IS_REAL_MONEY, Payment
-from cloudgrpc.meta.replication import spread, tallies
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.payments.models import IS_REAL_MONEY, Payment
+from cloudgrpc.gateway.meta.replication import spread, tallies
 
 
 @dataclass(frozen=True)

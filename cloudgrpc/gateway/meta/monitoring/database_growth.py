@@ -4,7 +4,7 @@ from contextlib import suppress
 
 import peewee
 
-from cloudgrpc.meta.models import DATABASE
+from cloudgrpc.gateway.meta.models import DATABASE
 
 # About 1 MB, which is what a few hundred uploads add.
 ROWS = 30_000

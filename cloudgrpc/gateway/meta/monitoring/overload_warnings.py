@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.monitoring.models import OverloadWarning
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.monitoring.models import OverloadWarning
 
 if TYPE_CHECKING:
     from peewee import ModelInsert, ModelSelect

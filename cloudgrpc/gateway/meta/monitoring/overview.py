@@ -8,24 +8,24 @@ from typing import TYPE_CHECKING
 
 from peewee import SQL, Case, ColumnBase, ModelSelect, fn
 
-from cloudgrpc.meta.accounts import overcommit
-from cloudgrpc.meta.accounts.models import Account, Session
-from cloudgrpc.meta.accounts.users import IS_NOT_REMOVED
-from cloudgrpc.meta.backups import node_backups
-from cloudgrpc.meta.clock import confirmed_time, uptime
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.models import Cluster
-from cloudgrpc.meta.nodes import nodes
-from cloudgrpc.meta.nodes.models import Node
-from cloudgrpc.meta.nodes.node_admin import count_stuck_copies, estimate_copies
-from cloudgrpc.meta.payments import sales
-from cloudgrpc.meta.payments.models import IS_REAL_MONEY, Payment, Voucher, is_test_sale
-from cloudgrpc.meta.transfers.models import Upload
-from cloudgrpc.text.collation import sort_key
+from cloudgrpc.base.text.collation import sort_key
+from cloudgrpc.gateway.meta.accounts import overcommit
+from cloudgrpc.gateway.meta.accounts.models import Account, Session
+from cloudgrpc.gateway.meta.accounts.users import IS_NOT_REMOVED
+from cloudgrpc.gateway.meta.backups import node_backups
+from cloudgrpc.gateway.meta.clock import confirmed_time, uptime
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.models import Cluster
+from cloudgrpc.gateway.meta.nodes import nodes
+from cloudgrpc.gateway.meta.nodes.models import Node
+from cloudgrpc.gateway.meta.nodes.node_admin import count_stuck_copies, estimate_copies
+from cloudgrpc.gateway.meta.payments import sales
+from cloudgrpc.gateway.meta.payments.models import IS_REAL_MONEY, Payment, Voucher, is_test_sale
+from cloudgrpc.gateway.meta.transfers.models import Upload
 
 if TYPE_CHECKING:
     from cloudgrpc.core.clock import ClockState
-    from cloudgrpc.meta.nodes.nodes import NodeState
+    from cloudgrpc.gateway.meta.nodes.nodes import NodeState
 
 DAY_US = 86_400_000_000
 

@@ -11,9 +11,9 @@ import msgspec
 from msgspec.structs import replace
 
 from cloudgrpc.core.monitoring.task_errors import TaskError, TaskErrors
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.monitoring.models import TaskErrorLog
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.monitoring.models import TaskErrorLog
 
 if TYPE_CHECKING:
     from peewee import ModelSelect

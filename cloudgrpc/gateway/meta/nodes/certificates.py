@@ -7,6 +7,7 @@ from typing import Any
 
 from peewee import ColumnBase, ModelDelete, ModelSelect, fn
 
+from cloudgrpc.base.text.collation import sort_key
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.core.clock import TOLERANCE_US
@@ -25,16 +26,15 @@ from cloudgrpc.errors import (
     JoinCodeUnknown,
     JoinCodeUsed,
 )
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import rate_limits
-from cloudgrpc.meta.backups import revocations
-from cloudgrpc.meta.clock import uptime
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.db import locked, now, rows
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.nodes.models import Certificate, Invite, Node, RemovedNode
-from cloudgrpc.text.collation import sort_key
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import rate_limits
+from cloudgrpc.gateway.meta.backups import revocations
+from cloudgrpc.gateway.meta.clock import uptime
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.gateway.meta.db import locked, now, rows
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.events.models import Event
+from cloudgrpc.gateway.meta.nodes.models import Certificate, Invite, Node, RemovedNode
 
 # How long revoked certificates and join codes are kept for listings after they expire.
 RETENTION_US = 30 * 86400 * 1_000_000

@@ -6,9 +6,9 @@ gateway's address while it drains.
 
 from __future__ import annotations
 
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.models import Lease
-from cloudgrpc.meta.nodes import nodes
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.models import Lease
+from cloudgrpc.gateway.meta.nodes import nodes
 
 LEASE_PREFIX = "serving as "
 

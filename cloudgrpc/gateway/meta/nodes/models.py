@@ -9,7 +9,7 @@ from peewee import (
     TextField,
 )
 
-from cloudgrpc.meta.models import Table
+from cloudgrpc.gateway.meta.models import Table
 
 
 class Invite(Table):

@@ -12,22 +12,22 @@ from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.replication.placement import count_target_copies
 from cloudgrpc.core.replication.scrub import NodeProofHistory
 from cloudgrpc.errors import LastNode, NodeNameReused, NodeNotEmpty, NodeNotOffline, NodeNotRemoved, NodeUnknown
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.backups import abandoned_timelines
-from cloudgrpc.meta.db import is_postgres, locked, now, rows
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.ancestry import Ancestry
-from cloudgrpc.meta.files.models import IS_CONTENT, Entry, Extent, Version
-from cloudgrpc.meta.models import Cluster
-from cloudgrpc.meta.nodes import certificates, nodes, upgrades
-from cloudgrpc.meta.nodes.models import Node, RemovedNode
-from cloudgrpc.meta.replication import audit, inventories, scrubs, tallies
-from cloudgrpc.meta.replication.models import Chunk, Copy, Stray
-from cloudgrpc.meta.replication.spread import NOT_GOOD
-from cloudgrpc.meta.replication.tallies import count_staying_nodes
-from cloudgrpc.meta.transfers.models import Receipt
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.backups import abandoned_timelines
+from cloudgrpc.gateway.meta.db import is_postgres, locked, now, rows
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.events.models import Event
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.files.ancestry import Ancestry
+from cloudgrpc.gateway.meta.files.models import IS_CONTENT, Entry, Extent, Version
+from cloudgrpc.gateway.meta.models import Cluster
+from cloudgrpc.gateway.meta.nodes import certificates, nodes, upgrades
+from cloudgrpc.gateway.meta.nodes.models import Node, RemovedNode
+from cloudgrpc.gateway.meta.replication import audit, inventories, scrubs, tallies
+from cloudgrpc.gateway.meta.replication.models import Chunk, Copy, Stray
+from cloudgrpc.gateway.meta.replication.spread import NOT_GOOD
+from cloudgrpc.gateway.meta.replication.tallies import count_staying_nodes
+from cloudgrpc.gateway.meta.transfers.models import Receipt
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

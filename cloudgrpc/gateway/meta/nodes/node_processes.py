@@ -7,12 +7,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.meta.db import locked, now
-from cloudgrpc.meta.nodes.models import Node
+from cloudgrpc.gateway.meta.db import locked, now
+from cloudgrpc.gateway.meta.nodes.models import Node
 
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.node_registration import NodeRegistration
-    from cloudgrpc.meta.models import Columns
+    from cloudgrpc.gateway.meta.models import Columns
 
 # How often a duplicate is recorded while it lasts, and how long the warning stays after that.
 DUPLICATE_RECORD_INTERVAL_US = 30 * 1_000_000

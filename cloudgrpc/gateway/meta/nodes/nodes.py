@@ -11,17 +11,17 @@ from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.nodes import absences, problems
 from cloudgrpc.core.replication.scrub import NodeProofHistory
 from cloudgrpc.errors import NodeIdTaken, NodeRemoved, NodeUnknown
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.clock import confirmed_time, liveness
-from cloudgrpc.meta.db import locked, now, rows
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.models import Cluster, Columns, Lease
-from cloudgrpc.meta.nodes import node_processes
-from cloudgrpc.meta.nodes.models import Invite, Node, RemovedNode
-from cloudgrpc.meta.prepared import update_row
-from cloudgrpc.meta.replication import audit
-from cloudgrpc.meta.replication.models import Copy, Stray
-from cloudgrpc.meta.transfers.models import Receipt
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.clock import confirmed_time, liveness
+from cloudgrpc.gateway.meta.db import locked, now, rows
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.models import Cluster, Columns, Lease
+from cloudgrpc.gateway.meta.nodes import node_processes
+from cloudgrpc.gateway.meta.nodes.models import Invite, Node, RemovedNode
+from cloudgrpc.gateway.meta.prepared import update_row
+from cloudgrpc.gateway.meta.replication import audit
+from cloudgrpc.gateway.meta.replication.models import Copy, Stray
+from cloudgrpc.gateway.meta.transfers.models import Receipt
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -16,12 +16,12 @@ from cloudgrpc.core.nodes.upgrades import (
     UpgradeReport,
     decide_next_state,
 )
-from cloudgrpc.meta.clock import liveness
-from cloudgrpc.meta.db import locked, now
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.nodes.models import Node
-from cloudgrpc.meta.prepared import update_row
-from cloudgrpc.meta.replication import tallies
+from cloudgrpc.gateway.meta.clock import liveness
+from cloudgrpc.gateway.meta.db import locked, now
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.nodes.models import Node
+from cloudgrpc.gateway.meta.prepared import update_row
+from cloudgrpc.gateway.meta.replication import tallies
 
 # A node that comes back running its previous version (after a power cut, for example) doesn't report a reason.
 UNKNOWN_FAILURE = "it restarted while the upgrade was being tested"

@@ -10,12 +10,12 @@ from cloudgrpc.core.payments import transaction_ids
 from cloudgrpc.core.payments.incoming import matching
 from cloudgrpc.core.payments.incoming.matching import ClaimedPayment, MatchVerdict
 from cloudgrpc.core.payments.payment_states import PaymentState
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.payments import unclaimed_money
-from cloudgrpc.meta.payments.claims import IS_OPEN_CLAIM, LAST_CLAIMED_AT
-from cloudgrpc.meta.payments.incoming import transactions, wallets
-from cloudgrpc.meta.payments.models import Payment
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.payments import unclaimed_money
+from cloudgrpc.gateway.meta.payments.claims import IS_OPEN_CLAIM, LAST_CLAIMED_AT
+from cloudgrpc.gateway.meta.payments.incoming import transactions, wallets
+from cloudgrpc.gateway.meta.payments.models import Payment
 
 if TYPE_CHECKING:
     from collections.abc import Collection

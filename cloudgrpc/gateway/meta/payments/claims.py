@@ -46,21 +46,21 @@ from cloudgrpc.errors import (
     TransactionUnknown,
     TransactionUsed,
 )
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import notifications, overcommit, rate_limits
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.backups import restore_mode
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.db import locked, now, rows
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.payments import crediting, payments, plans
-from cloudgrpc.meta.payments.incoming import reversals, transactions
-from cloudgrpc.meta.payments.models import LastClaim, Payment
-from cloudgrpc.meta.payments.payment_changes import change, record
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import notifications, overcommit, rate_limits
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.backups import restore_mode
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.gateway.meta.db import locked, now, rows
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.payments import crediting, payments, plans
+from cloudgrpc.gateway.meta.payments.incoming import reversals, transactions
+from cloudgrpc.gateway.meta.payments.models import LastClaim, Payment
+from cloudgrpc.gateway.meta.payments.payment_changes import change, record
 
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import PeerInfo
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 # The states are literals, because SQLite only uses the partial index on open payments if the query repeats the index's
 # condition.

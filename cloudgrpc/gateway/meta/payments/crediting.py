@@ -11,12 +11,12 @@ from cloudgrpc.core.payments import payment_states as states
 from cloudgrpc.core.payments.offers import REAL_MODES
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.core.payments.plans import compute_converts_before
-from cloudgrpc.meta.accounts import notifications, overcommit, sms
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.payments import paid_storage, paying_number, plans, receipt_numbers
-from cloudgrpc.meta.payments.models import Countdown, Payment, Plan, RejectedSale, StorageGrant
-from cloudgrpc.meta.payments.payment_changes import change
+from cloudgrpc.gateway.meta.accounts import notifications, overcommit, sms
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.payments import paid_storage, paying_number, plans, receipt_numbers
+from cloudgrpc.gateway.meta.payments.models import Countdown, Payment, Plan, RejectedSale, StorageGrant
+from cloudgrpc.gateway.meta.payments.payment_changes import change
 
 
 def complete(payment_id: str, account_id: str) -> bool:

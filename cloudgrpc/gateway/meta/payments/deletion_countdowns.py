@@ -20,17 +20,17 @@ from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments.offers import TRANSFER
 from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
 from cloudgrpc.core.payments.transfers import GRACE_PERIOD_US
-from cloudgrpc.meta.accounts import backup_allowance, closed_accounts, notifications, overcommit, quota
-from cloudgrpc.meta.accounts.models import Account, Notice
-from cloudgrpc.meta.clock import uptime
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.db import locked, now, rows
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import changes, holds, trash_and_versions, tree
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.payments import paid_storage
-from cloudgrpc.meta.payments.models import Countdown, Payment
-from cloudgrpc.meta.sharing.models import Share
+from cloudgrpc.gateway.meta.accounts import backup_allowance, closed_accounts, notifications, overcommit, quota
+from cloudgrpc.gateway.meta.accounts.models import Account, Notice
+from cloudgrpc.gateway.meta.clock import uptime
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.gateway.meta.db import locked, now, rows
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import changes, holds, trash_and_versions, tree
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.payments import paid_storage
+from cloudgrpc.gateway.meta.payments.models import Countdown, Payment
+from cloudgrpc.gateway.meta.sharing.models import Share
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping

@@ -10,14 +10,14 @@ from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.notifications import FreeStorageAdded
 from cloudgrpc.core.monitoring.admin_warnings import FreeStorageOwed
 from cloudgrpc.errors import PoolPromised
-from cloudgrpc.meta.accounts import mailboxes, notifications, overcommit
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.payments import paid_storage
+from cloudgrpc.gateway.meta.accounts import mailboxes, notifications, overcommit
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import rows
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.payments import paid_storage
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
+    from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
 
 # The literal condition lets SQLite use the partial index. A closed or disabled account keeps its place.
 _IS_WAITING = (

@@ -13,13 +13,13 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.errors import NoGiftToSend, VoucherUsed
-from cloudgrpc.meta.accounts import overcommit
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.payments import payments
-from cloudgrpc.meta.payments.models import Payment, Voucher
+from cloudgrpc.gateway.meta.accounts import overcommit
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.payments import payments
+from cloudgrpc.gateway.meta.payments.models import Payment, Voucher
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 
 @dataclass(frozen=True)

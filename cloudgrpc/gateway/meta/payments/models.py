@@ -15,8 +15,8 @@ from peewee import (
 
 from cloudgrpc.core.payments.money import DEFAULT_CURRENCY
 from cloudgrpc.core.payments.offers import REAL_MODES
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.models import Table
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.models import Table
 
 
 class Payment(Table):

@@ -9,9 +9,9 @@ from cloudgrpc.core.payments.offers import TRANSFER
 from cloudgrpc.core.payments.paid_storage import PaidStorage, QuotaParts, compute_paid_storage
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.core.payments.plans import ClaimedRenewal, PlanPurchase
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import locked, rows
-from cloudgrpc.meta.payments.models import Payment, Plan, StorageGrant
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import locked, rows
+from cloudgrpc.gateway.meta.payments.models import Payment, Plan, StorageGrant
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

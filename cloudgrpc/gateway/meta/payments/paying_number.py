@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from cloudgrpc.core.accounts.notifications import SmsTurnedOff
-from cloudgrpc.meta.accounts import notifications, sms
-from cloudgrpc.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.accounts import notifications, sms
+from cloudgrpc.gateway.meta.accounts.models import Account
 
 
 def turn_off_sms_if_changed(account_id: str, former_phone: str) -> None:

@@ -15,13 +15,13 @@ from cloudgrpc.core.payments.paid_storage import compute_paid_storage
 from cloudgrpc.core.payments.payment_ids import SHORT_ID_DIGITS
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.errors import NotClosable, NotRefundable, RefundNeedsGiftPurchase
-from cloudgrpc.meta.accounts import notifications, overcommit
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.payments import paid_storage, plans
-from cloudgrpc.meta.payments.models import IS_OWED, Payment, StorageGrant
-from cloudgrpc.meta.payments.payment_changes import change, record
-from cloudgrpc.meta.payments.payments import get_payment, state_unless_cancelled
+from cloudgrpc.gateway.meta.accounts import notifications, overcommit
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.payments import paid_storage, plans
+from cloudgrpc.gateway.meta.payments.models import IS_OWED, Payment, StorageGrant
+from cloudgrpc.gateway.meta.payments.payment_changes import change, record
+from cloudgrpc.gateway.meta.payments.payments import get_payment, state_unless_cancelled
 
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import PeerInfo

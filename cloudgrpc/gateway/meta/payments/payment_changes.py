@@ -5,9 +5,9 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING, TypedDict, Unpack
 
-from cloudgrpc.catalogue import Entry
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.payments.models import Payment
+from cloudgrpc.base.catalogue import Entry
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.payments.models import Payment
 
 if TYPE_CHECKING:
     from peewee import ColumnBase

@@ -11,10 +11,10 @@ from peewee import SQL, Case, ColumnBase, Expression, fn
 from cloudgrpc.core.monitoring.admin_warnings import MoneyOwed
 from cloudgrpc.core.payments import phone, transaction_ids
 from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.payments import text_search
-from cloudgrpc.meta.payments.models import (
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import rows
+from cloudgrpc.gateway.meta.payments import text_search
+from cloudgrpc.gateway.meta.payments.models import (
     IS_OWED,
     IS_REAL_MONEY,
     JoinedRequest,
@@ -22,7 +22,7 @@ from cloudgrpc.meta.payments.models import (
     TransactionAlias,
     is_test_sale,
 )
-from cloudgrpc.meta.payments.sales import SalesTotals, sum_by_day
+from cloudgrpc.gateway.meta.payments.sales import SalesTotals, sum_by_day
 
 # Any shorter prefix of a payment ID could also be a receipt number or an amount.
 MIN_SEARCHED_ID_DIGITS = 6

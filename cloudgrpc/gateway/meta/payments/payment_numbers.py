@@ -12,10 +12,10 @@ import msgspec
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.payments.payment_numbers import PaymentNumber  # noqa: TC001  # msgspec reads the annotation at run time
-from cloudgrpc.meta import named_locks
-from cloudgrpc.meta.accounts.models import SiteSetting
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.events import events
+from cloudgrpc.gateway.meta import named_locks
+from cloudgrpc.gateway.meta.accounts.models import SiteSetting
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.events import events
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -13,12 +13,12 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.payments import payment_ids
 from cloudgrpc.core.payments.offers import MAX_PRICE_XAF, MAX_QUANTITY, REAL_MODES, build_offer
 from cloudgrpc.core.payments.payment_states import CREDITABLE, PaymentState
-from cloudgrpc.meta.accounts import overcommit, site, users
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.models import Cluster
-from cloudgrpc.meta.payments import crediting
-from cloudgrpc.meta.payments.models import Payment
+from cloudgrpc.gateway.meta.accounts import overcommit, site, users
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.models import Cluster
+from cloudgrpc.gateway.meta.payments import crediting
+from cloudgrpc.gateway.meta.payments.models import Payment
 
 if TYPE_CHECKING:
     from cloudgrpc.core.accounts.site import SiteSettings

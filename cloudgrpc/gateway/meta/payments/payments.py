@@ -22,15 +22,15 @@ from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.core.payments.plans import list_renewable_purchases
 from cloudgrpc.core.units import SizeFact
 from cloudgrpc.errors import PaymentEnded, PaymentUnknown, RequestIdReused, SoldOut, TooManyPayments
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import notifications, overcommit, rate_limits
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.db import locked, now, rows
-from cloudgrpc.meta.models import Cluster, Columns, new_id
-from cloudgrpc.meta.payments import crediting, paid_storage, plans
-from cloudgrpc.meta.payments.models import Countdown, JoinedRequest, Payment
-from cloudgrpc.meta.payments.payment_changes import change, record
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import notifications, overcommit, rate_limits
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.gateway.meta.db import locked, now, rows
+from cloudgrpc.gateway.meta.models import Cluster, Columns, new_id
+from cloudgrpc.gateway.meta.payments import crediting, paid_storage, plans
+from cloudgrpc.gateway.meta.payments.models import Countdown, JoinedRequest, Payment
+from cloudgrpc.gateway.meta.payments.payment_changes import change, record
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -39,8 +39,8 @@ if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import PeerInfo
     from cloudgrpc.core.payments.payment_numbers import PaymentNumber
     from cloudgrpc.core.payments.plans import PlanPurchase
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
 
 # The maximum number of requests that can join a payment, in addition to the one that started it.
 MAX_JOINED_REQUESTS = 100

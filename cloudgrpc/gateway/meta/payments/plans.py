@@ -14,14 +14,14 @@ from cloudgrpc.core.payments import plans
 from cloudgrpc.core.payments.paid_storage import QuotaParts, compute_paid_storage
 from cloudgrpc.core.payments.plans import ClaimedRenewal, PlanForecast, PlanPeriod, PlanPurchase
 from cloudgrpc.core.payments.transfers import GRACE_PERIOD_US
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import notifications
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.payments import paid_storage
-from cloudgrpc.meta.payments.models import Payment, Plan, StorageGrant, Voucher
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import notifications
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.payments import paid_storage
+from cloudgrpc.gateway.meta.payments.models import Payment, Plan, StorageGrant, Voucher
 
 if TYPE_CHECKING:
     from cloudgrpc.core.payments.offers import StorageOffer

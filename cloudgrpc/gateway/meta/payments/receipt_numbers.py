@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from peewee import fn
 
-from cloudgrpc.meta.models import Cluster
-from cloudgrpc.meta.payments.models import Payment
+from cloudgrpc.gateway.meta.models import Cluster
+from cloudgrpc.gateway.meta.payments.models import Payment
 
 # We can't know how many receipts were issued after a backup, so allow for one every ten seconds.
 SKIP_MARGIN = 100

@@ -8,16 +8,16 @@ from peewee import fn
 
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.monitoring.admin_warnings import SalesRejected
-from cloudgrpc.meta.accounts import overcommit
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.payments import paid_storage
-from cloudgrpc.meta.payments.models import RejectedSale
-from cloudgrpc.meta.payments.payments import MAX_QUOTA, restart_countdown
+from cloudgrpc.gateway.meta.accounts import overcommit
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.payments import paid_storage
+from cloudgrpc.gateway.meta.payments.models import RejectedSale
+from cloudgrpc.gateway.meta.payments.payments import MAX_QUOTA, restart_countdown
 
 if TYPE_CHECKING:
     from cloudgrpc.core.payments.offers import StorageOffer
-    from cloudgrpc.meta.accounts.models import Account
-    from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
+    from cloudgrpc.gateway.meta.accounts.models import Account
+    from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
 
 WARNING_US = 7 * DAY_US
 

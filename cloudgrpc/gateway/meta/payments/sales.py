@@ -11,8 +11,8 @@ from dataclasses import dataclass
 from peewee import ColumnBase, Field, fn
 
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.payments.models import Payment
+from cloudgrpc.gateway.meta.db import rows
+from cloudgrpc.gateway.meta.payments.models import Payment
 
 
 @dataclass(frozen=True)

@@ -11,11 +11,11 @@ from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments.offers import REAL_MODES
 from cloudgrpc.core.payments.plans import RENEWAL_WINDOW_US
 from cloudgrpc.core.units import format_rfc3339
-from cloudgrpc.meta.accounts import overcommit
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.payments.models import IS_REAL_MONEY, Payment, Plan, is_test_sale
-from cloudgrpc.meta.payments.sales import SalesTotals, sum_by_day
+from cloudgrpc.gateway.meta.accounts import overcommit
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.payments.models import IS_REAL_MONEY, Payment, Plan, is_test_sale
+from cloudgrpc.gateway.meta.payments.sales import SalesTotals, sum_by_day
 
 EXPIRING_SOON_US = 14 * DAY_US
 

@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import fn
 
-from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.files import tree
-from cloudgrpc.text.collation import fold
+from cloudgrpc.base.text.collation import fold
+from cloudgrpc.gateway.meta.db import rows
+from cloudgrpc.gateway.meta.files import tree
 
 if TYPE_CHECKING:
     from peewee import Expression, Field

@@ -10,10 +10,10 @@ from cloudgrpc.core.payments.incoming.payer_numbers import OpenOrder
 from cloudgrpc.core.payments.incoming.transactions import TransactionHoldReason
 from cloudgrpc.core.payments.offers import REAL_MODES
 from cloudgrpc.core.payments.payment_states import PaymentState
-from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.payments import claims
-from cloudgrpc.meta.payments.incoming import transactions, wallets
-from cloudgrpc.meta.payments.models import IncomingTransaction, Payment
+from cloudgrpc.gateway.meta.db import rows
+from cloudgrpc.gateway.meta.payments import claims
+from cloudgrpc.gateway.meta.payments.incoming import transactions, wallets
+from cloudgrpc.gateway.meta.payments.models import IncomingTransaction, Payment
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator

@@ -15,20 +15,20 @@ from cloudgrpc.core.payments import voucher_codes
 from cloudgrpc.core.payments.offers import VOUCHER
 from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.errors import VoucherUnknown, VoucherUsed
-from cloudgrpc.meta.accounts import overcommit
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.payments import crediting, payments, plans, text_search
-from cloudgrpc.meta.payments.models import Payment, Voucher
+from cloudgrpc.gateway.meta.accounts import overcommit
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.payments import crediting, payments, plans, text_search
+from cloudgrpc.gateway.meta.payments.models import Payment, Voucher
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from cloudgrpc.core.payments.offers import StorageOffer
     from cloudgrpc.core.payments.plans import PlanPeriod
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
 
 
 # Admins can only list and revoke admin-created vouchers. A gift bought by a customer is revoked by refunding it.

@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.accounts.rate_limit import per_hour
-from cloudgrpc.meta.accounts import rate_limits
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.events import events
+from cloudgrpc.gateway.meta.accounts import rate_limits
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.events import events
 
 if TYPE_CHECKING:
     from cloudgrpc.core.event_kinds import WebhookCalled

@@ -12,24 +12,24 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.jobs import CRASHED, PREVIEW, VIDEO_COPY
 from cloudgrpc.core.photos.media import POSITIONS
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import locked, now
-from cloudgrpc.meta.encryption import plain_data
-from cloudgrpc.meta.files import purging, tree
-from cloudgrpc.meta.files.models import Entry, Extent, Version
-from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.models import Cluster
-from cloudgrpc.meta.photos import locations, media, photo_dates
-from cloudgrpc.meta.photos.models import Media
-from cloudgrpc.meta.prepared import insert_row, update_row
-from cloudgrpc.meta.replication.models import Chunk
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import locked, now
+from cloudgrpc.gateway.meta.encryption import plain_data
+from cloudgrpc.gateway.meta.files import purging, tree
+from cloudgrpc.gateway.meta.files.models import Entry, Extent, Version
+from cloudgrpc.gateway.meta.jobs import queue
+from cloudgrpc.gateway.meta.models import Cluster
+from cloudgrpc.gateway.meta.photos import locations, media, photo_dates
+from cloudgrpc.gateway.meta.photos.models import Media
+from cloudgrpc.gateway.meta.prepared import insert_row, update_row
+from cloudgrpc.gateway.meta.replication.models import Chunk
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from peewee import Expression, ModelSelect, ModelUpdate, Select
 
-    from cloudgrpc.meta.encryption.plain_data import EncryptedChunk
+    from cloudgrpc.gateway.meta.encryption.plain_data import EncryptedChunk
 
 # The number of decoder fingerprints to remember, since the gateways in a cluster may have different decoders.
 MAX_DECODER_FINGERPRINTS = 50

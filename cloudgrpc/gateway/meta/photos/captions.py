@@ -13,15 +13,15 @@ from peewee import JOIN, ModelDelete, ModelInsert, ModelSelect
 
 from cloudgrpc.core.photos.captions import Caption
 from cloudgrpc.errors import Missing
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.photos.models import Media, StoredCaption
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.photos.models import Media, StoredCaption
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 _CONTENT = StoredCaption.text, StoredCaption.people, StoredCaption.search_key
 

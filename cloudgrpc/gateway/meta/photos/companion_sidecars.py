@@ -10,19 +10,19 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.core.photos import takeout
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.files import files
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.photos import sidecar_files, sidecar_matching
-from cloudgrpc.meta.photos.models import Media
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.files import files
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.photos import sidecar_files, sidecar_matching
+from cloudgrpc.gateway.meta.photos.models import Media
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from peewee import ModelSelect
 
-    from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.descriptions import File
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 MAX_PHOTOS = 200
 

@@ -7,13 +7,13 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import Missing
-from cloudgrpc.meta.files import file_search, tree
-from cloudgrpc.meta.photos import captions, live_photos
+from cloudgrpc.gateway.meta.files import file_search, tree
+from cloudgrpc.gateway.meta.photos import captions, live_photos
 
 if TYPE_CHECKING:
     from cloudgrpc.core.photos.captions import Caption
-    from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.descriptions import File
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 
 @dataclass(frozen=True)

@@ -14,10 +14,10 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import SQL, ColumnBase, Expression, ModelSelect, Select, SelectBase, Value, fn
 
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import is_postgres, rows
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.files.provenance import is_placed_by_owner
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import is_postgres, rows
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.files.provenance import is_placed_by_owner
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping

@@ -8,19 +8,19 @@ from typing import TYPE_CHECKING
 from peewee import JOIN, ModelSelect, Select
 
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import prefer_indexes, rows
-from cloudgrpc.meta.files import change_tokens, file_search, files, tree
-from cloudgrpc.meta.files.file_search import SearchHit
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.photos import hidden_filter, live_photos, received_photos
-from cloudgrpc.meta.photos.models import Media
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import prefer_indexes, rows
+from cloudgrpc.gateway.meta.files import change_tokens, file_search, files, tree
+from cloudgrpc.gateway.meta.files.file_search import SearchHit
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.photos import hidden_filter, live_photos, received_photos
+from cloudgrpc.gateway.meta.photos.models import Media
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 # A NAS puts a thumbnail folder in every folder, so the list needs a limit. Folders that the owner hid are listed first.
 MAX_LISTED_FOLDERS = 200

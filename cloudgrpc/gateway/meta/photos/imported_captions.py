@@ -7,16 +7,16 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.sharing.audience import reveals_captions
 from cloudgrpc.errors import Missing
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.photos import captions
-from cloudgrpc.meta.sharing import readers
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.photos import captions
+from cloudgrpc.gateway.meta.sharing import readers
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from cloudgrpc.core.photos.captions import Caption
     from cloudgrpc.core.sharing.audience import Grant
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 
 def list_folder_grants(principal: Principal, folder_name: str) -> Sequence[Grant]:

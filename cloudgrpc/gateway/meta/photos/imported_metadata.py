@@ -7,15 +7,15 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.sharing.audience import reveals_captions
 from cloudgrpc.errors import Missing
-from cloudgrpc.meta.files import change_tokens, favourites, tree
-from cloudgrpc.meta.files.contents import VersionFinder
-from cloudgrpc.meta.photos import captions, hidden_photos, imported_captions, locations, photo_dates
-from cloudgrpc.meta.sharing import readers
+from cloudgrpc.gateway.meta.files import change_tokens, favourites, tree
+from cloudgrpc.gateway.meta.files.contents import VersionFinder
+from cloudgrpc.gateway.meta.photos import captions, hidden_photos, imported_captions, locations, photo_dates
+from cloudgrpc.gateway.meta.sharing import readers
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, Principal
 
 # The maximum number of same-size versions to check for duplicates of a photo. Raw photos may all have the same size.
 MAX_DUPLICATE_CANDIDATES = 500

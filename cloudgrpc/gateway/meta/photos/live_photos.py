@@ -13,9 +13,9 @@ from peewee import JOIN, Expression, ModelSelect, fn
 
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.photos.takeout import list_original_stems
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.photos.models import Media
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.photos.models import Media
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -12,13 +12,13 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import KeyDamaged
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import checksums, tree
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.photos import hidden_filter
-from cloudgrpc.meta.photos.models import Media
-from cloudgrpc.meta.prepared import update_row
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.files import checksums, tree
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.photos import hidden_filter
+from cloudgrpc.gateway.meta.photos.models import Media
+from cloudgrpc.gateway.meta.prepared import update_row
 
 if TYPE_CHECKING:
     from peewee import ModelSelect

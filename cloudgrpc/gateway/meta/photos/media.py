@@ -14,15 +14,15 @@ from peewee import JOIN, ColumnBase, ModelInsert, ModelSelect, Value, fn
 from cloudgrpc.core.jobs import PREVIEW, SIDECAR, JobKind
 from cloudgrpc.core.photos import anniversaries, dates, takeout
 from cloudgrpc.core.photos.media import MediaInfo, detect_kind
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import locales
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.models import Cluster
-from cloudgrpc.meta.photos.models import Media, SideFile
-from cloudgrpc.meta.prepared import batch_inserts
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import locales
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.jobs import queue
+from cloudgrpc.gateway.meta.models import Cluster
+from cloudgrpc.gateway.meta.photos.models import Media, SideFile
+from cloudgrpc.gateway.meta.prepared import batch_inserts
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -12,18 +12,18 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.photos import anniversaries
 from cloudgrpc.errors import TooManyHiddenDays
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.photos import media, timeline
-from cloudgrpc.meta.photos.models import HiddenDay, Media
-from cloudgrpc.meta.photos.timeline import PhotoFilter
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.photos import media, timeline
+from cloudgrpc.gateway.meta.photos.models import HiddenDay, Media
+from cloudgrpc.gateway.meta.photos.timeline import PhotoFilter
 
 if TYPE_CHECKING:
     from peewee import ModelSelect
 
-    from cloudgrpc.meta.files.file_search import SearchHit
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.file_search import SearchHit
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 # The row of photos is only a reminder, and each thumbnail uses data. The day's other photos can be reached from the
 # viewer.

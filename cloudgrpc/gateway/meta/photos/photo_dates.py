@@ -17,16 +17,16 @@ from cloudgrpc.core.jobs import SIDECAR
 from cloudgrpc.core.photos import dates, takeout
 from cloudgrpc.core.photos.sidecar_files import has_sidecar_name
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import change_tokens, tree
-from cloudgrpc.meta.files.changes import lock_entry
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.files.provenance import is_owners_own
-from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.photos import live_photos, media, sidecar_matching
-from cloudgrpc.meta.photos.models import Media, SideFile
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import change_tokens, tree
+from cloudgrpc.gateway.meta.files.changes import lock_entry
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.files.provenance import is_owners_own
+from cloudgrpc.gateway.meta.jobs import queue
+from cloudgrpc.gateway.meta.photos import live_photos, media, sidecar_matching
+from cloudgrpc.gateway.meta.photos.models import Media, SideFile
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from peewee import ModelSelect, ModelUpdate
 
     from cloudgrpc.core.photos.takeout import SidecarMetadata
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 # The values of `Media.dated_by`, from lowest to highest priority.
 SOURCES = ("", "side", "owner")

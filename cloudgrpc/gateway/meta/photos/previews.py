@@ -9,21 +9,21 @@ from peewee import SQL, ModelSelect, fn
 
 from cloudgrpc.core.photos.media import POSITIONS
 from cloudgrpc.errors import CloudError, Missing
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.backups.restore_mode import is_read_only
-from cloudgrpc.meta.files import chunk_lists, files, purging, tree
-from cloudgrpc.meta.files.models import Extent
-from cloudgrpc.meta.photos import media, thumbnails
-from cloudgrpc.meta.photos.models import Media
-from cloudgrpc.meta.replication.models import Copy
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.backups.restore_mode import is_read_only
+from cloudgrpc.gateway.meta.files import chunk_lists, files, purging, tree
+from cloudgrpc.gateway.meta.files.models import Extent
+from cloudgrpc.gateway.meta.photos import media, thumbnails
+from cloudgrpc.gateway.meta.photos.models import Media
+from cloudgrpc.gateway.meta.replication.models import Copy
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from cloudgrpc.core.photos.media import Size
-    from cloudgrpc.meta.files.chunk_lists import VersionChunk
-    from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.chunk_lists import VersionChunk
+    from cloudgrpc.gateway.meta.files.descriptions import File
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 # The number of thumbnails and previews checked per run.
 PAGE = 1_000

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 
 from peewee import SQL, Expression, fn
 
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.photos.models import Media
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.photos.models import Media
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING
 from peewee import SQL, ColumnBase, NodeList, Select
 
 from cloudgrpc.core.photos.search import build_key_parts
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.photos import hidden_filter, media
-from cloudgrpc.meta.photos.models import Media, StoredCaption
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.photos import hidden_filter, media
+from cloudgrpc.gateway.meta.photos.models import Media, StoredCaption
 
 if TYPE_CHECKING:
     from cloudgrpc.core.photos.search import PhotoSearch

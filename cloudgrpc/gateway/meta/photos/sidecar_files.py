@@ -11,12 +11,12 @@ from typing import TYPE_CHECKING, Protocol
 
 from cloudgrpc.core.photos.sidecar_files import has_sidecar_name
 from cloudgrpc.core.photos.takeout import MAX_BYTES
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.files.provenance import is_owners_own
-from cloudgrpc.meta.photos.models import SideFile
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import rows
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.files.provenance import is_owners_own
+from cloudgrpc.gateway.meta.photos.models import SideFile
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

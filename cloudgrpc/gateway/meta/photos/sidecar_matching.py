@@ -9,11 +9,11 @@ from peewee import JOIN, Expression, ModelSelect
 
 from cloudgrpc.core.photos import takeout
 from cloudgrpc.core.photos.takeout import SidecarMetadata
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.files.provenance import is_owners_own
-from cloudgrpc.meta.photos import media
-from cloudgrpc.meta.photos.models import Media, SideFile
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.files.provenance import is_owners_own
+from cloudgrpc.gateway.meta.photos import media
+from cloudgrpc.gateway.meta.photos.models import Media, SideFile
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

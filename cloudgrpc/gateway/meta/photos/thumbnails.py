@@ -6,14 +6,14 @@ import base64
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.files import checksums, files, tree
-from cloudgrpc.meta.photos.models import Thumbnail
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.files import checksums, files, tree
+from cloudgrpc.gateway.meta.photos.models import Thumbnail
 
 if TYPE_CHECKING:
     from peewee import ModelSelect
 
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 # How many times smaller than its file a thumbnail must be. Thumbnails don't count against any quota, so this limits how
 # much an account can store in the database.

@@ -10,18 +10,18 @@ from typing import TYPE_CHECKING, Any, NamedTuple, cast
 from peewee import JOIN, SQL, ColumnBase, Select, fn
 
 from cloudgrpc.core.photos.search import PhotoSearch
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import prefer_indexes, rows
-from cloudgrpc.meta.files import backup_files, file_search, totals, trash_and_versions, tree
-from cloudgrpc.meta.files.models import Entry, Favourite, Version
-from cloudgrpc.meta.photos import hidden_filter, live_photos
-from cloudgrpc.meta.photos.models import Media
-from cloudgrpc.meta.photos.search import apply_search
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import prefer_indexes, rows
+from cloudgrpc.gateway.meta.files import backup_files, file_search, totals, trash_and_versions, tree
+from cloudgrpc.gateway.meta.files.models import Entry, Favourite, Version
+from cloudgrpc.gateway.meta.photos import hidden_filter, live_photos
+from cloudgrpc.gateway.meta.photos.models import Media
+from cloudgrpc.gateway.meta.photos.search import apply_search
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.files.file_search import SearchHit
-    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
+    from cloudgrpc.gateway.meta.files.descriptions import File
+    from cloudgrpc.gateway.meta.files.file_search import SearchHit
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, Principal
 
 NO_SEARCH = PhotoSearch()
 

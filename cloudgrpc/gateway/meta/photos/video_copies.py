@@ -14,22 +14,22 @@ from peewee import Expression, ModelSelect, fn
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.jobs import VIDEO_COPY
 from cloudgrpc.core.photos import video_copies as bounds
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.files import purging, tree
-from cloudgrpc.meta.files.models import Extent, Version
-from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.jobs.models import Job
-from cloudgrpc.meta.photos import backlog
-from cloudgrpc.meta.photos.backlog import ClaimedMediaJob
-from cloudgrpc.meta.photos.models import Media
-from cloudgrpc.meta.replication.models import Chunk
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.files import purging, tree
+from cloudgrpc.gateway.meta.files.models import Extent, Version
+from cloudgrpc.gateway.meta.jobs import queue
+from cloudgrpc.gateway.meta.jobs.models import Job
+from cloudgrpc.gateway.meta.photos import backlog
+from cloudgrpc.gateway.meta.photos.backlog import ClaimedMediaJob
+from cloudgrpc.gateway.meta.photos.models import Media
+from cloudgrpc.gateway.meta.replication.models import Chunk
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.photos.backlog import StoredRendition
+    from cloudgrpc.gateway.meta.photos.backlog import StoredRendition
 
 # Job priorities: a video that someone is watching comes before one that only has a link.
 PLAYED = 0

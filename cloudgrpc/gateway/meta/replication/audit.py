@@ -27,14 +27,14 @@ from peewee import (
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.replication.placement import count_target_copies
 from cloudgrpc.core.replication.tally import EMPTY_TALLY, NO_HOLDERS, TALLY_FIELDS, ChunkTally
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import locked, now
-from cloudgrpc.meta.models import Cluster, new_id
-from cloudgrpc.meta.nodes.models import Node
-from cloudgrpc.meta.prepared import batch_inserts
-from cloudgrpc.meta.replication import tallies
-from cloudgrpc.meta.replication.models import AuditNote, AuditRange, RangeTally, TotalTally
-from cloudgrpc.meta.replication.tallies import ALL, IdSpan, SpanTallies, find_split_id, within
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import locked, now
+from cloudgrpc.gateway.meta.models import Cluster, new_id
+from cloudgrpc.gateway.meta.nodes.models import Node
+from cloudgrpc.gateway.meta.prepared import batch_inserts
+from cloudgrpc.gateway.meta.replication import tallies
+from cloudgrpc.gateway.meta.replication.models import AuditNote, AuditRange, RangeTally, TotalTally
+from cloudgrpc.gateway.meta.replication.tallies import ALL, IdSpan, SpanTallies, find_split_id, within
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence

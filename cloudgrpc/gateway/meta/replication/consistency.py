@@ -16,16 +16,16 @@ from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.replication.consistency import ChunkIdRange, RecordedChunk
 from cloudgrpc.core.replication.placement import count_target_copies
 from cloudgrpc.errors import KeyDamaged, Missing
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import detached, item_counts
-from cloudgrpc.meta.files.ancestry import Ancestry
-from cloudgrpc.meta.files.models import IS_CONTENT, Entry, Extent, Version
-from cloudgrpc.meta.files.tree import get_owner_path, select_entries, split_batches, subtree_cte
-from cloudgrpc.meta.replication.models import Chunk, Copy, Stray
-from cloudgrpc.meta.replication.tallies import count_staying_nodes
-from cloudgrpc.meta.transfers.models import Upload, UploadChunk
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import rows
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.files import detached, item_counts
+from cloudgrpc.gateway.meta.files.ancestry import Ancestry
+from cloudgrpc.gateway.meta.files.models import IS_CONTENT, Entry, Extent, Version
+from cloudgrpc.gateway.meta.files.tree import get_owner_path, select_entries, split_batches, subtree_cte
+from cloudgrpc.gateway.meta.replication.models import Chunk, Copy, Stray
+from cloudgrpc.gateway.meta.replication.tallies import count_staying_nodes
+from cloudgrpc.gateway.meta.transfers.models import Upload, UploadChunk
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence

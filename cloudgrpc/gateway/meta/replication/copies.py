@@ -11,23 +11,23 @@ from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.replication.placement import count_target_copies
 from cloudgrpc.core.replication.repair import UnderReplicatedChunk
 from cloudgrpc.core.replication.spread import find_shortfall
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import locked, now, rows
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files.chunk_lists import ChunkReplica
-from cloudgrpc.meta.nodes.models import Node
-from cloudgrpc.meta.prepared import fetch_records
-from cloudgrpc.meta.replication import audit, spread
-from cloudgrpc.meta.replication.models import IS_BAD, Chunk, Copy, Stray
-from cloudgrpc.meta.replication.tallies import ALL, END, IdSpan, count_staying_nodes
-from cloudgrpc.meta.transfers.models import Receipt
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import locked, now, rows
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files.chunk_lists import ChunkReplica
+from cloudgrpc.gateway.meta.nodes.models import Node
+from cloudgrpc.gateway.meta.prepared import fetch_records
+from cloudgrpc.gateway.meta.replication import audit, spread
+from cloudgrpc.gateway.meta.replication.models import IS_BAD, Chunk, Copy, Stray
+from cloudgrpc.gateway.meta.replication.tallies import ALL, END, IdSpan, count_staying_nodes
+from cloudgrpc.gateway.meta.transfers.models import Receipt
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
 
     from cloudgrpc.core.replication.repair import CopyOrder
     from cloudgrpc.core.replication.spread import ChunkGroup, CopyDeficit, CopyDistribution, ReplicaNode
-    from cloudgrpc.meta.replication.spread import ChunkLocations
+    from cloudgrpc.gateway.meta.replication.spread import ChunkLocations
 
 
 @dataclass(frozen=True)

@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING, Any
 from peewee import fn
 
 from cloudgrpc.core.replication.scrub import ExpectedChunk
-from cloudgrpc.meta.db import locked, now, rows
-from cloudgrpc.meta.files.tree import split_batches
-from cloudgrpc.meta.nodes.models import Node
-from cloudgrpc.meta.replication import copies
-from cloudgrpc.meta.replication.models import Chunk, Copy, Stray
+from cloudgrpc.gateway.meta.db import locked, now, rows
+from cloudgrpc.gateway.meta.files.tree import split_batches
+from cloudgrpc.gateway.meta.nodes.models import Node
+from cloudgrpc.gateway.meta.replication import copies
+from cloudgrpc.gateway.meta.replication.models import Chunk, Copy, Stray
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

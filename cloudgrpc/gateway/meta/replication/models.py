@@ -13,8 +13,8 @@ from peewee import (
     TextField,
 )
 
-from cloudgrpc.meta.models import Table
-from cloudgrpc.meta.nodes.models import Node
+from cloudgrpc.gateway.meta.models import Table
+from cloudgrpc.gateway.meta.nodes.models import Node
 
 
 class Chunk(Table):

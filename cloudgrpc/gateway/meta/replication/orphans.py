@@ -20,19 +20,19 @@ from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.clock import TOLERANCE_US
 from cloudgrpc.core.replication.placement import count_target_copies
 from cloudgrpc.errors import NodeUnknown
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.backups.abandoned_timelines import get_deletion_cutoff
-from cloudgrpc.meta.backups.restore_mode import is_read_only
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.db import locked, now, rows
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files.models import Extent
-from cloudgrpc.meta.nodes.models import Node
-from cloudgrpc.meta.replication import audit
-from cloudgrpc.meta.replication.models import Chunk, Copy, Stray
-from cloudgrpc.meta.replication.spread import NOT_GOOD
-from cloudgrpc.meta.replication.tallies import END, count_staying_nodes, within
-from cloudgrpc.meta.transfers.models import UploadChunk
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.backups.abandoned_timelines import get_deletion_cutoff
+from cloudgrpc.gateway.meta.backups.restore_mode import is_read_only
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.gateway.meta.db import locked, now, rows
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files.models import Extent
+from cloudgrpc.gateway.meta.nodes.models import Node
+from cloudgrpc.gateway.meta.replication import audit
+from cloudgrpc.gateway.meta.replication.models import Chunk, Copy, Stray
+from cloudgrpc.gateway.meta.replication.spread import NOT_GOOD
+from cloudgrpc.gateway.meta.replication.tallies import END, count_staying_nodes, within
+from cloudgrpc.gateway.meta.transfers.models import UploadChunk
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence

@@ -14,18 +14,18 @@ from peewee import SQL, Case, Expression, ModelSelect, fn
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.replication.pool import MIN_COUNTED_CHUNK_BYTES
 from cloudgrpc.errors import DriveRestored
-from cloudgrpc.meta.backups.models import Backup
-from cloudgrpc.meta.backups.recent_backups import holds_kept_timeline, refers_to_chunk, was_used_in_backup
-from cloudgrpc.meta.backups.restore_mode import is_read_only, is_restored
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.db import locked, now, rows
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.files.models import Extent
-from cloudgrpc.meta.nodes.models import Node
-from cloudgrpc.meta.replication import orphans
-from cloudgrpc.meta.replication.models import Chunk, Copy, Stray
-from cloudgrpc.meta.replication.spread import NOT_GOOD
+from cloudgrpc.gateway.meta.backups.models import Backup
+from cloudgrpc.gateway.meta.backups.recent_backups import holds_kept_timeline, refers_to_chunk, was_used_in_backup
+from cloudgrpc.gateway.meta.backups.restore_mode import is_read_only, is_restored
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.gateway.meta.db import locked, now, rows
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.events.models import Event
+from cloudgrpc.gateway.meta.files.models import Extent
+from cloudgrpc.gateway.meta.nodes.models import Node
+from cloudgrpc.gateway.meta.replication import orphans
+from cloudgrpc.gateway.meta.replication.models import Chunk, Copy, Stray
+from cloudgrpc.gateway.meta.replication.spread import NOT_GOOD
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

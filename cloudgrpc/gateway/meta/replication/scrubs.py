@@ -14,15 +14,15 @@ from cloudgrpc.core.backups.node_backups import is_piece
 from cloudgrpc.core.replication import scrub
 from cloudgrpc.core.replication.scrub import ExpectedChunk, NodeProofHistory, ProofResult
 from cloudgrpc.errors import NodeUnknown
-from cloudgrpc.meta.backups.restore_mode import is_read_only
-from cloudgrpc.meta.db import locked, now
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.nodes.models import Node
-from cloudgrpc.meta.nodes.nodes import NodeState, list_nodes
-from cloudgrpc.meta.prepared import fetch_records, update_row
-from cloudgrpc.meta.replication import copies
-from cloudgrpc.meta.replication.models import Chunk, Copy
+from cloudgrpc.gateway.meta.backups.restore_mode import is_read_only
+from cloudgrpc.gateway.meta.db import locked, now
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.nodes.models import Node
+from cloudgrpc.gateway.meta.nodes.nodes import NodeState, list_nodes
+from cloudgrpc.gateway.meta.prepared import fetch_records, update_row
+from cloudgrpc.gateway.meta.replication import copies
+from cloudgrpc.gateway.meta.replication.models import Chunk, Copy
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -16,14 +16,14 @@ from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.nodes import absences
 from cloudgrpc.core.replication.placement import count_target_copies, zone_key
 from cloudgrpc.core.replication.spread import ChunkGroup, CopyDistribution, ReplicaNode
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import locked, rows
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.models import Cluster
-from cloudgrpc.meta.nodes.models import Node
-from cloudgrpc.meta.nodes.nodes import NodeState, list_nodes
-from cloudgrpc.meta.replication import audit, tallies
-from cloudgrpc.meta.replication.models import Chunk, Copy
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import locked, rows
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.models import Cluster
+from cloudgrpc.gateway.meta.nodes.models import Node
+from cloudgrpc.gateway.meta.nodes.nodes import NodeState, list_nodes
+from cloudgrpc.gateway.meta.replication import audit, tallies
+from cloudgrpc.gateway.meta.replication.models import Chunk, Copy
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Sequence

@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from peewee import SQL, Case, ColumnBase, Expression, Field, ModelSelect, fn
 
 from cloudgrpc.core.replication.tally import EMPTY_TALLY, NO_HOLDERS, TALLY_FIELDS, ChunkTally
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import is_postgres, now
-from cloudgrpc.meta.files.models import Entry, Extent, Version
-from cloudgrpc.meta.nodes.models import Node
-from cloudgrpc.meta.replication.models import AuditRange, Chunk, Copy, RangeTally, TotalTally
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import is_postgres, now
+from cloudgrpc.gateway.meta.files.models import Entry, Extent, Version
+from cloudgrpc.gateway.meta.nodes.models import Node
+from cloudgrpc.gateway.meta.replication.models import AuditRange, Chunk, Copy, RangeTally, TotalTally
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence

@@ -14,13 +14,13 @@ from peewee import SQL, Case, Cast, ColumnBase, Expression, ModelDelete, ModelIn
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import UploadEnded
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import locked, now, rows
-from cloudgrpc.meta.files.tree import split_batches
-from cloudgrpc.meta.nodes.models import Node
-from cloudgrpc.meta.replication.models import Chunk, Copy, Stray
-from cloudgrpc.meta.transfers.models import Receipt, Upload, UploadChunk
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import locked, now, rows
+from cloudgrpc.gateway.meta.files.tree import split_batches
+from cloudgrpc.gateway.meta.nodes.models import Node
+from cloudgrpc.gateway.meta.replication.models import Chunk, Copy, Stray
+from cloudgrpc.gateway.meta.transfers.models import Receipt, Upload, UploadChunk
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence

@@ -8,11 +8,11 @@ from peewee import SQL, Select, fn
 
 from cloudgrpc.core import retention
 from cloudgrpc.core.accounts.eviction import get_kept_age_us
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.models import DATABASE
-from cloudgrpc.meta.replication.models import Chunk, Copy
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.events.models import Event
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.models import DATABASE
+from cloudgrpc.gateway.meta.replication.models import Chunk, Copy
 
 if TYPE_CHECKING:
     from cloudgrpc.core.retention import RetentionSetting

@@ -10,14 +10,14 @@ from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core import retention
 from cloudgrpc.core.retention import Reduction, RetentionSetting, RetentionState
 from cloudgrpc.errors import PreconditionFailed
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.clock import uptime
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.db import locked, now
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.models import Cluster, Columns
-from cloudgrpc.meta.nodes import live_gateways
-from cloudgrpc.meta.retention.models import GatewayRetention, RetentionReduction
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.clock import uptime
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.gateway.meta.db import locked, now
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.models import Cluster, Columns
+from cloudgrpc.gateway.meta.nodes import live_gateways
+from cloudgrpc.gateway.meta.retention.models import GatewayRetention, RetentionReduction
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -11,15 +11,15 @@ from typing import TYPE_CHECKING, Any
 from peewee import SQL, ColumnBase, ModelSelect, fn
 
 from cloudgrpc.core.s3.metadata import ObjectMetadata
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import AccessKey
-from cloudgrpc.meta.db import prefer_indexes
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.links.models import Album, AlbumMember, Link
-from cloudgrpc.meta.sharing.models import Share
-from cloudgrpc.meta.transfers.models import Upload
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import AccessKey
+from cloudgrpc.gateway.meta.db import prefer_indexes
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.links.models import Album, AlbumMember, Link
+from cloudgrpc.gateway.meta.sharing.models import Share
+from cloudgrpc.gateway.meta.transfers.models import Upload
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

@@ -14,16 +14,16 @@ from typing import TYPE_CHECKING
 from peewee import SQL, ColumnBase, ModelSelect
 
 from cloudgrpc.core.s3.listing import FIRST_CHAR, ListingPage, ListingQuery, build_page
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import is_postgres, prefer_indexes
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.s3 import folders, lookup
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import is_postgres, prefer_indexes
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.s3 import folders, lookup
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.s3.lookup import StoredObject
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.s3.lookup import StoredObject
 
 # The number of children read per query. A listing may need only one, so the first query is small.
 FIRST_BATCH_SIZE = 16

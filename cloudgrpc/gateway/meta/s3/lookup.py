@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.s3 import keys, metadata
 from cloudgrpc.core.transfers.preconditions import NO_PRECONDITIONS, DateHistory, Preconditions, Validators
 from cloudgrpc.errors import KeyDamaged, S3Missing
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import chunk_lists, dates, files, tree
-from cloudgrpc.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.files import chunk_lists, dates, files, tree
+from cloudgrpc.gateway.meta.files.models import Entry, Version
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -24,10 +24,10 @@ if TYPE_CHECKING:
     from peewee import ModelSelect
 
     from cloudgrpc.core.s3.metadata import ObjectMetadata
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.files.chunk_lists import VersionChunk
-    from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.files.tree import AccessibleEntry
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.files.chunk_lists import VersionChunk
+    from cloudgrpc.gateway.meta.files.descriptions import File
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry
 
 
 @dataclass(frozen=True)

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from peewee import ForeignKeyField, TextField
 
-from cloudgrpc.meta.models import Table
-from cloudgrpc.meta.transfers.models import Upload
+from cloudgrpc.gateway.meta.models import Table
+from cloudgrpc.gateway.meta.transfers.models import Upload
 
 
 class S3Upload(Table):

@@ -9,25 +9,25 @@ from cloudgrpc.core.s3 import metadata
 from cloudgrpc.core.s3.completion import StoredPart
 from cloudgrpc.core.s3.listing import ListedUpload
 from cloudgrpc.errors import UploadUnknown
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.s3 import lookup, targets
-from cloudgrpc.meta.s3.models import S3Upload
-from cloudgrpc.meta.transfers import multipart
-from cloudgrpc.meta.transfers.models import Upload
-from cloudgrpc.meta.transfers.uploads import UploadRequest
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.s3 import lookup, targets
+from cloudgrpc.gateway.meta.s3.models import S3Upload
+from cloudgrpc.gateway.meta.transfers import multipart
+from cloudgrpc.gateway.meta.transfers.models import Upload
+from cloudgrpc.gateway.meta.transfers.uploads import UploadRequest
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from cloudgrpc.core.s3.metadata import ObjectMetadata
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.files.tree import DriveLimits
-    from cloudgrpc.meta.s3.lookup import ObjectRequest
-    from cloudgrpc.meta.s3.targets import ObjectTarget
-    from cloudgrpc.meta.transfers.multipart import MultipartUpload
-    from cloudgrpc.meta.transfers.uploads import UploadResult
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.files.tree import DriveLimits
+    from cloudgrpc.gateway.meta.s3.lookup import ObjectRequest
+    from cloudgrpc.gateway.meta.s3.targets import ObjectTarget
+    from cloudgrpc.gateway.meta.transfers.multipart import MultipartUpload
+    from cloudgrpc.gateway.meta.transfers.uploads import UploadResult
 
 
 @dataclass(frozen=True)

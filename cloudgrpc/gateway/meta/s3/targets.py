@@ -11,19 +11,19 @@ from cloudgrpc.core.s3 import keys, metadata
 from cloudgrpc.core.transfers.preconditions import NO_PRECONDITIONS, Validators
 from cloudgrpc.core.transfers.write_rules import OBJECT_RULES
 from cloudgrpc.errors import ConditionFailed, Missing, S3Conflict, S3RequestInvalid
-from cloudgrpc.meta.accounts import access_key_auth
-from cloudgrpc.meta.files import changes, tree, versions
-from cloudgrpc.meta.s3 import folders, lookup
-from cloudgrpc.meta.transfers.path_writes import FileDetails, PathWrite
-from cloudgrpc.meta.webdav import locks
-from cloudgrpc.meta.webdav.path_lookup import ResolvedDavPath
+from cloudgrpc.gateway.meta.accounts import access_key_auth
+from cloudgrpc.gateway.meta.files import changes, tree, versions
+from cloudgrpc.gateway.meta.s3 import folders, lookup
+from cloudgrpc.gateway.meta.transfers.path_writes import FileDetails, PathWrite
+from cloudgrpc.gateway.meta.webdav import locks
+from cloudgrpc.gateway.meta.webdav.path_lookup import ResolvedDavPath
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.files.tree import AccessibleEntry, DriveLimits
-    from cloudgrpc.meta.s3.lookup import ObjectRequest
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, DriveLimits
+    from cloudgrpc.gateway.meta.s3.lookup import ObjectRequest
 
 
 @dataclass(frozen=True)

@@ -8,20 +8,20 @@ from peewee import SQL, ModelSelect, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import AccessKey
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.db import prefer_indexes
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import actors, changes, tree
-from cloudgrpc.meta.files.models import Entry, Favourite, FormerState, Rewind
-from cloudgrpc.meta.s3 import folders
-from cloudgrpc.meta.webdav.models import DavProperties
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import AccessKey
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.gateway.meta.db import prefer_indexes
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import actors, changes, tree
+from cloudgrpc.gateway.meta.files.models import Entry, Favourite, FormerState, Rewind
+from cloudgrpc.gateway.meta.s3 import folders
+from cloudgrpc.gateway.meta.webdav.models import DavProperties
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.tree import AccessibleEntry
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry
 
 # A new folder is empty until its first file arrives, and a small upload has no row that would show it.
 MIN_AGE_US = DAY_US

@@ -12,20 +12,20 @@ from cloudgrpc.core.files.attributes import FileAttributes
 from cloudgrpc.core.s3 import keys, metadata
 from cloudgrpc.core.transfers.preconditions import Validators
 from cloudgrpc.errors import CloudError, ConditionFailed, DeleteAfterFailedUpload, S3Conflict, S3RequestInvalid
-from cloudgrpc.meta.db import prefer_indexes
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import changes, copying, missing_types, tree
-from cloudgrpc.meta.files.attributes import set_attributes
-from cloudgrpc.meta.files.models import Version
-from cloudgrpc.meta.s3 import folders, lookup, targets
-from cloudgrpc.meta.webdav import failed_uploads
+from cloudgrpc.gateway.meta.db import prefer_indexes
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.files import changes, copying, missing_types, tree
+from cloudgrpc.gateway.meta.files.attributes import set_attributes
+from cloudgrpc.gateway.meta.files.models import Version
+from cloudgrpc.gateway.meta.s3 import folders, lookup, targets
+from cloudgrpc.gateway.meta.webdav import failed_uploads
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from cloudgrpc.core.s3.metadata import ObjectMetadata
-    from cloudgrpc.meta.files.tree import AccessibleEntry, DriveLimits
-    from cloudgrpc.meta.s3.lookup import ObjectRequest, StoredObject
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, DriveLimits
+    from cloudgrpc.gateway.meta.s3.lookup import ObjectRequest, StoredObject
 
 
 @dataclass(frozen=True)

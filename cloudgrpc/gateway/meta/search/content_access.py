@@ -9,13 +9,13 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import TYPE_CHECKING
 
-from cloudgrpc.meta.links import access_check
+from cloudgrpc.gateway.meta.links import access_check
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from cloudgrpc.meta.files.search_scopes import SearchedFolder
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.search_scopes import SearchedFolder
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 
 def list_downloadable(

@@ -15,9 +15,9 @@ from cloudgrpc.core.search import snippets
 from cloudgrpc.core.search.places import match_place
 from cloudgrpc.core.search.snippets import ContentMatch
 from cloudgrpc.core.search.word_lists import unpack_text
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.search import index_rows, scan_jobs
-from cloudgrpc.meta.search.models import GAP, PLACE, SCAN, TEXT, WORDS, SearchRow
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.search import index_rows, scan_jobs
+from cloudgrpc.gateway.meta.search.models import GAP, PLACE, SCAN, TEXT, WORDS, SearchRow
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -17,21 +17,21 @@ from cloudgrpc.core.paging import count_fitting
 from cloudgrpc.core.photos.media import KINDS_BY_EXTENSION
 from cloudgrpc.core.search.content_words import ContentWords
 from cloudgrpc.core.search.readable_files import MAX_BYTES_BY_EXTENSION, UNSUPPORTED_EXTENSIONS, explain_skipped
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import prefer_indexes
-from cloudgrpc.meta.files import file_search, search_scopes
-from cloudgrpc.meta.files.file_search import PartlyReadFile, SearchPage
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.files.search_scopes import FoundPath, is_one_of
-from cloudgrpc.meta.models import DATABASE
-from cloudgrpc.meta.search import content_access, eligibility, index_rows, sweep
-from cloudgrpc.meta.search.content_matching import ContentMatcher
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import prefer_indexes
+from cloudgrpc.gateway.meta.files import file_search, search_scopes
+from cloudgrpc.gateway.meta.files.file_search import PartlyReadFile, SearchPage
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.files.search_scopes import FoundPath, is_one_of
+from cloudgrpc.gateway.meta.models import DATABASE
+from cloudgrpc.gateway.meta.search import content_access, eligibility, index_rows, sweep
+from cloudgrpc.gateway.meta.search.content_matching import ContentMatcher
 
 if TYPE_CHECKING:
     from cloudgrpc.core.search.snippets import ContentMatch
-    from cloudgrpc.meta.files.search_scopes import Scope, SearchedFolder, WordQuery
-    from cloudgrpc.meta.files.tree import Principal
-    from cloudgrpc.meta.search.content_matching import IndexMatch
+    from cloudgrpc.gateway.meta.files.search_scopes import Scope, SearchedFolder, WordQuery
+    from cloudgrpc.gateway.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.search.content_matching import IndexMatch
 
 # A file's position in the scan: (stage, owner's email or "" for the user's own drive, parent ID, sort key). A file that
 # is itself shared has "" and its own ID instead, because its folder is private. A page token may have the position of

@@ -10,12 +10,12 @@ from peewee import SQL, ColumnBase, Expression, fn
 
 from cloudgrpc.core.search.readable_files import MAX_BYTES_BY_EXTENSION, READER_VERSION, TIFF_EXTENSIONS
 from cloudgrpc.core.search.rereading import CHANGED_SINCE_READER_2
-from cloudgrpc.meta.db import is_postgres
-from cloudgrpc.meta.files import backup_files
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.photos import hidden_filter
-from cloudgrpc.meta.photos.models import Media
-from cloudgrpc.meta.search.models import SearchRow
+from cloudgrpc.gateway.meta.db import is_postgres
+from cloudgrpc.gateway.meta.files import backup_files
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.photos import hidden_filter
+from cloudgrpc.gateway.meta.photos.models import Media
+from cloudgrpc.gateway.meta.search.models import SearchRow
 
 # The name prefixes of the files that Microsoft Office, macOS and Emacs keep beside a document, with its extension.
 _COMPANION_PREFIXES = ("~$", "._", ".#")

@@ -12,14 +12,24 @@ from cloudgrpc.core.jobs import OCR
 from cloudgrpc.core.search.index_cipher import NONCE_BYTES, IndexCipher
 from cloudgrpc.core.search.readable_files import READER_VERSION, Gap
 from cloudgrpc.errors import KeyDamaged, MasterKeyMissing
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.models import Version
-from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.search.models import GAP, NOT_READ, PLACE, SCAN, TEXT, WORDS, SearchIndex, SearchKey, SearchRow
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.files.models import Version
+from cloudgrpc.gateway.meta.jobs import queue
+from cloudgrpc.gateway.meta.search.models import (
+    GAP,
+    NOT_READ,
+    PLACE,
+    SCAN,
+    TEXT,
+    WORDS,
+    SearchIndex,
+    SearchKey,
+    SearchRow,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

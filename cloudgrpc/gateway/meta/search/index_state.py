@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.jobs import SEARCH_KIND_NAMES
 from cloudgrpc.core.search.readable_files import READER_VERSION
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.jobs.models import Job
-from cloudgrpc.meta.models import limit_condition
-from cloudgrpc.meta.search import index_rows
-from cloudgrpc.meta.search.models import SearchIndex, SearchKey, SearchLocalNode, SearchRow
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.jobs.models import Job
+from cloudgrpc.gateway.meta.models import limit_condition
+from cloudgrpc.gateway.meta.search import index_rows
+from cloudgrpc.gateway.meta.search.models import SearchIndex, SearchKey, SearchLocalNode, SearchRow
 
 if TYPE_CHECKING:
     from collections.abc import Collection

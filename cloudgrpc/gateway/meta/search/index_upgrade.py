@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.search import rereading
 from cloudgrpc.core.search.readable_files import READER_VERSION
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import disable_timeouts
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.search import eligibility, index_rows
-from cloudgrpc.meta.search.models import NOT_READ, WORDS, SearchRow
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import disable_timeouts
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.search import eligibility, index_rows
+from cloudgrpc.gateway.meta.search.models import NOT_READ, WORDS, SearchRow
 
 if TYPE_CHECKING:
     from peewee import ModelSelect

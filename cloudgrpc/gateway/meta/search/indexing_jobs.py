@@ -6,11 +6,11 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.jobs import INDEXING
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.models import Version
-from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.search import index_rows, index_state, sweep
-from cloudgrpc.meta.search.models import NOT_READ
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.files.models import Version
+from cloudgrpc.gateway.meta.jobs import queue
+from cloudgrpc.gateway.meta.search import index_rows, index_state, sweep
+from cloudgrpc.gateway.meta.search.models import NOT_READ
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from peewee import BigIntegerField, BlobField, BooleanField, CompositeKey, ForeignKeyField, IntegerField, TextField
 
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.files.models import Version
-from cloudgrpc.meta.models import Table
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.files.models import Version
+from cloudgrpc.gateway.meta.models import Table
 
 # The kinds of `SearchRow`: the word list that every search scans, and the text for phrases and snippets.
 WORDS = "words"

@@ -12,21 +12,21 @@ from typing import TYPE_CHECKING, NamedTuple
 from cloudgrpc.core.files.search_words import SearchWords
 from cloudgrpc.core.photos.search import build_key_parts
 from cloudgrpc.core.search.content_words import ContentWords
-from cloudgrpc.meta.db import prefer_indexes
-from cloudgrpc.meta.files import file_search, search_scopes, totals
-from cloudgrpc.meta.files.file_search import SearchPage
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.models import DATABASE
-from cloudgrpc.meta.photos import timeline
-from cloudgrpc.meta.photos.models import StoredCaption
-from cloudgrpc.meta.prepared import BATCH_SIZE
-from cloudgrpc.meta.search import content_access, eligibility, index_rows, sweep
-from cloudgrpc.meta.search.content_matching import ContentMatcher
+from cloudgrpc.gateway.meta.db import prefer_indexes
+from cloudgrpc.gateway.meta.files import file_search, search_scopes, totals
+from cloudgrpc.gateway.meta.files.file_search import SearchPage
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.models import DATABASE
+from cloudgrpc.gateway.meta.photos import timeline
+from cloudgrpc.gateway.meta.photos.models import StoredCaption
+from cloudgrpc.gateway.meta.prepared import BATCH_SIZE
+from cloudgrpc.gateway.meta.search import content_access, eligibility, index_rows, sweep
+from cloudgrpc.gateway.meta.search.content_matching import ContentMatcher
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.search_scopes import Scope
-    from cloudgrpc.meta.files.tree import Principal
-    from cloudgrpc.meta.photos.timeline import PhotoFilter
+    from cloudgrpc.gateway.meta.files.search_scopes import Scope
+    from cloudgrpc.gateway.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.photos.timeline import PhotoFilter
 
 # The date and ID of the last photo that was covered.
 Cursor = tuple[int, str]

@@ -14,16 +14,16 @@ from cloudgrpc.core.accounts.site import OPEN, SiteSettings
 from cloudgrpc.core.jobs import MAX_DELAY_US, OCR
 from cloudgrpc.core.search.readable_files import SCANNED_PAGES_PER_DAY, Gap
 from cloudgrpc.errors import DataLost
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import rate_limits, site
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.jobs.models import Job
-from cloudgrpc.meta.models import limit_condition
-from cloudgrpc.meta.search import index_rows, index_state, sweep
-from cloudgrpc.meta.search.indexing_jobs import ClaimedIndexingJob
-from cloudgrpc.meta.search.models import SearchIndex
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import rate_limits, site
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.jobs import queue
+from cloudgrpc.gateway.meta.jobs.models import Job
+from cloudgrpc.gateway.meta.models import limit_condition
+from cloudgrpc.gateway.meta.search import index_rows, index_state, sweep
+from cloudgrpc.gateway.meta.search.indexing_jobs import ClaimedIndexingJob
+from cloudgrpc.gateway.meta.search.models import SearchIndex
 
 # Limits the work that a backlog adds to each search.
 MAX_LISTED_SCANS = 10_000

@@ -14,19 +14,27 @@ from peewee import SQL, Case, ColumnBase, Expression, ModelInsert, ModelSelect, 
 from cloudgrpc.core.jobs import INDEXING, OCR, PREVIEW
 from cloudgrpc.core.photos.media import POSITIONS
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import disable_timeouts, now
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.models import Entry, Extent, Version
-from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.jobs.models import Job
-from cloudgrpc.meta.photos import hidden_filter
-from cloudgrpc.meta.photos.models import Media
-from cloudgrpc.meta.replication.models import Chunk, Copy
-from cloudgrpc.meta.search import index_rows, index_state
-from cloudgrpc.meta.search.eligibility import is_eligible, is_photo, is_read_by_current_rules, is_tiff
-from cloudgrpc.meta.search.models import NOT_READ, SCAN, WORDS, SearchIndex, SearchKey, SearchLocalNode, SearchRow
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import disable_timeouts, now
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.files.models import Entry, Extent, Version
+from cloudgrpc.gateway.meta.jobs import queue
+from cloudgrpc.gateway.meta.jobs.models import Job
+from cloudgrpc.gateway.meta.photos import hidden_filter
+from cloudgrpc.gateway.meta.photos.models import Media
+from cloudgrpc.gateway.meta.replication.models import Chunk, Copy
+from cloudgrpc.gateway.meta.search import index_rows, index_state
+from cloudgrpc.gateway.meta.search.eligibility import is_eligible, is_photo, is_read_by_current_rules, is_tiff
+from cloudgrpc.gateway.meta.search.models import (
+    NOT_READ,
+    SCAN,
+    WORDS,
+    SearchIndex,
+    SearchKey,
+    SearchLocalNode,
+    SearchRow,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -13,20 +13,20 @@ from typing import TYPE_CHECKING
 from peewee import ModelSelect, fn
 
 from cloudgrpc.core.sharing.audience import PUBLIC_LINKS, Grant, GrantKind, ReaderCounts, count_readers, subtract
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.files import authors, trash, tree
-from cloudgrpc.meta.files.ancestry import Ancestry
-from cloudgrpc.meta.files.kept_items import IS_KEPT
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.links import albums
-from cloudgrpc.meta.links.models import AlbumMember
-from cloudgrpc.meta.sharing import readers, shared_trash
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import rows
+from cloudgrpc.gateway.meta.files import authors, trash, tree
+from cloudgrpc.gateway.meta.files.ancestry import Ancestry
+from cloudgrpc.gateway.meta.files.kept_items import IS_KEPT
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.links import albums
+from cloudgrpc.gateway.meta.links.models import AlbumMember
+from cloudgrpc.gateway.meta.sharing import readers, shared_trash
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Sequence
 
-    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, Principal
 
 # The most grants to list for the entries themselves, and for anything else. Counts are always complete.
 MAX_LISTED = 1000

@@ -10,12 +10,12 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.sharing.consent import ACCEPTED, BLOCKED, WAITING
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import notifications
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.sharing import share_tombstones, typed_addresses
-from cloudgrpc.meta.sharing.models import Contact, Share
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import notifications
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import rows
+from cloudgrpc.gateway.meta.sharing import share_tombstones, typed_addresses
+from cloudgrpc.gateway.meta.sharing.models import Contact, Share
 
 if TYPE_CHECKING:
     from peewee import Expression, ModelDelete, ModelInsert, ModelSelect

@@ -9,14 +9,14 @@ from typing import TYPE_CHECKING, Literal, get_args
 from peewee import JOIN, ModelSelect
 
 from cloudgrpc.core.sharing.consent import BLOCKED
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.ancestry import Ancestry
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.links.models import Album, Link
-from cloudgrpc.meta.sharing import folder_offers, past_transfers, typed_addresses
-from cloudgrpc.meta.sharing.models import Share, is_unexpired
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.files.ancestry import Ancestry
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.links.models import Album, Link
+from cloudgrpc.gateway.meta.sharing import folder_offers, past_transfers, typed_addresses
+from cloudgrpc.gateway.meta.sharing.models import Share, is_unexpired
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.accounts.notifications import RestoredByEditor
 from cloudgrpc.core.sharing.audience import PEOPLE
-from cloudgrpc.meta.accounts import notifications
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.sharing import readers, typed_addresses
+from cloudgrpc.gateway.meta.accounts import notifications
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.sharing import readers, typed_addresses
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, Principal
 
 
 def notify_if_published(editor: Principal, entry_id: str, *, has_new_readers: bool) -> None:

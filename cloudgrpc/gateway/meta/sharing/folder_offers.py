@@ -20,25 +20,25 @@ from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.sharing.consent import ACCEPTED
 from cloudgrpc.errors import AccountNotDisabled, FolderOfferUnknown, InvalidField, NotAnEditor
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import notifications
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.backups import revocations
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import actors, audiences, tree
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.links.models import Link
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.sharing.models import FolderOffer, Share
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import notifications
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.backups import revocations
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import actors, audiences, tree
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.links.models import Link
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.sharing.models import FolderOffer, Share
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from peewee import Expression, ModelSelect
 
-    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, Principal
 
 LIFETIME_US = 14 * DAY_US
 MAX_LISTED = 500

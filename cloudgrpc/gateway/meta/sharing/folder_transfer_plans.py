@@ -11,22 +11,22 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.sharing.audience import PEOPLE, GrantKind
 from cloudgrpc.errors import TooManyGrantsToTransfer
-from cloudgrpc.meta.accounts.models import AccessKey
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.files import audiences, change_tokens, tree
-from cloudgrpc.meta.files.ancestry import Ancestry
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.links.links import get_terms
-from cloudgrpc.meta.links.models import Album, AlbumMember, Link
-from cloudgrpc.meta.sharing import contacts, readers
-from cloudgrpc.meta.sharing.models import Share
+from cloudgrpc.gateway.meta.accounts.models import AccessKey
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.files import audiences, change_tokens, tree
+from cloudgrpc.gateway.meta.files.ancestry import Ancestry
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.links.links import get_terms
+from cloudgrpc.gateway.meta.links.models import Album, AlbumMember, Link
+from cloudgrpc.gateway.meta.sharing import contacts, readers
+from cloudgrpc.gateway.meta.sharing.models import Share
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from cloudgrpc.core.sharing.audience import Grant
-    from cloudgrpc.meta.files.tree import AccessibleEntry
-    from cloudgrpc.meta.sharing.folder_offers import ProposedTransfer
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry
+    from cloudgrpc.gateway.meta.sharing.folder_offers import ProposedTransfer
 
 # The most shares and links in one folder transfer. They all change owner in its last transaction, where a share
 # changes about 15 rows.

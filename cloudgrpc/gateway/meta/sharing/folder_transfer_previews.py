@@ -13,12 +13,12 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.sharing.audience import PEOPLE, Grant, GrantKind
 from cloudgrpc.core.sharing.consent import ACCEPTED
 from cloudgrpc.errors import FolderTooLargeToTransfer
-from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import authors, folder_copies, tree
-from cloudgrpc.meta.links.links import get_state
-from cloudgrpc.meta.sharing import (
+from cloudgrpc.gateway.meta.accounts import quota
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import authors, folder_copies, tree
+from cloudgrpc.gateway.meta.links.links import get_state
+from cloudgrpc.gateway.meta.sharing import (
     contacts,
     folder_offers,
     folder_transfer_plans,
@@ -28,11 +28,11 @@ from cloudgrpc.meta.sharing import (
 )
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
-    from cloudgrpc.meta.links.models import Link
-    from cloudgrpc.meta.sharing.folder_offers import ProposedTransfer
-    from cloudgrpc.meta.sharing.folder_transfer_plans import FolderTransferPlan
-    from cloudgrpc.meta.sharing.models import Share
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, Principal
+    from cloudgrpc.gateway.meta.links.models import Link
+    from cloudgrpc.gateway.meta.sharing.folder_offers import ProposedTransfer
+    from cloudgrpc.gateway.meta.sharing.folder_transfer_plans import FolderTransferPlan
+    from cloudgrpc.gateway.meta.sharing.models import Share
 
 
 @dataclass(frozen=True)

@@ -27,10 +27,10 @@ from cloudgrpc.errors import (
     TooManyLinks,
     TooManyShares,
 )
-from cloudgrpc.meta.accounts import notifications, quota
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import (
+from cloudgrpc.gateway.meta.accounts import notifications, quota
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import (
     actors,
     auto_free,
     copying,
@@ -41,24 +41,30 @@ from cloudgrpc.meta.files import (
     tree,
     undo_log,
 )
-from cloudgrpc.meta.files.entry_updates import TrashEntries
-from cloudgrpc.meta.files.folder_copies import FolderCopy
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.links.models import Link
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.photos import hidden_filter
-from cloudgrpc.meta.sharing import folder_offers, folder_transfer_plans, past_transfers, share_names, transferred_access
-from cloudgrpc.meta.sharing.models import FolderOffer, Share
-from cloudgrpc.meta.webdav import properties
+from cloudgrpc.gateway.meta.files.entry_updates import TrashEntries
+from cloudgrpc.gateway.meta.files.folder_copies import FolderCopy
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.links.models import Link
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.photos import hidden_filter
+from cloudgrpc.gateway.meta.sharing import (
+    folder_offers,
+    folder_transfer_plans,
+    past_transfers,
+    share_names,
+    transferred_access,
+)
+from cloudgrpc.gateway.meta.sharing.models import FolderOffer, Share
+from cloudgrpc.gateway.meta.webdav import properties
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from cloudgrpc.meta.files.folder_copies import Draft, Original, StepResult
-    from cloudgrpc.meta.files.tree import AccessibleEntry, DriveLimits, Principal
-    from cloudgrpc.meta.sharing.folder_offers import ProposedTransfer
-    from cloudgrpc.meta.sharing.folder_transfer_plans import FolderTransferPlan
-    from cloudgrpc.meta.sharing.transferred_access import HandoverOptions
+    from cloudgrpc.gateway.meta.files.folder_copies import Draft, Original, StepResult
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, DriveLimits, Principal
+    from cloudgrpc.gateway.meta.sharing.folder_offers import ProposedTransfer
+    from cloudgrpc.gateway.meta.sharing.folder_transfer_plans import FolderTransferPlan
+    from cloudgrpc.gateway.meta.sharing.transferred_access import HandoverOptions
 
 # How long an accepted offer is kept, for a client that didn't get the response.
 ACCEPTED_RETENTION_US = DAY_US

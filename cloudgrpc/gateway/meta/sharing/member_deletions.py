@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING
 
 from peewee import JOIN, ModelSelect, fn
 
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.files import moved_originals, tree
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.sharing.models import Share
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.files import moved_originals, tree
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.sharing.models import Share
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence

@@ -15,23 +15,23 @@ from peewee import SQL
 from cloudgrpc.core.sharing.consent import ACCEPTED
 from cloudgrpc.core.sharing.removal import ShareFate, decide_fate
 from cloudgrpc.errors import ShareUnknown
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.files import audiences, authors
-from cloudgrpc.meta.files.ancestry import Ancestry
-from cloudgrpc.meta.files.kept_items import IS_KEPT
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.sharing import access_reports, sharing, typed_addresses
-from cloudgrpc.meta.sharing.models import Share
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.files import audiences, authors
+from cloudgrpc.gateway.meta.files.ancestry import Ancestry
+from cloudgrpc.gateway.meta.files.kept_items import IS_KEPT
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.sharing import access_reports, sharing, typed_addresses
+from cloudgrpc.gateway.meta.sharing.models import Share
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from peewee import ModelSelect
 
-    from cloudgrpc.meta.files.tree import Principal
-    from cloudgrpc.meta.sharing.access_reports import Audience
-    from cloudgrpc.meta.sharing.sharing import OutgoingShare
+    from cloudgrpc.gateway.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.sharing.access_reports import Audience
+    from cloudgrpc.gateway.meta.sharing.sharing import OutgoingShare
 
 
 @dataclass(frozen=True)

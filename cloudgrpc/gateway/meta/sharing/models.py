@@ -7,9 +7,9 @@ from typing import Any
 from peewee import BigIntegerField, BooleanField, Check, CompositeKey, Expression, Field, ForeignKeyField, TextField
 
 from cloudgrpc.core.sharing.consent import ACCEPTED
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.models import Table
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.models import Table
 
 
 class Share(Table):

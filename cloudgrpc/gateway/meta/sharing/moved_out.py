@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.accounts.notifications import MovedOutOfShare
 from cloudgrpc.core.files.temporary_names import is_temporary
 from cloudgrpc.core.sharing.audience import subtract
-from cloudgrpc.meta.accounts import notification_lists
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.sharing import readers, typed_addresses
+from cloudgrpc.gateway.meta.accounts import notification_lists
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.sharing import readers, typed_addresses
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, Principal
 
 
 def notify_owner(principal: Principal, source: AccessibleEntry, target_id: str) -> None:

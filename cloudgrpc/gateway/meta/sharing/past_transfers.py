@@ -12,20 +12,20 @@ from cloudgrpc.core.accounts.notifications import OwnFolderTransferred
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.errors import Missing
-from cloudgrpc.meta.accounts import notifications
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.sharing import typed_addresses
-from cloudgrpc.meta.sharing.models import FolderTransfer
+from cloudgrpc.gateway.meta.accounts import notifications
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.sharing import typed_addresses
+from cloudgrpc.gateway.meta.sharing.models import FolderTransfer
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from peewee import ColumnBase
 
-    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, Principal
 
 # The most transfers in a row that a bookmark is followed through.
 MAX_FOLLOWED = 10

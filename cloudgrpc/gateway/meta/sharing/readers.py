@@ -14,21 +14,21 @@ from peewee import JOIN, ColumnBase, ModelSelect
 from cloudgrpc.core.files.link_policy import INVITATION_PERMISSIONS
 from cloudgrpc.core.sharing.audience import Grant, GrantKind
 from cloudgrpc.core.sharing.consent import ACCEPTED
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import audiences
-from cloudgrpc.meta.files.ancestry import Ancestry
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.links.links import get_state
-from cloudgrpc.meta.links.models import Album, AlbumMember, Link
-from cloudgrpc.meta.sharing import typed_addresses
-from cloudgrpc.meta.sharing.models import Share
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import audiences
+from cloudgrpc.gateway.meta.files.ancestry import Ancestry
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.links.links import get_state
+from cloudgrpc.gateway.meta.links.models import Album, AlbumMember, Link
+from cloudgrpc.gateway.meta.sharing import typed_addresses
+from cloudgrpc.gateway.meta.sharing.models import Share
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from cloudgrpc.meta.files.tree import AccessibleEntry
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry
 
 
 @dataclass(frozen=True)

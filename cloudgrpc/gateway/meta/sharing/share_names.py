@@ -13,13 +13,13 @@ from peewee import Expression, ModelInsert, ModelSelect, fn
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files.paths import find_free_name, make_loose_key, name_key
 from cloudgrpc.core.sharing.consent import ACCEPTED
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.sharing.models import Contact, Share, ShareName
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.sharing.models import Contact, Share, ShareName
 
 if TYPE_CHECKING:
     from collections.abc import Callable

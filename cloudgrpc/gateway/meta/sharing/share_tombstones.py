@@ -25,21 +25,21 @@ from peewee import Expression, ModelSelect, ModelUpdate, fn
 from cloudgrpc.core.accounts.notifications import SharingStoppedNotification
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.sharing.consent import ACCEPTED
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import notifications, synced_computers
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.files import change_tokens, tree
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.sharing.models import Share, ShareName
-from cloudgrpc.meta.sharing.share_names import owner_folder_name
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import notifications, synced_computers
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.files import change_tokens, tree
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.sharing.models import Share, ShareName
+from cloudgrpc.gateway.meta.sharing.share_names import owner_folder_name
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-    from cloudgrpc.meta.files.change_tokens import ReceivedShareState
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.change_tokens import ReceivedShareState
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 RETENTION_US = 30 * DAY_US
 REMOVED = 0

@@ -14,16 +14,16 @@ from typing import TYPE_CHECKING
 from peewee import Case, ModelSelect
 
 from cloudgrpc.core.files.retention import find_first_current_since
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.sharing.models import Share, is_unexpired
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.sharing.models import Share, is_unexpired
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, Principal
 
 
 def get_first_visible_number(principal: Principal, file: AccessibleEntry) -> int:

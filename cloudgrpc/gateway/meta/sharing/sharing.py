@@ -19,29 +19,29 @@ from cloudgrpc.core.paging import count_fitting
 from cloudgrpc.core.sharing.consent import ACCEPTED, BLOCKED, WAITING
 from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.errors import InvalidField, ShareUnknown, TooManyShares
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import email_budget, notifications, quota, rate_limits
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.backups import revocations
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import authors, change_tokens, marks, tree
-from cloudgrpc.meta.files.ancestry import Ancestry
-from cloudgrpc.meta.files.changes import lock_entry, record
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.links import invitation_limits
-from cloudgrpc.meta.links.invitation_limits import LimitKind
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.prepared import fetch_records
-from cloudgrpc.meta.sharing import contacts, folder_offers, share_names, share_tombstones, typed_addresses
-from cloudgrpc.meta.sharing.models import Share, is_unexpired
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import email_budget, notifications, quota, rate_limits
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.backups import revocations
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import authors, change_tokens, marks, tree
+from cloudgrpc.gateway.meta.files.ancestry import Ancestry
+from cloudgrpc.gateway.meta.files.changes import lock_entry, record
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.links import invitation_limits
+from cloudgrpc.gateway.meta.links.invitation_limits import LimitKind
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.prepared import fetch_records
+from cloudgrpc.gateway.meta.sharing import contacts, folder_offers, share_names, share_tombstones, typed_addresses
+from cloudgrpc.gateway.meta.sharing.models import Share, is_unexpired
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
 
-    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
-    from cloudgrpc.meta.sharing.share_tombstones import ShareTombstone
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, Principal
+    from cloudgrpc.gateway.meta.sharing.share_tombstones import ShareTombstone
 
 # A pagination cursor: the creation time and ID of the last share on a page. The next page starts after it.
 Cursor = tuple[int, str]

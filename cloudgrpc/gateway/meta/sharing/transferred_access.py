@@ -15,25 +15,25 @@ from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.core.sharing.audience import GrantKind
 from cloudgrpc.core.sharing.consent import ACCEPTED, decide_consent_after_transfer
 from cloudgrpc.errors import CopyInterrupted
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import access_keys, notifications, synced_computers
-from cloudgrpc.meta.backups import revocations
-from cloudgrpc.meta.backups.models import RetiredShare
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.files import actors, tree
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.links import invitation_limits, links, reports, takedowns, withdrawals
-from cloudgrpc.meta.links.invitation_limits import LimitKind
-from cloudgrpc.meta.links.models import AlbumMember, Link
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.sharing import contacts, share_names, share_tombstones, typed_addresses
-from cloudgrpc.meta.sharing.models import Share
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import access_keys, notifications, synced_computers
+from cloudgrpc.gateway.meta.backups import revocations
+from cloudgrpc.gateway.meta.backups.models import RetiredShare
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.files import actors, tree
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.links import invitation_limits, links, reports, takedowns, withdrawals
+from cloudgrpc.gateway.meta.links.invitation_limits import LimitKind
+from cloudgrpc.gateway.meta.links.models import AlbumMember, Link
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.sharing import contacts, share_names, share_tombstones, typed_addresses
+from cloudgrpc.gateway.meta.sharing.models import Share
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from cloudgrpc.meta.files.tree import AccessibleEntry
-    from cloudgrpc.meta.sharing.folder_transfer_plans import FolderTransferPlan
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry
+    from cloudgrpc.gateway.meta.sharing.folder_transfer_plans import FolderTransferPlan
 
 # The most members of the folders above to notify, which keeps the transaction short.
 MAX_NOTIFIED_ABOVE = 500

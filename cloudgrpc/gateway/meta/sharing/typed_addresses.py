@@ -11,8 +11,8 @@ from __future__ import annotations
 from peewee import Case, ColumnBase, ModelSelect, fn
 
 from cloudgrpc.core.sharing.consent import ACCEPTED, BLOCKED
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.sharing.models import Contact, Share
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.sharing.models import Contact, Share
 
 
 def select_share_address() -> ColumnBase:

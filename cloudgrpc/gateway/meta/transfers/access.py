@@ -5,19 +5,19 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import Missing, UploadEnded
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import access_key_auth
-from cloudgrpc.meta.accounts.accounts import Caller, refresh_caller
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.links import access_check, visits
-from cloudgrpc.meta.links.visits import VisitorPrincipal
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import access_key_auth
+from cloudgrpc.gateway.meta.accounts.accounts import Caller, refresh_caller
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.links import access_check, visits
+from cloudgrpc.gateway.meta.links.visits import VisitorPrincipal
 
 if TYPE_CHECKING:
     from peewee import ModelSelect
 
-    from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.descriptions import File
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 
 def check_person(principal: Principal, *, is_upload: bool = False) -> Principal:

@@ -12,18 +12,18 @@ from peewee import JOIN, fn
 
 from cloudgrpc.core.files.archive_names import FolderNames
 from cloudgrpc.errors import ArchiveTooLarge, Missing
-from cloudgrpc.meta.db import prefer_indexes
-from cloudgrpc.meta.files import descriptions, files, tree
-from cloudgrpc.meta.files.descriptions import File, Folder
-from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.links.visits import VisitorPrincipal
-from cloudgrpc.meta.models import DATABASE
-from cloudgrpc.meta.photos import sidecar_files
+from cloudgrpc.gateway.meta.db import prefer_indexes
+from cloudgrpc.gateway.meta.files import descriptions, files, tree
+from cloudgrpc.gateway.meta.files.descriptions import File, Folder
+from cloudgrpc.gateway.meta.files.models import Entry, Version
+from cloudgrpc.gateway.meta.links.visits import VisitorPrincipal
+from cloudgrpc.gateway.meta.models import DATABASE
+from cloudgrpc.gateway.meta.photos import sidecar_files
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 # Limited because an archive's compressed table of contents stays in memory until the archive is complete.
 MAX_ENTRIES = 100_000

@@ -8,19 +8,19 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.accounts.item_limits import NO_ITEMS
 from cloudgrpc.core.files.attributes import FileAttributes
 from cloudgrpc.errors import CloudError, Missing, NameTaken, UploadEnded
-from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import saves
-from cloudgrpc.meta.links import visitor_uploads
-from cloudgrpc.meta.models import new_id
+from cloudgrpc.gateway.meta.accounts import quota
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.files import saves
+from cloudgrpc.gateway.meta.links import visitor_uploads
+from cloudgrpc.gateway.meta.models import new_id
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from cloudgrpc.core.transfers.write_rules import WriteRules
-    from cloudgrpc.meta.transfers.open_uploads import OpenUpload
-    from cloudgrpc.meta.transfers.upload_targets import UploadTarget, UploadTargetResolver
-    from cloudgrpc.meta.transfers.uploads import StoredChunk, StoredUpload
+    from cloudgrpc.gateway.meta.transfers.open_uploads import OpenUpload
+    from cloudgrpc.gateway.meta.transfers.upload_targets import UploadTarget, UploadTargetResolver
+    from cloudgrpc.gateway.meta.transfers.uploads import StoredChunk, StoredUpload
 
 
 @dataclass(frozen=True)

@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING
 
 from peewee import JOIN, ModelSelect, fn
 
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import is_postgres
-from cloudgrpc.meta.models import Cluster
-from cloudgrpc.meta.nodes.models import Node
-from cloudgrpc.meta.replication import audit
-from cloudgrpc.meta.transfers.models import Receipt, UploadChunk
-from cloudgrpc.meta.transfers.uploads import StoredChunk, StoredUpload
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import is_postgres
+from cloudgrpc.gateway.meta.models import Cluster
+from cloudgrpc.gateway.meta.nodes.models import Node
+from cloudgrpc.gateway.meta.replication import audit
+from cloudgrpc.gateway.meta.transfers.models import Receipt, UploadChunk
+from cloudgrpc.gateway.meta.transfers.uploads import StoredChunk, StoredUpload
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

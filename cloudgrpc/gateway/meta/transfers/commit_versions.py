@@ -11,27 +11,27 @@ from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.files.saves import inherits_mode
 from cloudgrpc.core.files.temporary_names import is_temporary
-from cloudgrpc.meta.accounts import devices, quota
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import auto_free, entry_updates, freed_names, healing, new_versions, saves, tree
-from cloudgrpc.meta.files.changes import record
-from cloudgrpc.meta.files.entry_updates import SetVersion, VersionCause
-from cloudgrpc.meta.files.names import name_columns
-from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.links import visitor_uploads
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.photos import media, photo_dates
-from cloudgrpc.meta.prepared import batch_inserts
-from cloudgrpc.meta.transfers import upload_queries as queries
-from cloudgrpc.meta.transfers.uploads import StoredChunk, UploadResult
+from cloudgrpc.gateway.meta.accounts import devices, quota
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.files import auto_free, entry_updates, freed_names, healing, new_versions, saves, tree
+from cloudgrpc.gateway.meta.files.changes import record
+from cloudgrpc.gateway.meta.files.entry_updates import SetVersion, VersionCause
+from cloudgrpc.gateway.meta.files.names import name_columns
+from cloudgrpc.gateway.meta.jobs import queue
+from cloudgrpc.gateway.meta.links import visitor_uploads
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.photos import media, photo_dates
+from cloudgrpc.gateway.meta.prepared import batch_inserts
+from cloudgrpc.gateway.meta.transfers import upload_queries as queries
+from cloudgrpc.gateway.meta.transfers.uploads import StoredChunk, UploadResult
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
-    from cloudgrpc.meta.transfers.commit_checks import CheckedUpload
-    from cloudgrpc.meta.transfers.open_uploads import OpenUpload
-    from cloudgrpc.meta.transfers.upload_targets import UploadTarget
+    from cloudgrpc.gateway.meta.transfers.commit_checks import CheckedUpload
+    from cloudgrpc.gateway.meta.transfers.open_uploads import OpenUpload
+    from cloudgrpc.gateway.meta.transfers.upload_targets import UploadTarget
 
 
 def write_versions(checked: Sequence[CheckedUpload], keep: int) -> dict[str, UploadResult]:

@@ -8,25 +8,25 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.contents import VersionFinder
-from cloudgrpc.meta.files.models import IS_CONTENT, Extent
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.prepared import update_row
-from cloudgrpc.meta.transfers import upload_commit, upload_start
-from cloudgrpc.meta.transfers.models import Upload
-from cloudgrpc.meta.transfers.uploads import StoredChunk, StoredUpload, UploadResult, unwrap_single
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.files.contents import VersionFinder
+from cloudgrpc.gateway.meta.files.models import IS_CONTENT, Extent
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.prepared import update_row
+from cloudgrpc.gateway.meta.transfers import upload_commit, upload_start
+from cloudgrpc.gateway.meta.transfers.models import Upload
+from cloudgrpc.gateway.meta.transfers.uploads import StoredChunk, StoredUpload, UploadResult, unwrap_single
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from peewee import ModelSelect
 
-    from cloudgrpc.meta.files.contents import CandidateVersion
-    from cloudgrpc.meta.files.tree import DriveLimits, Principal
-    from cloudgrpc.meta.transfers.uploads import UploadRequest
+    from cloudgrpc.gateway.meta.files.contents import CandidateVersion
+    from cloudgrpc.gateway.meta.files.tree import DriveLimits, Principal
+    from cloudgrpc.gateway.meta.transfers.uploads import UploadRequest
 
 # The maximum number of versions to compare that match a file's size and modification time, and again that match only
 # its size. A limit is needed because each digest has to be decrypted.

@@ -5,17 +5,17 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import UploadEnded
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.replication import unused_chunks
-from cloudgrpc.meta.transfers import uploads
-from cloudgrpc.meta.transfers.models import UploadChunk
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.replication import unused_chunks
+from cloudgrpc.gateway.meta.transfers import uploads
+from cloudgrpc.gateway.meta.transfers.models import UploadChunk
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from peewee import ModelSelect
 
-    from cloudgrpc.meta.transfers.uploads import StoredChunk
+    from cloudgrpc.gateway.meta.transfers.uploads import StoredChunk
 
 
 def find_unrecorded(upload_id: str, chunk_ids: Sequence[str]) -> dict[str, int]:

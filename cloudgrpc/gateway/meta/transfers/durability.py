@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING
 from peewee import ModelSelect, fn
 
 from cloudgrpc.core.clock import MINUTE_US
-from cloudgrpc.meta.backups import node_backups
-from cloudgrpc.meta.files.models import IS_CONTENT, Entry, Extent, Version
-from cloudgrpc.meta.nodes.models import Node
-from cloudgrpc.meta.replication.models import Chunk, Copy
+from cloudgrpc.gateway.meta.backups import node_backups
+from cloudgrpc.gateway.meta.files.models import IS_CONTENT, Entry, Extent, Version
+from cloudgrpc.gateway.meta.nodes.models import Node
+from cloudgrpc.gateway.meta.replication.models import Chunk, Copy
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -12,8 +12,8 @@ from peewee import (
     TextField,
 )
 
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.models import Table
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.models import Table
 
 
 class Upload(Table):

@@ -22,20 +22,20 @@ from cloudgrpc.core.transfers.chunking import DIRECT_THRESHOLD_BYTES
 from cloudgrpc.core.transfers.content import hash_chunk_ids
 from cloudgrpc.core.transfers.multipart import PartAttempt
 from cloudgrpc.errors import CloudError, TooManyParts, UploadBusy, UploadEnded, UploadUnknown
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.db import locked, now
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.chunk_lists import ChunkReplica, VersionChunk
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.nodes.models import Node
-from cloudgrpc.meta.replication import unused_chunks
-from cloudgrpc.meta.transfers import upload_commit, upload_start, uploads
-from cloudgrpc.meta.transfers.models import Receipt, Upload, UploadChunk, UploadPart
-from cloudgrpc.meta.transfers.reservations import IS_BY_OWNER
-from cloudgrpc.meta.transfers.upload_targets import find_target
-from cloudgrpc.meta.transfers.uploads import UploadRequest, UploadRow, capture_result, unwrap_single
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import quota
+from cloudgrpc.gateway.meta.db import locked, now
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.files.chunk_lists import ChunkReplica, VersionChunk
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.nodes.models import Node
+from cloudgrpc.gateway.meta.replication import unused_chunks
+from cloudgrpc.gateway.meta.transfers import upload_commit, upload_start, uploads
+from cloudgrpc.gateway.meta.transfers.models import Receipt, Upload, UploadChunk, UploadPart
+from cloudgrpc.gateway.meta.transfers.reservations import IS_BY_OWNER
+from cloudgrpc.gateway.meta.transfers.upload_targets import find_target
+from cloudgrpc.gateway.meta.transfers.uploads import UploadRequest, UploadRow, capture_result, unwrap_single
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -43,8 +43,8 @@ if TYPE_CHECKING:
     from cloudgrpc.core.encryption.sealing import ContentCipher
     from cloudgrpc.core.transfers.content import ContentDigest
     from cloudgrpc.core.transfers.multipart import ChunkSlice
-    from cloudgrpc.meta.files.tree import DriveLimits, Principal
-    from cloudgrpc.meta.transfers.uploads import UploadResult
+    from cloudgrpc.gateway.meta.files.tree import DriveLimits, Principal
+    from cloudgrpc.gateway.meta.transfers.uploads import UploadResult
 
 # The number of the special part that stores chunks assembled from other parts.
 ASSEMBLED_PART = -1

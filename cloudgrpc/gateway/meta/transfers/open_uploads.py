@@ -8,21 +8,21 @@ from typing import TYPE_CHECKING
 from peewee import Select, fn
 
 from cloudgrpc.errors import UploadEnded
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.accounts.accounts import check_enabled
-from cloudgrpc.meta.accounts.models import Account, MissingFile
-from cloudgrpc.meta.db import locked
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import damage
-from cloudgrpc.meta.transfers.models import Upload
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import quota
+from cloudgrpc.gateway.meta.accounts.accounts import check_enabled
+from cloudgrpc.gateway.meta.accounts.models import Account, MissingFile
+from cloudgrpc.gateway.meta.db import locked
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.files import damage
+from cloudgrpc.gateway.meta.transfers.models import Upload
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from cloudgrpc.core.accounts.access_keys import KeyScope
-    from cloudgrpc.meta.files.tree import Principal
-    from cloudgrpc.meta.transfers.uploads import StoredUpload
+    from cloudgrpc.gateway.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.transfers.uploads import StoredUpload
 
 
 @dataclass(slots=True)

@@ -14,24 +14,24 @@ from enum import IntEnum
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.accounts import item_limits
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.contents import VersionFinder
-from cloudgrpc.meta.files.models import Version
-from cloudgrpc.meta.prepared import insert_row
-from cloudgrpc.meta.transfers import durability
-from cloudgrpc.meta.transfers.models import Original
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.files.contents import VersionFinder
+from cloudgrpc.gateway.meta.files.models import Version
+from cloudgrpc.gateway.meta.prepared import insert_row
+from cloudgrpc.gateway.meta.transfers import durability
+from cloudgrpc.gateway.meta.transfers.models import Original
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from peewee import ModelDelete, ModelSelect
 
-    from cloudgrpc.meta.files.contents import CandidateVersion
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.contents import CandidateVersion
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 
 class FileBackupState(IntEnum):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.meta.transfers.uploads import UploadRequest
+from cloudgrpc.gateway.meta.transfers.uploads import UploadRequest
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.files.attributes import FileAttributes
     from cloudgrpc.core.transfers.checksums import DeclaredChecksums
     from cloudgrpc.core.transfers.write_rules import WriteRules
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 
 @dataclass(frozen=True)

@@ -12,12 +12,12 @@ from dataclasses import dataclass
 from peewee import SQL, Expression, ModelSelect, fn
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import locked
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.replication import unused_chunks
-from cloudgrpc.meta.transfers import upload_queries
-from cloudgrpc.meta.transfers.models import Upload, UploadChunk, UploadPart
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import locked
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.replication import unused_chunks
+from cloudgrpc.gateway.meta.transfers import upload_queries
+from cloudgrpc.gateway.meta.transfers.models import Upload, UploadChunk, UploadPart
 
 # Matches uploads sent by the drive's owner. Link visitors upload under the owner's account, but are excluded.
 IS_BY_OWNER = (Upload.actor_id == Upload.account) & (Upload.link_id == "")

@@ -15,22 +15,22 @@ from peewee import SQL, ModelSelect
 
 from cloudgrpc.core.webdav.locks import lock_path
 from cloudgrpc.errors import CloudError, LinkEnded, Missing
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import access_key_auth
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now, is_confirmed
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.links import visitor_uploads, visits
-from cloudgrpc.meta.sharing.models import Share
-from cloudgrpc.meta.transfers import uploads
-from cloudgrpc.meta.transfers.models import Upload
-from cloudgrpc.meta.webdav import locks
-from cloudgrpc.meta.webdav.models import DavLock
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import access_key_auth
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now, is_confirmed
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.links import visitor_uploads, visits
+from cloudgrpc.gateway.meta.sharing.models import Share
+from cloudgrpc.gateway.meta.transfers import uploads
+from cloudgrpc.gateway.meta.transfers.models import Upload
+from cloudgrpc.gateway.meta.webdav import locks
+from cloudgrpc.gateway.meta.webdav.models import DavLock
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.tree import Principal
-    from cloudgrpc.meta.transfers.uploads import UploadRequest
+    from cloudgrpc.gateway.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.transfers.uploads import UploadRequest
 
 
 @dataclass(frozen=True)

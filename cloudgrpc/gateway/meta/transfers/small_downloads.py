@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.meta.files import chunk_lists, files
+from cloudgrpc.gateway.meta.files import chunk_lists, files
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.chunk_lists import VersionChunk
-    from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.chunk_lists import VersionChunk
+    from cloudgrpc.gateway.meta.files.descriptions import File
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 
 def find(principal: Principal, file_ids: Sequence[str]) -> list[tuple[File, VersionChunk | None]]:

@@ -11,13 +11,19 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.transfers.write_rules import FILE_RULES, WriteRules
 from cloudgrpc.errors import CloudError
-from cloudgrpc.meta.accounts import access_key_auth
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.transfers import commit_checks, commit_versions, uploads
-from cloudgrpc.meta.transfers.commit_chunks import load_chunks
-from cloudgrpc.meta.transfers.open_uploads import authorise_uploader, lock_open_uploads
-from cloudgrpc.meta.transfers.upload_targets import split_into_groups
-from cloudgrpc.meta.transfers.uploads import StoredChunk, StoredUpload, UploadResult, capture_result, unwrap_single
+from cloudgrpc.gateway.meta.accounts import access_key_auth
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.transfers import commit_checks, commit_versions, uploads
+from cloudgrpc.gateway.meta.transfers.commit_chunks import load_chunks
+from cloudgrpc.gateway.meta.transfers.open_uploads import authorise_uploader, lock_open_uploads
+from cloudgrpc.gateway.meta.transfers.upload_targets import split_into_groups
+from cloudgrpc.gateway.meta.transfers.uploads import (
+    StoredChunk,
+    StoredUpload,
+    UploadResult,
+    capture_result,
+    unwrap_single,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -6,11 +6,11 @@ from typing import TYPE_CHECKING
 
 from peewee import ModelDelete, ModelInsert, ModelSelect, ModelUpdate, fn
 
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.files.models import Entry, Extent, Version
-from cloudgrpc.meta.nodes.models import Node
-from cloudgrpc.meta.replication.models import Chunk, Copy
-from cloudgrpc.meta.transfers.models import Receipt, Upload, UploadChunk, UploadTail
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.files.models import Entry, Extent, Version
+from cloudgrpc.gateway.meta.nodes.models import Node
+from cloudgrpc.gateway.meta.replication.models import Chunk, Copy
+from cloudgrpc.gateway.meta.transfers.models import Receipt, Upload, UploadChunk, UploadTail
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -11,29 +11,29 @@ from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.core.transfers.chunking import count_chunks
 from cloudgrpc.core.transfers.content import ReportedContent
 from cloudgrpc.errors import RequestIdReused, UploadBusy, UploadDiffers, UploadEnded, UploadUnfinished, UploadUnknown
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import locked, now
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files.chunk_lists import ChunkReplica, VersionChunk
-from cloudgrpc.meta.files.digests import uploader_id
-from cloudgrpc.meta.files.tree import get_key_id
-from cloudgrpc.meta.links.visits import VisitorPrincipal
-from cloudgrpc.meta.replication import unused_chunks
-from cloudgrpc.meta.transfers import upload_commit, upload_start, uploads
-from cloudgrpc.meta.transfers.models import Receipt, Upload, UploadChunk, UploadPart
-from cloudgrpc.meta.transfers.upload_queries import count_chunk_acks, delete_tail
-from cloudgrpc.meta.transfers.upload_targets import find_target
-from cloudgrpc.meta.transfers.uploads import UploadRow, unwrap_single
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.db import locked, now
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.files.chunk_lists import ChunkReplica, VersionChunk
+from cloudgrpc.gateway.meta.files.digests import uploader_id
+from cloudgrpc.gateway.meta.files.tree import get_key_id
+from cloudgrpc.gateway.meta.links.visits import VisitorPrincipal
+from cloudgrpc.gateway.meta.replication import unused_chunks
+from cloudgrpc.gateway.meta.transfers import upload_commit, upload_start, uploads
+from cloudgrpc.gateway.meta.transfers.models import Receipt, Upload, UploadChunk, UploadPart
+from cloudgrpc.gateway.meta.transfers.upload_queries import count_chunk_acks, delete_tail
+from cloudgrpc.gateway.meta.transfers.upload_targets import find_target
+from cloudgrpc.gateway.meta.transfers.uploads import UploadRow, unwrap_single
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from cloudgrpc.core.encryption.sealing import ContentCipher
     from cloudgrpc.core.transfers.content import ContentDigest
-    from cloudgrpc.meta.files.tree import DriveLimits, Principal
-    from cloudgrpc.meta.models import Columns
-    from cloudgrpc.meta.transfers.uploads import UploadRequest, UploadResult
+    from cloudgrpc.gateway.meta.files.tree import DriveLimits, Principal
+    from cloudgrpc.gateway.meta.models import Columns
+    from cloudgrpc.gateway.meta.transfers.uploads import UploadRequest, UploadResult
 
 
 @dataclass(frozen=True)

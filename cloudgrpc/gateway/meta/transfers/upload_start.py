@@ -12,18 +12,18 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.accounts.item_limits import NEW_UPLOAD
 from cloudgrpc.errors import CloudError, RequestIdReused
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.db import locked, now
-from cloudgrpc.meta.encryption import first_code, sealing
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.links import visitor_uploads
-from cloudgrpc.meta.prepared import batch_inserts
-from cloudgrpc.meta.transfers import upload_queries as queries
-from cloudgrpc.meta.transfers import uploads
-from cloudgrpc.meta.transfers.models import Upload
-from cloudgrpc.meta.transfers.upload_targets import UploadTargetResolver, split_into_groups
-from cloudgrpc.meta.transfers.uploads import UploadRow, capture_result
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import quota
+from cloudgrpc.gateway.meta.db import locked, now
+from cloudgrpc.gateway.meta.encryption import first_code, sealing
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.links import visitor_uploads
+from cloudgrpc.gateway.meta.prepared import batch_inserts
+from cloudgrpc.gateway.meta.transfers import upload_queries as queries
+from cloudgrpc.gateway.meta.transfers import uploads
+from cloudgrpc.gateway.meta.transfers.models import Upload
+from cloudgrpc.gateway.meta.transfers.upload_targets import UploadTargetResolver, split_into_groups
+from cloudgrpc.gateway.meta.transfers.uploads import UploadRow, capture_result
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -31,9 +31,9 @@ if TYPE_CHECKING:
     from peewee import Select
 
     from cloudgrpc.core.encryption.sealing import ContentCipher
-    from cloudgrpc.meta.files.tree import DriveLimits
-    from cloudgrpc.meta.transfers.upload_targets import UploadTarget
-    from cloudgrpc.meta.transfers.uploads import PlannedChunk, UploadRequest, UploadResult
+    from cloudgrpc.gateway.meta.files.tree import DriveLimits
+    from cloudgrpc.gateway.meta.transfers.upload_targets import UploadTarget
+    from cloudgrpc.gateway.meta.transfers.uploads import PlannedChunk, UploadRequest, UploadResult
 
 
 @dataclass(frozen=True)

@@ -14,14 +14,14 @@ from peewee import Expression, fn
 
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import TooManySlow, UploadMoved
-from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.transfers import upload_sessions, uploads
-from cloudgrpc.meta.transfers.models import Upload, UploadTail
-from cloudgrpc.meta.transfers.reservations import IS_BY_OWNER
+from cloudgrpc.gateway.meta.db import rows
+from cloudgrpc.gateway.meta.transfers import upload_sessions, uploads
+from cloudgrpc.gateway.meta.transfers.models import Upload, UploadTail
+from cloudgrpc.gateway.meta.transfers.reservations import IS_BY_OWNER
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.tree import Principal
-    from cloudgrpc.meta.transfers.upload_sessions import Session
+    from cloudgrpc.gateway.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.transfers.upload_sessions import Session
 
 # The number of bytes per row. Each append rewrites the last row.
 PAGE_BYTES = 32 << 10

@@ -11,10 +11,10 @@ from cloudgrpc.core.accounts.item_limits import NEW_FILE, NEW_VERSION, ItemCount
 from cloudgrpc.core.files.folder_history import FolderHistoryChange
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.errors import Missing, NameTaken, VersionMoved
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.files import tree, versions
-from cloudgrpc.meta.files.changes import join_path
-from cloudgrpc.meta.files.models import Entry
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.files import tree, versions
+from cloudgrpc.gateway.meta.files.changes import join_path
+from cloudgrpc.gateway.meta.files.models import Entry
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from peewee import ModelSelect
 
     from cloudgrpc.core.files.folder_history import EntryPath
-    from cloudgrpc.meta.files.tree import AccessibleEntry, DriveLimits, Principal
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, DriveLimits, Principal
 
 
 class TargetedUpload(Protocol):

@@ -16,16 +16,16 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.core.transfers.write_rules import FILE_RULES, WriteRules
 from cloudgrpc.errors import CloudError, UploadEnded
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.db import is_postgres, now
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.replication import unused_chunks
-from cloudgrpc.meta.transfers import reservations
-from cloudgrpc.meta.transfers import upload_queries as queries
-from cloudgrpc.meta.transfers.models import Upload
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import quota
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.gateway.meta.db import is_postgres, now
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.replication import unused_chunks
+from cloudgrpc.gateway.meta.transfers import reservations
+from cloudgrpc.gateway.meta.transfers import upload_queries as queries
+from cloudgrpc.gateway.meta.transfers.models import Upload
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from peewee import ModelDelete, ModelSelect
 
     from cloudgrpc.core.transfers.checksums import DeclaredChecksums
-    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.gateway.meta.files.tree import Principal
 
 
 @dataclass(frozen=True)

@@ -8,22 +8,22 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.files.link_policy import INVITATION_PERMISSIONS
 from cloudgrpc.errors import Missing
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import checksums, favourites, tree
-from cloudgrpc.meta.files.descriptions import File
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.links.models import Link
-from cloudgrpc.meta.sharing.models import is_unexpired
-from cloudgrpc.meta.webdav import path_lookup, read_operations
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files import checksums, favourites, tree
+from cloudgrpc.gateway.meta.files.descriptions import File
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.links.models import Link
+from cloudgrpc.gateway.meta.sharing.models import is_unexpired
+from cloudgrpc.gateway.meta.webdav import path_lookup, read_operations
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from peewee import ModelSelect
 
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.webdav.read_operations import DavResource
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.webdav.read_operations import DavResource
 
 
 @dataclass(frozen=True)

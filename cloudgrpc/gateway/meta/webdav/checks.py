@@ -8,18 +8,18 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.transfers.preconditions import NO_HISTORY, Validators, make_file_etags
 from cloudgrpc.core.webdav.conditions import ETAG_DIGITS, NO_CONDITIONS, DavResourceState
 from cloudgrpc.errors import ConditionFailed, DavRefused
-from cloudgrpc.meta.files import dates, files
-from cloudgrpc.meta.files.descriptions import File
-from cloudgrpc.meta.webdav import locks
-from cloudgrpc.meta.webdav.path_lookup import locate
+from cloudgrpc.gateway.meta.files import dates, files
+from cloudgrpc.gateway.meta.files.descriptions import File
+from cloudgrpc.gateway.meta.webdav import locks
+from cloudgrpc.gateway.meta.webdav.path_lookup import locate
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from cloudgrpc.core.webdav.conditions import Names
     from cloudgrpc.core.webdav.locks import PathLock
-    from cloudgrpc.meta.files.descriptions import Folder
-    from cloudgrpc.meta.webdav.path_lookup import DavRequest, ResolvedDavPath
+    from cloudgrpc.gateway.meta.files.descriptions import Folder
+    from cloudgrpc.gateway.meta.webdav.path_lookup import DavRequest, ResolvedDavPath
 
 # The desktop app rejects files with a timestamp outside this range.
 APP_TIMESTAMP_RANGE_S = range(1, (1 << 32) - 1)

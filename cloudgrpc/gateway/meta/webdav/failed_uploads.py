@@ -5,13 +5,13 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.files.saves import MAX_STEP_GAP_US
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import access_key_auth
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files.tree import get_key_id
-from cloudgrpc.meta.transfers.models import Upload
-from cloudgrpc.meta.webdav.models import FailedUpload
-from cloudgrpc.meta.webdav.path_lookup import locate
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import access_key_auth
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.files.tree import get_key_id
+from cloudgrpc.gateway.meta.transfers.models import Upload
+from cloudgrpc.gateway.meta.webdav.models import FailedUpload
+from cloudgrpc.gateway.meta.webdav.path_lookup import locate
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -19,8 +19,8 @@ if TYPE_CHECKING:
     from peewee import ModelSelect
 
     from cloudgrpc.core.webdav.conditions import Names
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.files.tree import AccessibleEntry
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry
 
     TargetFinder = Callable[[str, Names], tuple[Caller, AccessibleEntry | None]]
 

@@ -10,15 +10,15 @@ from peewee import ModelDelete, ModelSelect, fn
 from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.core.webdav.locks import LockOptions, PathLock, can_add_or_remove, can_write
 from cloudgrpc.errors import PathLocked, TooManyLocks
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.webdav.models import DavLock
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import quota
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.webdav.models import DavLock
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
 
-    from cloudgrpc.meta.webdav.path_lookup import ResolvedDavPath
+    from cloudgrpc.gateway.meta.webdav.path_lookup import ResolvedDavPath
 
 # Maximum number of shared locks on one path. Limited because a folder listing repeats them for every entry.
 MAX_OVERLAPPING = 100

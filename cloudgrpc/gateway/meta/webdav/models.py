@@ -10,9 +10,9 @@ from peewee import (
     TextField,
 )
 
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.models import Table
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.models import Table
 
 
 class DavLock(Table):

@@ -13,18 +13,18 @@ from cloudgrpc.core.files.paths import find_free_name, name_key
 from cloudgrpc.core.webdav.conditions import NO_CONDITIONS
 from cloudgrpc.core.webdav.locks import lock_path
 from cloudgrpc.errors import DavRefused, Missing, ParentMissing, ShareEnded
-from cloudgrpc.meta.db import is_postgres, now
-from cloudgrpc.meta.files import change_tokens, tree
-from cloudgrpc.meta.sharing import share_names, share_tombstones
-from cloudgrpc.meta.sharing.share_names import DEFAULT_FOLDER_NAME
-from cloudgrpc.meta.webdav import shared_files
+from cloudgrpc.gateway.meta.db import is_postgres, now
+from cloudgrpc.gateway.meta.files import change_tokens, tree
+from cloudgrpc.gateway.meta.sharing import share_names, share_tombstones
+from cloudgrpc.gateway.meta.sharing.share_names import DEFAULT_FOLDER_NAME
+from cloudgrpc.gateway.meta.webdav import shared_files
 
 if TYPE_CHECKING:
     from cloudgrpc.core.webdav.conditions import DavRequestConditions, Names
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.files.change_tokens import ReceivedShareState
-    from cloudgrpc.meta.files.tree import AccessibleEntry
-    from cloudgrpc.meta.sharing.share_tombstones import ShareTombstone
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.files.change_tokens import ReceivedShareState
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry
+    from cloudgrpc.gateway.meta.sharing.share_tombstones import ShareTombstone
 
 VIRTUAL_FOLDER_REASON = "it's part of the list of items shared with you"
 

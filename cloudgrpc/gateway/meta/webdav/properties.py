@@ -7,13 +7,13 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.accounts.item_limits import ItemCounts
 from cloudgrpc.errors import PropertiesTooLarge
-from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.ancestry import Ancestry
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.webdav.models import DavProperties
+from cloudgrpc.gateway.meta import prepared
+from cloudgrpc.gateway.meta.accounts import quota
+from cloudgrpc.gateway.meta.db import rows
+from cloudgrpc.gateway.meta.files import tree
+from cloudgrpc.gateway.meta.files.ancestry import Ancestry
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.webdav.models import DavProperties
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

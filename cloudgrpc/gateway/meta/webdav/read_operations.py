@@ -12,8 +12,8 @@ from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.core.transfers.write_rules import FILE_RULES
 from cloudgrpc.errors import Missing, NameTaken
-from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.files import (
+from cloudgrpc.gateway.meta.accounts import quota
+from cloudgrpc.gateway.meta.files import (
     change_tokens,
     checksums,
     chunk_lists,
@@ -24,23 +24,23 @@ from cloudgrpc.meta.files import (
     tree,
     versions,
 )
-from cloudgrpc.meta.files.descriptions import File, Folder
-from cloudgrpc.meta.transfers.path_writes import PathWrite
-from cloudgrpc.meta.webdav import locks, path_lookup, properties, shared_files
-from cloudgrpc.meta.webdav.checks import check_conditions, check_name_encoding, check_unlocked
-from cloudgrpc.meta.webdav.path_lookup import ResolvedDavPath, VirtualFolderShares, locate
+from cloudgrpc.gateway.meta.files.descriptions import File, Folder
+from cloudgrpc.gateway.meta.transfers.path_writes import PathWrite
+from cloudgrpc.gateway.meta.webdav import locks, path_lookup, properties, shared_files
+from cloudgrpc.gateway.meta.webdav.checks import check_conditions, check_name_encoding, check_unlocked
+from cloudgrpc.gateway.meta.webdav.path_lookup import ResolvedDavPath, VirtualFolderShares, locate
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from cloudgrpc.core.webdav.conditions import Names
     from cloudgrpc.core.webdav.locks import PathLock
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.files.chunk_lists import VersionChunk
-    from cloudgrpc.meta.files.storage_use import StorageUsage
-    from cloudgrpc.meta.files.tree import AccessibleEntry
-    from cloudgrpc.meta.sharing.share_tombstones import ShareTombstone
-    from cloudgrpc.meta.webdav.path_lookup import DavRequest
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.files.chunk_lists import VersionChunk
+    from cloudgrpc.gateway.meta.files.storage_use import StorageUsage
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry
+    from cloudgrpc.gateway.meta.sharing.share_tombstones import ShareTombstone
+    from cloudgrpc.gateway.meta.webdav.path_lookup import DavRequest
 
 ENTRIES_PER_PAGE = 1000
 

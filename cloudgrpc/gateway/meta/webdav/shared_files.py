@@ -12,15 +12,15 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.files.saves import MAX_SAVE_DURATION_US
 from cloudgrpc.core.files.temporary_names import is_temporary, parse_lock_name
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.files import changes, freed_names, tree
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.sharing.models import Share
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.files import changes, freed_names, tree
+from cloudgrpc.gateway.meta.files.models import Entry
+from cloudgrpc.gateway.meta.sharing.models import Share
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-    from cloudgrpc.meta.files.tree import DriveLimits, Principal
+    from cloudgrpc.gateway.meta.files.tree import DriveLimits, Principal
 
 EDITING_FOLDER = ".editing"
 MAX_LISTED = 1000

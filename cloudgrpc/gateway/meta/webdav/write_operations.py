@@ -13,7 +13,7 @@ from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.core.transfers.content import ContentDigest
 from cloudgrpc.core.webdav.conditions import NO_CONDITIONS
 from cloudgrpc.errors import ConditionFailed, DavRefused, DeleteAfterFailedUpload, LockUnknown, NameTaken, PathLocked
-from cloudgrpc.meta.files import (
+from cloudgrpc.gateway.meta.files import (
     change_tokens,
     changes,
     copying,
@@ -24,34 +24,34 @@ from cloudgrpc.meta.files import (
     missing_types,
     saves,
 )
-from cloudgrpc.meta.files.attributes import set_attributes
-from cloudgrpc.meta.links import access_check
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.sharing import past_transfers, share_names, share_tombstones
-from cloudgrpc.meta.transfers import upload_commit, upload_start, uploads
-from cloudgrpc.meta.transfers.uploads import StoredUpload
-from cloudgrpc.meta.webdav import failed_uploads, locks, properties, shared_files
-from cloudgrpc.meta.webdav.app_queries import WrittenEntry, describe_written
-from cloudgrpc.meta.webdav.checks import (
+from cloudgrpc.gateway.meta.files.attributes import set_attributes
+from cloudgrpc.gateway.meta.links import access_check
+from cloudgrpc.gateway.meta.models import new_id
+from cloudgrpc.gateway.meta.sharing import past_transfers, share_names, share_tombstones
+from cloudgrpc.gateway.meta.transfers import upload_commit, upload_start, uploads
+from cloudgrpc.gateway.meta.transfers.uploads import StoredUpload
+from cloudgrpc.gateway.meta.webdav import failed_uploads, locks, properties, shared_files
+from cloudgrpc.gateway.meta.webdav.app_queries import WrittenEntry, describe_written
+from cloudgrpc.gateway.meta.webdav.checks import (
     check_conditions,
     check_name_encoding,
     check_unlocked,
     filter_held_locks,
     get_etags,
 )
-from cloudgrpc.meta.webdav.path_lookup import find_tombstones, list_shares, locate, locate_for_update
-from cloudgrpc.meta.webdav.read_operations import check_upload_target, to_visible_lock
+from cloudgrpc.gateway.meta.webdav.path_lookup import find_tombstones, list_shares, locate, locate_for_update
+from cloudgrpc.gateway.meta.webdav.read_operations import check_upload_target, to_visible_lock
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from cloudgrpc.core.webdav.conditions import Names
     from cloudgrpc.core.webdav.locks import LockOptions
-    from cloudgrpc.meta.files.folder_copies import Draft
-    from cloudgrpc.meta.files.tree import AccessibleEntry, DriveLimits
-    from cloudgrpc.meta.transfers.path_writes import PathWrite
-    from cloudgrpc.meta.webdav.path_lookup import DavRequest, ResolvedDavPath
-    from cloudgrpc.meta.webdav.read_operations import ShownLock
+    from cloudgrpc.gateway.meta.files.folder_copies import Draft
+    from cloudgrpc.gateway.meta.files.tree import AccessibleEntry, DriveLimits
+    from cloudgrpc.gateway.meta.transfers.path_writes import PathWrite
+    from cloudgrpc.gateway.meta.webdav.path_lookup import DavRequest, ResolvedDavPath
+    from cloudgrpc.gateway.meta.webdav.read_operations import ShownLock
 
 # The lease for an upload that starts and finishes in a single transaction.
 PLACEHOLDER_LEASE_US = 60_000_000

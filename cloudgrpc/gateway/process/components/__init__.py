@@ -7,21 +7,21 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.servers.gateway.components.accounts import AccountComponents, PaymentComponents
-from cloudgrpc.servers.gateway.components.cluster import ClusterComponents
-from cloudgrpc.servers.gateway.components.files import FileComponents
-from cloudgrpc.servers.gateway.components.media import PhotoComponents, SearchComponents
-from cloudgrpc.servers.gateway.components.monitoring import MonitoringComponents
-from cloudgrpc.servers.gateway.components.shared import GatewayDependencies, SharedComponents
-from cloudgrpc.servers.gateway.components.storage import (
+from cloudgrpc.gateway.process.components.accounts import AccountComponents, PaymentComponents
+from cloudgrpc.gateway.process.components.cluster import ClusterComponents
+from cloudgrpc.gateway.process.components.files import FileComponents
+from cloudgrpc.gateway.process.components.media import PhotoComponents, SearchComponents
+from cloudgrpc.gateway.process.components.monitoring import MonitoringComponents
+from cloudgrpc.gateway.process.components.shared import GatewayDependencies, SharedComponents
+from cloudgrpc.gateway.process.components.storage import (
     DatabaseComponents,
     ReplicationComponents,
     build_retention_guard,
 )
-from cloudgrpc.servers.gateway.components.transfers import LinkComponents, TransferComponents
+from cloudgrpc.gateway.process.components.transfers import LinkComponents, TransferComponents
 
 if TYPE_CHECKING:
-    from cloudgrpc.system.fair_semaphore import FairSemaphore
+    from cloudgrpc.common.system.fair_semaphore import FairSemaphore
 
 
 class GatewayComponents(SharedComponents):

@@ -4,42 +4,42 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.accounts.access_keys import AccessKeys
-from cloudgrpc.actions.accounts.accounts import Accounts
-from cloudgrpc.actions.accounts.admin_keys import AdminKeys
-from cloudgrpc.actions.accounts.device_sign_in import DeviceSignIn
-from cloudgrpc.actions.accounts.household import Household
-from cloudgrpc.actions.accounts.imports import ImportSessions
-from cloudgrpc.actions.accounts.notification_lists import NotificationLists
-from cloudgrpc.actions.accounts.notifications import NotificationSender
-from cloudgrpc.actions.accounts.oidc import OidcSignIn
-from cloudgrpc.actions.accounts.passkeys import Passkeys
-from cloudgrpc.actions.accounts.self_service import AccountSelfService
-from cloudgrpc.actions.accounts.sign_in_links import SignInLinks
-from cloudgrpc.actions.accounts.site import SiteAdmin
-from cloudgrpc.actions.accounts.user_admin import UserAdmin
-from cloudgrpc.actions.files.files import limits_from_settings
-from cloudgrpc.actions.maintenance import MaintenanceTask
-from cloudgrpc.actions.payments.claims import PaymentClaims
-from cloudgrpc.actions.payments.gifts import Gifts
-from cloudgrpc.actions.payments.incoming_transactions import IncomingTransactions
-from cloudgrpc.actions.payments.payment_admin import PaymentAdmin
-from cloudgrpc.actions.payments.payment_reconciliation import PaymentReconciler
-from cloudgrpc.actions.payments.payments import CustomerPayments
-from cloudgrpc.actions.payments.restored_payments import RestoredPayments
-from cloudgrpc.actions.payments.shop import Shop
-from cloudgrpc.actions.webdav.stream_links import StreamLinks
+from cloudgrpc.common.trust.secrets import ADMIN, ensure_shared_secret
 from cloudgrpc.core import jobs
 from cloudgrpc.core.accounts.device_links import DeviceLinks
 from cloudgrpc.core.accounts.email_priority import EmailBudget
 from cloudgrpc.core.accounts.site import from_config
-from cloudgrpc.integrations.sms import SmsSender
-from cloudgrpc.trust.secrets import ADMIN, ensure_shared_secret
+from cloudgrpc.gateway.actions.accounts.access_keys import AccessKeys
+from cloudgrpc.gateway.actions.accounts.accounts import Accounts
+from cloudgrpc.gateway.actions.accounts.admin_keys import AdminKeys
+from cloudgrpc.gateway.actions.accounts.device_sign_in import DeviceSignIn
+from cloudgrpc.gateway.actions.accounts.household import Household
+from cloudgrpc.gateway.actions.accounts.imports import ImportSessions
+from cloudgrpc.gateway.actions.accounts.notification_lists import NotificationLists
+from cloudgrpc.gateway.actions.accounts.notifications import NotificationSender
+from cloudgrpc.gateway.actions.accounts.oidc import OidcSignIn
+from cloudgrpc.gateway.actions.accounts.passkeys import Passkeys
+from cloudgrpc.gateway.actions.accounts.self_service import AccountSelfService
+from cloudgrpc.gateway.actions.accounts.sign_in_links import SignInLinks
+from cloudgrpc.gateway.actions.accounts.site import SiteAdmin
+from cloudgrpc.gateway.actions.accounts.user_admin import UserAdmin
+from cloudgrpc.gateway.actions.files.files import limits_from_settings
+from cloudgrpc.gateway.actions.maintenance import MaintenanceTask
+from cloudgrpc.gateway.actions.payments.claims import PaymentClaims
+from cloudgrpc.gateway.actions.payments.gifts import Gifts
+from cloudgrpc.gateway.actions.payments.incoming_transactions import IncomingTransactions
+from cloudgrpc.gateway.actions.payments.payment_admin import PaymentAdmin
+from cloudgrpc.gateway.actions.payments.payment_reconciliation import PaymentReconciler
+from cloudgrpc.gateway.actions.payments.payments import CustomerPayments
+from cloudgrpc.gateway.actions.payments.restored_payments import RestoredPayments
+from cloudgrpc.gateway.actions.payments.shop import Shop
+from cloudgrpc.gateway.actions.webdav.stream_links import StreamLinks
+from cloudgrpc.gateway.integrations.sms import SmsSender
 
 if TYPE_CHECKING:
-    from cloudgrpc.servers.gateway.components.cluster import ClusterComponents
-    from cloudgrpc.servers.gateway.components.shared import GatewayDependencies, SharedComponents
-    from cloudgrpc.servers.gateway.components.storage import DatabaseComponents
+    from cloudgrpc.gateway.process.components.cluster import ClusterComponents
+    from cloudgrpc.gateway.process.components.shared import GatewayDependencies, SharedComponents
+    from cloudgrpc.gateway.process.components.storage import DatabaseComponents
 
 
 class AccountComponents:

@@ -5,32 +5,32 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions import clock_monitor
-from cloudgrpc.actions.clock_monitor import ClockMonitor
-from cloudgrpc.actions.leases import lease_us
-from cloudgrpc.actions.maintenance import MaintenanceTask, make_periodic_task
-from cloudgrpc.actions.nodes.certificate_expiry import CertificateExpiry
-from cloudgrpc.actions.nodes.gateway_list import GatewayList
-from cloudgrpc.actions.nodes.hostname_changes import HostnameChanges
-from cloudgrpc.actions.nodes.node_admin import NodeAdmin
-from cloudgrpc.actions.nodes.node_routing import NodeRouter
-from cloudgrpc.actions.nodes.node_stats import NodeStats
-from cloudgrpc.actions.nodes.nodes import NodeRegistry
-from cloudgrpc.actions.nodes.upgrades import NodeUpgrades
-from cloudgrpc.chunks.remote import RemoteStore
+from cloudgrpc.common.chunks.remote import RemoteStore
+from cloudgrpc.common.network.local_addresses import is_own_address
+from cloudgrpc.common.network.tunnels import Tunnels
+from cloudgrpc.common.system import clock
+from cloudgrpc.common.trust.credentials import CERTS_FOLDER
+from cloudgrpc.common.trust.identity import node_identity
 from cloudgrpc.core.nodes.node_registration import INBOUND
-from cloudgrpc.network.local_addresses import is_own_address
-from cloudgrpc.network.tunnels import Tunnels
-from cloudgrpc.servers.gateway import node_probe, offered_release
-from cloudgrpc.servers.gateway.components.shared import GatewayDependencies, get_renewal_interval_s
-from cloudgrpc.servers.gateway.join_endpoint import build_joining, get_address_for_nodes
-from cloudgrpc.system import clock
-from cloudgrpc.trust.credentials import CERTS_FOLDER
-from cloudgrpc.trust.identity import node_identity
+from cloudgrpc.gateway.actions import clock_monitor
+from cloudgrpc.gateway.actions.clock_monitor import ClockMonitor
+from cloudgrpc.gateway.actions.leases import lease_us
+from cloudgrpc.gateway.actions.maintenance import MaintenanceTask, make_periodic_task
+from cloudgrpc.gateway.actions.nodes.certificate_expiry import CertificateExpiry
+from cloudgrpc.gateway.actions.nodes.gateway_list import GatewayList
+from cloudgrpc.gateway.actions.nodes.hostname_changes import HostnameChanges
+from cloudgrpc.gateway.actions.nodes.node_admin import NodeAdmin
+from cloudgrpc.gateway.actions.nodes.node_routing import NodeRouter
+from cloudgrpc.gateway.actions.nodes.node_stats import NodeStats
+from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+from cloudgrpc.gateway.actions.nodes.upgrades import NodeUpgrades
+from cloudgrpc.gateway.process import node_probe, offered_release
+from cloudgrpc.gateway.process.components.shared import GatewayDependencies, get_renewal_interval_s
+from cloudgrpc.gateway.process.join_endpoint import build_joining, get_address_for_nodes
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.nodes.nodes import NodeState
-    from cloudgrpc.servers.gateway.registry import ComponentRegistry
+    from cloudgrpc.gateway.meta.nodes.nodes import NodeState
+    from cloudgrpc.gateway.process.registry import ComponentRegistry
 
 
 class ClusterComponents:

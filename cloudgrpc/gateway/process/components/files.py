@@ -4,27 +4,27 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.events.history import AccountHistory
-from cloudgrpc.actions.files.cleanup import StorageCleanup
-from cloudgrpc.actions.files.file_search import FileSearch
-from cloudgrpc.actions.files.files import Files, limits_from_settings
-from cloudgrpc.actions.files.rewinds import Rewinds
-from cloudgrpc.actions.files.trash import Trash
-from cloudgrpc.actions.files.versions import FileVersions
-from cloudgrpc.actions.large_operations import LargeOperations
-from cloudgrpc.actions.maintenance import MaintenanceTask
-from cloudgrpc.actions.photos.hidden_photos import HiddenPhotos
-from cloudgrpc.actions.photos.on_this_day import OnThisDayPhotos
-from cloudgrpc.actions.s3.unused_folders import UnusedFolderSweep
-from cloudgrpc.actions.sharing.folder_transfers import FolderTransfers
-from cloudgrpc.actions.sharing.sharing import ShareManager
-from cloudgrpc.actions.webdav.resources import DavResources
 from cloudgrpc.core import jobs
 from cloudgrpc.core.accounts.site import from_config
 from cloudgrpc.core.files.link_secrets import LinkKey
+from cloudgrpc.gateway.actions.events.history import AccountHistory
+from cloudgrpc.gateway.actions.files.cleanup import StorageCleanup
+from cloudgrpc.gateway.actions.files.file_search import FileSearch
+from cloudgrpc.gateway.actions.files.files import Files, limits_from_settings
+from cloudgrpc.gateway.actions.files.rewinds import Rewinds
+from cloudgrpc.gateway.actions.files.trash import Trash
+from cloudgrpc.gateway.actions.files.versions import FileVersions
+from cloudgrpc.gateway.actions.large_operations import LargeOperations
+from cloudgrpc.gateway.actions.maintenance import MaintenanceTask
+from cloudgrpc.gateway.actions.photos.hidden_photos import HiddenPhotos
+from cloudgrpc.gateway.actions.photos.on_this_day import OnThisDayPhotos
+from cloudgrpc.gateway.actions.s3.unused_folders import UnusedFolderSweep
+from cloudgrpc.gateway.actions.sharing.folder_transfers import FolderTransfers
+from cloudgrpc.gateway.actions.sharing.sharing import ShareManager
+from cloudgrpc.gateway.actions.webdav.resources import DavResources
 
 if TYPE_CHECKING:
-    from cloudgrpc.servers.gateway.components.shared import GatewayDependencies, SharedComponents
+    from cloudgrpc.gateway.process.components.shared import GatewayDependencies, SharedComponents
 
 
 class FileComponents:

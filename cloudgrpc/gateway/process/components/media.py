@@ -4,33 +4,33 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.maintenance import MaintenanceTask, make_periodic_task, make_worker_tasks
-from cloudgrpc.actions.photos import scheduling, video_copies
-from cloudgrpc.actions.photos.conversions import FileConverter
-from cloudgrpc.actions.photos.decoding_policy import DecodingPolicy
-from cloudgrpc.actions.photos.preview_generation import PreviewGenerator
-from cloudgrpc.actions.photos.previews import PreviewProvider
-from cloudgrpc.actions.photos.scheduling import PreviewScheduler
-from cloudgrpc.actions.photos.sidecar_files import SidecarFiles
-from cloudgrpc.actions.photos.video_copies import VideoCopies
-from cloudgrpc.actions.replication.chunk_copier import Throttle
-from cloudgrpc.actions.search import document_reading, indexing, scan_reading
-from cloudgrpc.actions.search.document_reading import DocumentReader
-from cloudgrpc.actions.search.fetching import IndexFetcher
-from cloudgrpc.actions.search.indexing import SearchIndexer
-from cloudgrpc.actions.search.scan_reading import ScanReader
+from cloudgrpc.common.system import cores
+from cloudgrpc.common.system.memory import read_usable_bytes
 from cloudgrpc.core import jobs
 from cloudgrpc.core.accounts.site import from_config
 from cloudgrpc.core.photos import preview_workers
-from cloudgrpc.decoder import confinement
-from cloudgrpc.system import cores
-from cloudgrpc.system.memory import read_usable_bytes
+from cloudgrpc.gateway.actions.maintenance import MaintenanceTask, make_periodic_task, make_worker_tasks
+from cloudgrpc.gateway.actions.photos import scheduling, video_copies
+from cloudgrpc.gateway.actions.photos.conversions import FileConverter
+from cloudgrpc.gateway.actions.photos.decoding_policy import DecodingPolicy
+from cloudgrpc.gateway.actions.photos.preview_generation import PreviewGenerator
+from cloudgrpc.gateway.actions.photos.previews import PreviewProvider
+from cloudgrpc.gateway.actions.photos.scheduling import PreviewScheduler
+from cloudgrpc.gateway.actions.photos.sidecar_files import SidecarFiles
+from cloudgrpc.gateway.actions.photos.video_copies import VideoCopies
+from cloudgrpc.gateway.actions.replication.chunk_copier import Throttle
+from cloudgrpc.gateway.actions.search import document_reading, indexing, scan_reading
+from cloudgrpc.gateway.actions.search.document_reading import DocumentReader
+from cloudgrpc.gateway.actions.search.fetching import IndexFetcher
+from cloudgrpc.gateway.actions.search.indexing import SearchIndexer
+from cloudgrpc.gateway.actions.search.scan_reading import ScanReader
+from cloudgrpc.gateway.decoder import confinement
 
 if TYPE_CHECKING:
-    from cloudgrpc.servers.gateway.components.cluster import ClusterComponents
-    from cloudgrpc.servers.gateway.components.shared import GatewayDependencies, SharedComponents
-    from cloudgrpc.servers.gateway.components.storage import DatabaseComponents
-    from cloudgrpc.servers.gateway.components.transfers import TransferComponents
+    from cloudgrpc.gateway.process.components.cluster import ClusterComponents
+    from cloudgrpc.gateway.process.components.shared import GatewayDependencies, SharedComponents
+    from cloudgrpc.gateway.process.components.storage import DatabaseComponents
+    from cloudgrpc.gateway.process.components.transfers import TransferComponents
 
 
 class PhotoComponents:

@@ -5,30 +5,30 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.events.event_feed import EventFeed
-from cloudgrpc.actions.events.trimming import RecordTrimmer
-from cloudgrpc.actions.export import schedule
-from cloudgrpc.actions.maintenance import MaintenanceTask, make_periodic_task
-from cloudgrpc.actions.monitoring import rejected_writes, speeds
-from cloudgrpc.actions.monitoring.cluster_totals import ClusterTotalsReader
-from cloudgrpc.actions.monitoring.overview import StatusCollector
-from cloudgrpc.actions.monitoring.readiness import ReadinessCheck
-from cloudgrpc.actions.monitoring.speeds import SpeedMonitor
-from cloudgrpc.actions.monitoring.traffic import TrafficLog
-from cloudgrpc.actions.nodes.local_disks import LocalDisks
-from cloudgrpc.api.grpc import health
-from cloudgrpc.api.grpc.admission import TransferTracker
-from cloudgrpc.api.grpc.health import HealthReporter, full_service_names
+from cloudgrpc.common.servers import health
+from cloudgrpc.common.servers.grpc_connections import GrpcConnections
+from cloudgrpc.common.servers.health import HealthReporter, full_service_names
 from cloudgrpc.core.accounts.site import from_config
-from cloudgrpc.servers.gateway.alerting import AlertProbes, build_alerts
-from cloudgrpc.servers.gateway.placeholder_secrets import PlaceholderSecretMonitor
-from cloudgrpc.servers.grpc_connections import GrpcConnections
+from cloudgrpc.gateway.actions.events.event_feed import EventFeed
+from cloudgrpc.gateway.actions.events.trimming import RecordTrimmer
+from cloudgrpc.gateway.actions.export import schedule
+from cloudgrpc.gateway.actions.maintenance import MaintenanceTask, make_periodic_task
+from cloudgrpc.gateway.actions.monitoring import rejected_writes, speeds
+from cloudgrpc.gateway.actions.monitoring.cluster_totals import ClusterTotalsReader
+from cloudgrpc.gateway.actions.monitoring.overview import StatusCollector
+from cloudgrpc.gateway.actions.monitoring.readiness import ReadinessCheck
+from cloudgrpc.gateway.actions.monitoring.speeds import SpeedMonitor
+from cloudgrpc.gateway.actions.monitoring.traffic import TrafficLog
+from cloudgrpc.gateway.actions.nodes.local_disks import LocalDisks
+from cloudgrpc.gateway.api.grpc.admission import TransferTracker
+from cloudgrpc.gateway.process.alerting import AlertProbes, build_alerts
+from cloudgrpc.gateway.process.placeholder_secrets import PlaceholderSecretMonitor
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.encryption.master_keys import MasterKeys
-    from cloudgrpc.servers.gateway.components.accounts import AccountComponents
-    from cloudgrpc.servers.gateway.components.cluster import ClusterComponents
-    from cloudgrpc.servers.gateway.components.shared import GatewayDependencies, SharedComponents
+    from cloudgrpc.gateway.actions.encryption.master_keys import MasterKeys
+    from cloudgrpc.gateway.process.components.accounts import AccountComponents
+    from cloudgrpc.gateway.process.components.cluster import ClusterComponents
+    from cloudgrpc.gateway.process.components.shared import GatewayDependencies, SharedComponents
 
 
 class MonitoringComponents:

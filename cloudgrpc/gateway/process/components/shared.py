@@ -7,38 +7,38 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.accounts.rate_limiter import PeerLimiter
-from cloudgrpc.actions.activity import ActivityMonitor
-from cloudgrpc.actions.backups.restore_mode import RestoreMode
-from cloudgrpc.actions.events.audit import RequestAudit
-from cloudgrpc.actions.jobs import Jobs
-from cloudgrpc.actions.leases import lease_us
-from cloudgrpc.actions.maintenance import MaintenanceTask, make_periodic_task
-from cloudgrpc.actions.monitoring.overload import AdmissionControl
-from cloudgrpc.actions.retention import EffectiveSettings
-from cloudgrpc.actions.transfers.budget import MemoryBudget
-from cloudgrpc.actions.visitors import meter
-from cloudgrpc.actions.visitors.access_check import DownloadAccessCheck
-from cloudgrpc.actions.visitors.meter import PublicDownloadMeter
+from cloudgrpc.common.system.memory import read_usable_bytes
+from cloudgrpc.common.system.meters import ProcessMetrics
+from cloudgrpc.common.trust.secrets import DIGEST, ensure_shared_secret
 from cloudgrpc.config import MIB
 from cloudgrpc.core.accounts.shared_quotas import has_shared_quotas, is_shared_space_implied
 from cloudgrpc.errors import DatabaseUnavailable
-from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-from cloudgrpc.meta.clock import liveness
-from cloudgrpc.servers.gateway.registry import ComponentRegistry
-from cloudgrpc.servers.gateway.web_url import get_web_app_url
-from cloudgrpc.system.memory import read_usable_bytes
-from cloudgrpc.system.meters import ProcessMetrics
-from cloudgrpc.trust.secrets import DIGEST, ensure_shared_secret
+from cloudgrpc.gateway.actions.accounts.rate_limiter import PeerLimiter
+from cloudgrpc.gateway.actions.activity import ActivityMonitor
+from cloudgrpc.gateway.actions.backups.restore_mode import RestoreMode
+from cloudgrpc.gateway.actions.events.audit import RequestAudit
+from cloudgrpc.gateway.actions.jobs import Jobs
+from cloudgrpc.gateway.actions.leases import lease_us
+from cloudgrpc.gateway.actions.maintenance import MaintenanceTask, make_periodic_task
+from cloudgrpc.gateway.actions.monitoring.overload import AdmissionControl
+from cloudgrpc.gateway.actions.retention import EffectiveSettings
+from cloudgrpc.gateway.actions.transfers.budget import MemoryBudget
+from cloudgrpc.gateway.actions.visitors import meter
+from cloudgrpc.gateway.actions.visitors.access_check import DownloadAccessCheck
+from cloudgrpc.gateway.actions.visitors.meter import PublicDownloadMeter
+from cloudgrpc.gateway.meta.accounts.overcommit import OvercommitPolicy
+from cloudgrpc.gateway.meta.clock import liveness
+from cloudgrpc.gateway.process.registry import ComponentRegistry
+from cloudgrpc.gateway.process.web_url import get_web_app_url
 
 if TYPE_CHECKING:
     from pathlib import Path
 
     from cloudgrpc.config import Config
     from cloudgrpc.core.encryption.rotation import AnySecret
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.servers.gateway.credentials import GatewayCertificates
-    from cloudgrpc.servers.gateway.external_services import ExternalServices
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.process.credentials import GatewayCertificates
+    from cloudgrpc.gateway.process.external_services import ExternalServices
 
 
 @dataclass(frozen=True)

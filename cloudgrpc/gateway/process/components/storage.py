@@ -5,45 +5,45 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.backups.backup_scrub import BackupScrubber
-from cloudgrpc.actions.backups.backup_store import BackupStore
-from cloudgrpc.actions.backups.backups import Backups
-from cloudgrpc.actions.backups.cluster_choice import ClusterChoice
-from cloudgrpc.actions.backups.corruption_monitor import CorruptionMonitor
-from cloudgrpc.actions.backups.key_repair import LiveKeyRepair
-from cloudgrpc.actions.backups.listing_guard import ListingGuard
-from cloudgrpc.actions.backups.log_maintenance import LogMaintenance
-from cloudgrpc.actions.backups.log_shipping import LogShipper
-from cloudgrpc.actions.backups.node_backups import NodeBackups
-from cloudgrpc.actions.backups.other_timelines import OtherTimelines
-from cloudgrpc.actions.backups.recovery import ClusterRecovery
-from cloudgrpc.actions.backups.server_move import ServerMove
-from cloudgrpc.actions.backups.timelines import Timelines
-from cloudgrpc.actions.encryption.master_keys import MasterKeys
-from cloudgrpc.actions.encryption.plain_data import BackgroundEncryptor
-from cloudgrpc.actions.encryption.rewrapping import KeyRewrapper
-from cloudgrpc.actions.maintenance import MaintenanceTask, make_periodic_task
-from cloudgrpc.actions.nodes.recovery_kit_delivery import RecoveryKitDelivery
-from cloudgrpc.actions.replication.audit import ChunkAudit
-from cloudgrpc.actions.replication.chunk_copier import ChunkCopier, Throttle
-from cloudgrpc.actions.replication.consistency import ConsistencyCheck
-from cloudgrpc.actions.replication.garbage_collection import GarbageCollector
-from cloudgrpc.actions.replication.manager import ReplicationManager
-from cloudgrpc.actions.replication.rebalance import Rebalancer
-from cloudgrpc.actions.replication.reclaiming import SpaceReclaimer
-from cloudgrpc.actions.replication.repair import ChunkRepair
-from cloudgrpc.actions.replication.scrub import ChunkScrubber
-from cloudgrpc.actions.replication.surplus_copies import SurplusCopies
-from cloudgrpc.actions.retention import RetentionGuard
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.servers.data_folder import UPGRADE_TEST_MARKER
-from cloudgrpc.servers.gateway import self_backup, upgrade_backups
-from cloudgrpc.servers.gateway.components.shared import get_renewal_interval_s
+from cloudgrpc.gateway.actions.backups.backup_scrub import BackupScrubber
+from cloudgrpc.gateway.actions.backups.backup_store import BackupStore
+from cloudgrpc.gateway.actions.backups.backups import Backups
+from cloudgrpc.gateway.actions.backups.cluster_choice import ClusterChoice
+from cloudgrpc.gateway.actions.backups.corruption_monitor import CorruptionMonitor
+from cloudgrpc.gateway.actions.backups.key_repair import LiveKeyRepair
+from cloudgrpc.gateway.actions.backups.listing_guard import ListingGuard
+from cloudgrpc.gateway.actions.backups.log_maintenance import LogMaintenance
+from cloudgrpc.gateway.actions.backups.log_shipping import LogShipper
+from cloudgrpc.gateway.actions.backups.node_backups import NodeBackups
+from cloudgrpc.gateway.actions.backups.other_timelines import OtherTimelines
+from cloudgrpc.gateway.actions.backups.recovery import ClusterRecovery
+from cloudgrpc.gateway.actions.backups.server_move import ServerMove
+from cloudgrpc.gateway.actions.backups.timelines import Timelines
+from cloudgrpc.gateway.actions.encryption.master_keys import MasterKeys
+from cloudgrpc.gateway.actions.encryption.plain_data import BackgroundEncryptor
+from cloudgrpc.gateway.actions.encryption.rewrapping import KeyRewrapper
+from cloudgrpc.gateway.actions.maintenance import MaintenanceTask, make_periodic_task
+from cloudgrpc.gateway.actions.nodes.recovery_kit_delivery import RecoveryKitDelivery
+from cloudgrpc.gateway.actions.replication.audit import ChunkAudit
+from cloudgrpc.gateway.actions.replication.chunk_copier import ChunkCopier, Throttle
+from cloudgrpc.gateway.actions.replication.consistency import ConsistencyCheck
+from cloudgrpc.gateway.actions.replication.garbage_collection import GarbageCollector
+from cloudgrpc.gateway.actions.replication.manager import ReplicationManager
+from cloudgrpc.gateway.actions.replication.rebalance import Rebalancer
+from cloudgrpc.gateway.actions.replication.reclaiming import SpaceReclaimer
+from cloudgrpc.gateway.actions.replication.repair import ChunkRepair
+from cloudgrpc.gateway.actions.replication.scrub import ChunkScrubber
+from cloudgrpc.gateway.actions.replication.surplus_copies import SurplusCopies
+from cloudgrpc.gateway.actions.retention import RetentionGuard
+from cloudgrpc.gateway.meta.encryption import sealing
+from cloudgrpc.gateway.process import self_backup, upgrade_backups
+from cloudgrpc.gateway.process.components.shared import get_renewal_interval_s
+from cloudgrpc.gateway.process.data_folder import UPGRADE_TEST_MARKER
 
 if TYPE_CHECKING:
-    from cloudgrpc.servers.gateway.components.cluster import ClusterComponents
-    from cloudgrpc.servers.gateway.components.files import FileComponents
-    from cloudgrpc.servers.gateway.components.shared import GatewayDependencies, SharedComponents
+    from cloudgrpc.gateway.process.components.cluster import ClusterComponents
+    from cloudgrpc.gateway.process.components.files import FileComponents
+    from cloudgrpc.gateway.process.components.shared import GatewayDependencies, SharedComponents
 
 
 def build_retention_guard(shared: SharedComponents, cluster: ClusterComponents) -> RetentionGuard:

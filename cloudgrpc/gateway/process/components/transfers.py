@@ -5,47 +5,47 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.export.exports import Exports
-from cloudgrpc.actions.export.file_recovery import FileRecovery
-from cloudgrpc.actions.links.albums import Albums
-from cloudgrpc.actions.links.links import PublicLinks
-from cloudgrpc.actions.links.location_stripping import LocationStrippedDownloads
-from cloudgrpc.actions.links.passwords import LinkPasswords
-from cloudgrpc.actions.links.sharing_previews import SharingPreviews
-from cloudgrpc.actions.links.visits import LinkVisits
-from cloudgrpc.actions.maintenance import MaintenanceTask, make_periodic_task
-from cloudgrpc.actions.nodes.direct_nodes import DirectNodes
-from cloudgrpc.actions.replication.chunk_copier import Throttle
-from cloudgrpc.actions.s3.multipart import S3MultipartUploads
-from cloudgrpc.actions.s3.objects import S3Objects
-from cloudgrpc.actions.transfers import cache_maintenance
-from cloudgrpc.actions.transfers.archiving import ArchiveSource
-from cloudgrpc.actions.transfers.cache_maintenance import CacheMaintenance
-from cloudgrpc.actions.transfers.checksums import ContentChecksums
-from cloudgrpc.actions.transfers.chunk_writer import ChunkWriter
-from cloudgrpc.actions.transfers.deduplication import Deduplication
-from cloudgrpc.actions.transfers.direct_downloads import DirectDownloads
-from cloudgrpc.actions.transfers.direct_uploads import DirectUploads
-from cloudgrpc.actions.transfers.downloads import Downloads
-from cloudgrpc.actions.transfers.multipart import MultipartUploads
-from cloudgrpc.actions.transfers.ordered_uploads import OrderedUploads
-from cloudgrpc.actions.transfers.path_writer import PathWriter
-from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
-from cloudgrpc.actions.transfers.small_uploads import SmallUploads
-from cloudgrpc.actions.transfers.upload_expiry import UploadExpiry
-from cloudgrpc.actions.transfers.upload_groups import UploadGroups
-from cloudgrpc.actions.transfers.upload_receiver import TransferContext
-from cloudgrpc.actions.transfers.upload_sessions import UploadSessions
-from cloudgrpc.actions.transfers.uploads import Uploads
-from cloudgrpc.actions.webdav.part_uploads import PartUploads
-from cloudgrpc.actions.webdav.path_uploads import PathUploads
 from cloudgrpc.core import jobs
 from cloudgrpc.core.files.link_secrets import LinkKey
+from cloudgrpc.gateway.actions.export.exports import Exports
+from cloudgrpc.gateway.actions.export.file_recovery import FileRecovery
+from cloudgrpc.gateway.actions.links.albums import Albums
+from cloudgrpc.gateway.actions.links.links import PublicLinks
+from cloudgrpc.gateway.actions.links.location_stripping import LocationStrippedDownloads
+from cloudgrpc.gateway.actions.links.passwords import LinkPasswords
+from cloudgrpc.gateway.actions.links.sharing_previews import SharingPreviews
+from cloudgrpc.gateway.actions.links.visits import LinkVisits
+from cloudgrpc.gateway.actions.maintenance import MaintenanceTask, make_periodic_task
+from cloudgrpc.gateway.actions.nodes.direct_nodes import DirectNodes
+from cloudgrpc.gateway.actions.replication.chunk_copier import Throttle
+from cloudgrpc.gateway.actions.s3.multipart import S3MultipartUploads
+from cloudgrpc.gateway.actions.s3.objects import S3Objects
+from cloudgrpc.gateway.actions.transfers import cache_maintenance
+from cloudgrpc.gateway.actions.transfers.archiving import ArchiveSource
+from cloudgrpc.gateway.actions.transfers.cache_maintenance import CacheMaintenance
+from cloudgrpc.gateway.actions.transfers.checksums import ContentChecksums
+from cloudgrpc.gateway.actions.transfers.chunk_writer import ChunkWriter
+from cloudgrpc.gateway.actions.transfers.deduplication import Deduplication
+from cloudgrpc.gateway.actions.transfers.direct_downloads import DirectDownloads
+from cloudgrpc.gateway.actions.transfers.direct_uploads import DirectUploads
+from cloudgrpc.gateway.actions.transfers.downloads import Downloads
+from cloudgrpc.gateway.actions.transfers.multipart import MultipartUploads
+from cloudgrpc.gateway.actions.transfers.ordered_uploads import OrderedUploads
+from cloudgrpc.gateway.actions.transfers.path_writer import PathWriter
+from cloudgrpc.gateway.actions.transfers.small_downloads import SmallDownloads
+from cloudgrpc.gateway.actions.transfers.small_uploads import SmallUploads
+from cloudgrpc.gateway.actions.transfers.upload_expiry import UploadExpiry
+from cloudgrpc.gateway.actions.transfers.upload_groups import UploadGroups
+from cloudgrpc.gateway.actions.transfers.upload_receiver import TransferContext
+from cloudgrpc.gateway.actions.transfers.upload_sessions import UploadSessions
+from cloudgrpc.gateway.actions.transfers.uploads import Uploads
+from cloudgrpc.gateway.actions.webdav.part_uploads import PartUploads
+from cloudgrpc.gateway.actions.webdav.path_uploads import PathUploads
 
 if TYPE_CHECKING:
-    from cloudgrpc.servers.gateway.components.cluster import ClusterComponents
-    from cloudgrpc.servers.gateway.components.shared import GatewayDependencies, SharedComponents
-    from cloudgrpc.servers.gateway.components.storage import DatabaseComponents, ReplicationComponents
+    from cloudgrpc.gateway.process.components.cluster import ClusterComponents
+    from cloudgrpc.gateway.process.components.shared import GatewayDependencies, SharedComponents
+    from cloudgrpc.gateway.process.components.storage import DatabaseComponents, ReplicationComponents
 
 
 # This RPC can succeed even if it rejects individual files. Those rejections are recorded in the audit log under this

@@ -7,17 +7,17 @@ import uuid
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.language import tr
 from cloudgrpc.core.payments.payment_states import ExpectedCampayRecord, PaymentState, PaymentVerdict, evaluate_record
-from cloudgrpc.doctor.live_test.allow_list import describe_json_shape
 from cloudgrpc.errors import CampayDown
-from cloudgrpc.integrations.campay.client import CampayClient
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.gateway.integrations.campay.client import CampayClient
+from cloudgrpc.host.doctor.live_test.allow_list import describe_json_shape
 
 if TYPE_CHECKING:
     from cloudgrpc.core.payments.payment_states import CampayHistoryEntry
-    from cloudgrpc.doctor.live_test.allow_list import Fact
-    from cloudgrpc.doctor.live_test.dialogue import LiveTestDialogue
-    from cloudgrpc.integrations.campay.responses import CampayResponse
+    from cloudgrpc.gateway.integrations.campay.responses import CampayResponse
+    from cloudgrpc.host.doctor.live_test.allow_list import Fact
+    from cloudgrpc.host.doctor.live_test.dialogue import LiveTestDialogue
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 DAY = timedelta(days=1)

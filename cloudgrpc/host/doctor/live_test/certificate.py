@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.doctor import checks_public
-from cloudgrpc.doctor.checks_trust import EXPIRY_WARNING_DAYS
-from cloudgrpc.doctor.live_test.dialogue import StepFailed, StepSkipped
-from cloudgrpc.integrations import address_probe
-from cloudgrpc.terminal import terminal
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.client.terminal import terminal
+from cloudgrpc.common.language import tr
+from cloudgrpc.gateway.integrations import address_probe
+from cloudgrpc.host.doctor import checks_public
+from cloudgrpc.host.doctor.checks_trust import EXPIRY_WARNING_DAYS
+from cloudgrpc.host.doctor.live_test.dialogue import StepFailed, StepSkipped
 
 if TYPE_CHECKING:
-    from cloudgrpc.doctor.live_test.dialogue import LiveTestDialogue
+    from cloudgrpc.host.doctor.live_test.dialogue import LiveTestDialogue
 
 
 LETS_ENCRYPT = "Let's Encrypt"

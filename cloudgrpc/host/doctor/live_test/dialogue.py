@@ -7,23 +7,23 @@ from contextlib import ExitStack, closing
 from functools import cached_property
 from typing import TYPE_CHECKING, LiteralString, TypeVar
 
-from cloudgrpc.admin.client import AdminClient
-from cloudgrpc.admin.key import load_admin_key
+from cloudgrpc.client.admin.client import AdminClient
+from cloudgrpc.client.admin.key import load_admin_key
+from cloudgrpc.client.terminal import terminal, yes_no
+from cloudgrpc.common.language import tr
 from cloudgrpc.core.accounts.sign_in_links import parse_address
-from cloudgrpc.doctor.checks_ports import connect_to_gateway
-from cloudgrpc.doctor.findings import make_note, make_ok
 from cloudgrpc.errors import InvalidField, PhoneWrong, UserUnknown
-from cloudgrpc.terminal import terminal, yes_no
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.host.doctor.checks_ports import connect_to_gateway
+from cloudgrpc.host.doctor.findings import make_note, make_ok
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
     from cloudgrpc.client.session import Gateway
     from cloudgrpc.config import Config
-    from cloudgrpc.doctor.findings import DoctorFinding
-    from cloudgrpc.doctor.live_test.allow_list import Fact
-    from cloudgrpc.doctor.live_test.report import LiveTestReport, StepRecord
+    from cloudgrpc.host.doctor.findings import DoctorFinding
+    from cloudgrpc.host.doctor.live_test.allow_list import Fact
+    from cloudgrpc.host.doctor.live_test.report import LiveTestReport, StepRecord
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 T = TypeVar("T")

@@ -7,13 +7,13 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.terminal import render
+from cloudgrpc.common.language import tr
 from cloudgrpc.core.payments.incoming.forwarder import ForwardedSmsOutcome
-from cloudgrpc.doctor.live_test.dialogue import StepSkipped
-from cloudgrpc.terminal import render
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.host.doctor.live_test.dialogue import StepSkipped
 
 if TYPE_CHECKING:
-    from cloudgrpc.doctor.live_test.dialogue import LiveTestDialogue
+    from cloudgrpc.host.doctor.live_test.dialogue import LiveTestDialogue
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 

@@ -10,19 +10,19 @@ from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.terminal import yes_no
+from cloudgrpc.common.language import current_locale, tr
 from cloudgrpc.core.accounts.otp import VALID_US, check_email
 from cloudgrpc.core.payments import phone
-from cloudgrpc.doctor import checks_integrations, sms_test
-from cloudgrpc.doctor.findings import CheckStatus, make_problem
-from cloudgrpc.doctor.live_test.allow_list import describe_json_shape
-from cloudgrpc.doctor.live_test.dialogue import StepFailed, StepSkipped
-from cloudgrpc.integrations import email_sender
-from cloudgrpc.terminal import yes_no
-from cloudgrpc.terminal.language import current_locale, tr
+from cloudgrpc.gateway.integrations import email_sender
+from cloudgrpc.host.doctor import checks_integrations, sms_test
+from cloudgrpc.host.doctor.findings import CheckStatus, make_problem
+from cloudgrpc.host.doctor.live_test.allow_list import describe_json_shape
+from cloudgrpc.host.doctor.live_test.dialogue import StepFailed, StepSkipped
 
 if TYPE_CHECKING:
-    from cloudgrpc.doctor.live_test.dialogue import LiveTestDialogue
-    from cloudgrpc.integrations.http_transport import HttpResponse
+    from cloudgrpc.gateway.integrations.http_transport import HttpResponse
+    from cloudgrpc.host.doctor.live_test.dialogue import LiveTestDialogue
 
 # Extracts the SMTP status code from an error message returned by `email_sender.diagnose`.
 SMTP_STATUS = re.compile(r"SMTP\w+: ([45][0-9]{2}) ")

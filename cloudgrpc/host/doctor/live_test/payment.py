@@ -12,24 +12,24 @@ from datetime import datetime, timedelta
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.client import CAMPAY_TIMEOUT_S, EventSelection, EventStreamStart, PaymentFilter
 from cloudgrpc.client import account, payments
+from cloudgrpc.client.admin.client import CAMPAY_TIMEOUT_S, EventSelection, EventStreamStart, PaymentFilter
 from cloudgrpc.client.session import Session
+from cloudgrpc.common.language import tr
 from cloudgrpc.core.event_kinds import WebhookCalled
 from cloudgrpc.core.payments import phone
 from cloudgrpc.core.payments.offers import is_test_mode_hidden
 from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
-from cloudgrpc.doctor.findings import make_note, make_problem
-from cloudgrpc.doctor.live_test import campay_responses
-from cloudgrpc.doctor.live_test.dialogue import StepFailed, StepSkipped
 from cloudgrpc.errors import CloudError
+from cloudgrpc.host.doctor.findings import make_note, make_problem
+from cloudgrpc.host.doctor.live_test import campay_responses
+from cloudgrpc.host.doctor.live_test.dialogue import StepFailed, StepSkipped
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.terminal.language import tr
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from cloudgrpc.doctor.live_test.dialogue import LiveTestDialogue
+    from cloudgrpc.host.doctor.live_test.dialogue import LiveTestDialogue
 
 # Payments up to this age can be reused, so that repeating the smoke test costs nothing.
 MAX_REUSE_AGE = timedelta(days=1)

@@ -8,15 +8,15 @@ import sys
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.admin.client import EventSelection, EventStreamStart
+from cloudgrpc.client.admin.client import EventSelection, EventStreamStart
+from cloudgrpc.client.terminal import qr_code
+from cloudgrpc.common.language import size_words, tr
 from cloudgrpc.core.event_kinds import FileUploaded
 from cloudgrpc.core.webdav import phones
-from cloudgrpc.doctor.live_test.dialogue import StepSkipped
-from cloudgrpc.terminal import qr_code
-from cloudgrpc.terminal.language import size_words, tr
+from cloudgrpc.host.doctor.live_test.dialogue import StepSkipped
 
 if TYPE_CHECKING:
-    from cloudgrpc.doctor.live_test.dialogue import LiveTestDialogue
+    from cloudgrpc.host.doctor.live_test.dialogue import LiveTestDialogue
 
 # Extracts the version from a User-Agent such as "Mozilla/5.0 (Android) Nextcloud-android/34.1.0".
 APP_VERSION = re.compile(r"Nextcloud-\w+/([0-9.]+)")

@@ -9,13 +9,13 @@ from enum import StrEnum
 from typing import TYPE_CHECKING, LiteralString
 
 from cloudgrpc import __version__
-from cloudgrpc.doctor.live_test.allow_list import sanitise
-from cloudgrpc.trust import private_files
+from cloudgrpc.common.trust import private_files
+from cloudgrpc.host.doctor.live_test.allow_list import sanitise
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from cloudgrpc.doctor.live_test.allow_list import Fact
+    from cloudgrpc.host.doctor.live_test.allow_list import Fact
 
 
 class StepOutcome(StrEnum):

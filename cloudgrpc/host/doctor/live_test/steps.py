@@ -7,20 +7,20 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc import deployment
-from cloudgrpc.doctor.findings import check_label, from_error, has_only_nodes, make_note
-from cloudgrpc.doctor.live_test import certificate, forwarding, messages, payment, photos
-from cloudgrpc.doctor.live_test.dialogue import LiveTestDialogue, StepFailed, StepSkipped
-from cloudgrpc.doctor.live_test.report import LiveTestReport, StepOutcome
+from cloudgrpc.base import deployment
+from cloudgrpc.client.terminal.terminal import shell_quote
+from cloudgrpc.common.language import tr
 from cloudgrpc.errors import CloudError, Exit, UsageWrong
-from cloudgrpc.terminal.language import tr
-from cloudgrpc.terminal.terminal import shell_quote
+from cloudgrpc.host.doctor.findings import check_label, from_error, has_only_nodes, make_note
+from cloudgrpc.host.doctor.live_test import certificate, forwarding, messages, payment, photos
+from cloudgrpc.host.doctor.live_test.dialogue import LiveTestDialogue, StepFailed, StepSkipped
+from cloudgrpc.host.doctor.live_test.report import LiveTestReport, StepOutcome
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
     from cloudgrpc.config import Config
-    from cloudgrpc.doctor.findings import DoctorFinding
+    from cloudgrpc.host.doctor.findings import DoctorFinding
 
 STEPS: dict[str, Callable[[LiveTestDialogue], None]] = {
     "certificate": certificate.try_certificate,

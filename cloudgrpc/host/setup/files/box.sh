@@ -44,7 +44,7 @@ if [ "$file" != unpacked ]; then
     echo "Installing the Python packages. This takes a few minutes on a Raspberry Pi."
     folder=$("$python" -Ic "import pathlib, sys; sys.path.insert(0, sys.argv[1])
 from cloudgrpc.errors import SetupFailed
-from cloudgrpc.setup.releases import Releases
+from cloudgrpc.host.setup.releases import Releases
 try:
     print(Releases(pathlib.Path('/opt/cloudgrpc')).add(pathlib.Path(sys.argv[1])))
 except SetupFailed as error:

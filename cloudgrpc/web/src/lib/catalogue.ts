@@ -1,5 +1,5 @@
 /**
- * Translate the server's codes and facts into the user's language. See cloudgrpc/catalogue.py for the template syntax.
+ * Translate the server's codes and facts into the user's language. See cloudgrpc/base/catalogue.py for the template syntax.
  */
 import { deployment, formatCommand } from "./commands.ts";
 import { day, duration, formatList, money, shortDateTime, size } from "./format.ts";

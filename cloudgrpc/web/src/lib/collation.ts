@@ -1,7 +1,7 @@
 /**
  * Compare names the way people expect, for searching and for natural sort order.
  *
- * This is a port of cloudgrpc/text/collation.py, which explains the rules. A test checks that the two agree.
+ * This is a port of cloudgrpc/base/text/collation.py, which explains the rules. A test checks that the two agree.
  */
 
 const CHARACTER_VARIANTS: Record<string, string> = {

@@ -1,4 +1,4 @@
-/** Write commands for the way the server was installed. See cloudgrpc/deployment.py. */
+/** Write commands for the way the server was installed. See cloudgrpc/base/deployment.py. */
 import { signal } from "@preact/signals";
 import type { SystemStatusResponse } from "./rpc_types.ts";
 

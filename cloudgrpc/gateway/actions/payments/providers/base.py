@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.accounts.rate_limit import RateLimit
     from cloudgrpc.core.accounts.site import SiteSettings
     from cloudgrpc.core.payments.payment_numbers import PaymentNumber
-    from cloudgrpc.meta.payments.models import Payment
+    from cloudgrpc.gateway.meta.payments.models import Payment
 
 
 @dataclass(frozen=True)

@@ -11,7 +11,7 @@ import hmac
 import logging
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.payments.providers.base import Terms
+from cloudgrpc.common.system.shielding import run_shielded
 from cloudgrpc.core.accounts.rate_limit import per_hour
 from cloudgrpc.core.accounts.site import from_config
 from cloudgrpc.core.encryption.sealing import encrypt_text
@@ -20,19 +20,19 @@ from cloudgrpc.core.payments import reasons
 from cloudgrpc.core.payments.offers import is_test_mode_hidden
 from cloudgrpc.core.payments.payment_states import FAST_POLL_US
 from cloudgrpc.errors import CloudError, PaymentsOff
-from cloudgrpc.integrations.campay.client import CollectOutcomeUnknown
-from cloudgrpc.meta.accounts import site
-from cloudgrpc.meta.payments import payments
-from cloudgrpc.system.shielding import run_shielded
+from cloudgrpc.gateway.actions.payments.providers.base import Terms
+from cloudgrpc.gateway.integrations.campay.client import CollectOutcomeUnknown
+from cloudgrpc.gateway.meta.accounts import site
+from cloudgrpc.gateway.meta.payments import payments
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.payments.payment_reconciliation import PaymentReconciler
-    from cloudgrpc.actions.payments.providers.base import PaymentChoice
     from cloudgrpc.config import Config
     from cloudgrpc.core.accounts.site import SiteSettings
-    from cloudgrpc.integrations.campay.client import CampayClient
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.payments.models import Payment
+    from cloudgrpc.gateway.actions.payments.payment_reconciliation import PaymentReconciler
+    from cloudgrpc.gateway.actions.payments.providers.base import PaymentChoice
+    from cloudgrpc.gateway.integrations.campay.client import CampayClient
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.payments.models import Payment
 
 log = logging.getLogger(__name__)
 

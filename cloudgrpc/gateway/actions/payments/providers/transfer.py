@@ -8,18 +8,18 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.payments.providers.base import Terms
 from cloudgrpc.core.encryption.sealing import encrypt_text
 from cloudgrpc.core.payments import phone
 from cloudgrpc.core.payments.offers import TRANSFER
 from cloudgrpc.errors import PhoneWrong, PlaceUnknown
-from cloudgrpc.meta.payments import payment_numbers
+from cloudgrpc.gateway.actions.payments.providers.base import Terms
+from cloudgrpc.gateway.meta.payments import payment_numbers
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.payments.providers.base import PaymentChoice
     from cloudgrpc.core.accounts.site import SiteSettings
-    from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.payments.models import Payment
+    from cloudgrpc.gateway.actions.payments.providers.base import PaymentChoice
+    from cloudgrpc.gateway.meta.db import Database
+    from cloudgrpc.gateway.meta.payments.models import Payment
 
 
 class TransferProvider:

@@ -5,12 +5,12 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.grpc.services.access_keys import parse_key_options, serialize_key_info
+from cloudgrpc.gateway.api.grpc.services.access_keys import parse_key_options, serialize_key_info
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.accounts.access_keys import AccessKeys
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
+    from cloudgrpc.gateway.actions.accounts.access_keys import AccessKeys
 
 
 @dataclass(kw_only=True)

@@ -5,22 +5,22 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc import __version__
-from cloudgrpc.api.grpc.admin import event_serializers
-from cloudgrpc.api.grpc.services import credential_serializers, payment_serializers, serializers
+from cloudgrpc.base.deployment import SERVER_ROLES, SETUP_ROLES, detect_installation
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.units import format_rfc3339
-from cloudgrpc.deployment import SERVER_ROLES, SETUP_ROLES, detect_installation
-from cloudgrpc.meta.accounts import waiting_time
+from cloudgrpc.gateway.api.grpc.admin import event_serializers
+from cloudgrpc.gateway.api.grpc.services import credential_serializers, payment_serializers, serializers
+from cloudgrpc.gateway.meta.accounts import waiting_time
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.monitoring.overview import ClusterStatus, NodeView
-    from cloudgrpc.actions.monitoring.speeds import SpeedMonitor, TransferSpeed
     from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
     from cloudgrpc.core.monitoring.task_errors import TaskErrors
-    from cloudgrpc.meta.accounts.email_change import WaitingItems
-    from cloudgrpc.meta.accounts.sessions import ActiveSession
-    from cloudgrpc.meta.accounts.users import UserDetails, UserSummary
+    from cloudgrpc.gateway.actions.monitoring.overview import ClusterStatus, NodeView
+    from cloudgrpc.gateway.actions.monitoring.speeds import SpeedMonitor, TransferSpeed
+    from cloudgrpc.gateway.meta.accounts.email_change import WaitingItems
+    from cloudgrpc.gateway.meta.accounts.sessions import ActiveSession
+    from cloudgrpc.gateway.meta.accounts.users import UserDetails, UserSummary
 
 UNMEASURED = -1.0
 

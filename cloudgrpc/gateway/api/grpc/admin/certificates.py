@@ -5,16 +5,16 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.common.network import rpc
 from cloudgrpc.core.units import format_minute, format_rfc3339
-from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.nodes.joining import NodeCertificates
-    from cloudgrpc.actions.nodes.upgrades import NodeUpgrades
+    from cloudgrpc.common.trust.certificate_authority import TrustedCa
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
-    from cloudgrpc.meta.nodes.models import Certificate, Invite
-    from cloudgrpc.trust.certificate_authority import TrustedCa
+    from cloudgrpc.gateway.actions.nodes.joining import NodeCertificates
+    from cloudgrpc.gateway.actions.nodes.upgrades import NodeUpgrades
+    from cloudgrpc.gateway.meta.nodes.models import Certificate, Invite
 
 MICROS_PER_SECOND = 1_000_000
 

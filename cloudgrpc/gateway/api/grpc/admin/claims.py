@@ -5,17 +5,17 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.grpc.admin.incoming_transactions import serialize_transaction
-from cloudgrpc.api.grpc.services import payment_serializers as views
 from cloudgrpc.core.payments.incoming import matching
 from cloudgrpc.core.payments.payment_numbers import PaymentNumber
-from cloudgrpc.meta.payments.claims import ClaimConfirmation
+from cloudgrpc.gateway.api.grpc.admin.incoming_transactions import serialize_transaction
+from cloudgrpc.gateway.api.grpc.services import payment_serializers as views
+from cloudgrpc.gateway.meta.payments.claims import ClaimConfirmation
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.payments.claims import PaymentClaims
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
-    from cloudgrpc.meta.payments.claim_lists import OpenClaim
+    from cloudgrpc.gateway.actions.payments.claims import PaymentClaims
+    from cloudgrpc.gateway.meta.payments.claim_lists import OpenClaim
 
 
 @dataclass(kw_only=True)

@@ -6,11 +6,11 @@ from contextlib import aclosing
 from dataclasses import asdict, dataclass
 from typing import TYPE_CHECKING, Any
 
+from cloudgrpc.base.deployment import format_command
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.core.units import format_minute, format_rfc3339
-from cloudgrpc.deployment import format_command
 from cloudgrpc.errors import BackupUnreadable, InvalidField
-from cloudgrpc.meta.backups.restored_access import AccessSelection
+from cloudgrpc.gateway.meta.backups.restored_access import AccessSelection
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
@@ -18,19 +18,19 @@ if TYPE_CHECKING:
 
     import grpc
 
-    from cloudgrpc.actions.backups.backups import Backups
-    from cloudgrpc.actions.backups.node_backups import NodeBackups
-    from cloudgrpc.actions.backups.other_timelines import OtherTimelines, TimelineReport
-    from cloudgrpc.actions.backups.recovery import ClusterRecovery
-    from cloudgrpc.actions.backups.restore_mode import RestoreMode
-    from cloudgrpc.actions.backups.server_move import ServerMove
-    from cloudgrpc.actions.backups.timelines import Timelines
-    from cloudgrpc.actions.export.exports import Exports
-    from cloudgrpc.actions.export.file_recovery import DriveRecovery, FileRecovery
-    from cloudgrpc.actions.replication.consistency import ConsistencyCheck, ConsistencyFinding
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
-    from cloudgrpc.meta.backups.restore_mode import Reconciliation
-    from cloudgrpc.meta.backups.restoring import BackupRestoreResult
+    from cloudgrpc.gateway.actions.backups.backups import Backups
+    from cloudgrpc.gateway.actions.backups.node_backups import NodeBackups
+    from cloudgrpc.gateway.actions.backups.other_timelines import OtherTimelines, TimelineReport
+    from cloudgrpc.gateway.actions.backups.recovery import ClusterRecovery
+    from cloudgrpc.gateway.actions.backups.restore_mode import RestoreMode
+    from cloudgrpc.gateway.actions.backups.server_move import ServerMove
+    from cloudgrpc.gateway.actions.backups.timelines import Timelines
+    from cloudgrpc.gateway.actions.export.exports import Exports
+    from cloudgrpc.gateway.actions.export.file_recovery import DriveRecovery, FileRecovery
+    from cloudgrpc.gateway.actions.replication.consistency import ConsistencyCheck, ConsistencyFinding
+    from cloudgrpc.gateway.meta.backups.restore_mode import Reconciliation
+    from cloudgrpc.gateway.meta.backups.restoring import BackupRestoreResult
 
     Context = grpc.aio.ServicerContext[Any, Any]
 

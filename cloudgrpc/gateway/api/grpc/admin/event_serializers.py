@@ -10,7 +10,7 @@ from cloudgrpc.core.units import EPOCH
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.events.event_lists import EventRecord
+    from cloudgrpc.gateway.meta.events.event_lists import EventRecord
 
 
 def serialize_event(record: EventRecord) -> pb.SystemEvent:

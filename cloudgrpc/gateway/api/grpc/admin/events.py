@@ -6,10 +6,10 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.actions.events.event_feed import FeedRequest
-from cloudgrpc.api.grpc.admin import event_serializers as views
+from cloudgrpc.common.network import rpc
 from cloudgrpc.core.units import format_rfc3339
-from cloudgrpc.network import rpc
+from cloudgrpc.gateway.actions.events.event_feed import FeedRequest
+from cloudgrpc.gateway.api.grpc.admin import event_serializers as views
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
@@ -17,10 +17,10 @@ if TYPE_CHECKING:
 
     import grpc
 
-    from cloudgrpc.actions.accounts.admin_keys import AdminKeys
-    from cloudgrpc.actions.events.event_feed import EventFeed
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
-    from cloudgrpc.meta.accounts.models import AdminKey
+    from cloudgrpc.gateway.actions.accounts.admin_keys import AdminKeys
+    from cloudgrpc.gateway.actions.events.event_feed import EventFeed
+    from cloudgrpc.gateway.meta.accounts.models import AdminKey
 
     Context = grpc.aio.ServicerContext[Any, Any]
 

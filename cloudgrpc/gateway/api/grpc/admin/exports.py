@@ -11,8 +11,8 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
-    from cloudgrpc.actions.export.exports import Exports
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
+    from cloudgrpc.gateway.actions.export.exports import Exports
 
 
 @dataclass(kw_only=True)

@@ -5,26 +5,26 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.grpc.services import payment_serializers as views
 from cloudgrpc.core.accounts.admin_roles import AdminRole
 from cloudgrpc.core.payments.incoming import matching
 from cloudgrpc.core.payments.incoming.forwarder import ForwarderRules
 from cloudgrpc.core.payments.statements import statement_parser
 from cloudgrpc.core.units import format_rfc3339
+from cloudgrpc.gateway.api.grpc.services import payment_serializers as views
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
     from collections.abc import Collection
     from decimal import Decimal
 
-    from cloudgrpc.actions.payments.incoming_transactions import IncomingTransactions
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
     from cloudgrpc.core.payments.incoming.balances import BalanceChange
     from cloudgrpc.core.payments.incoming.matching import ClaimMatch, UnlistedConfirmation
     from cloudgrpc.core.payments.incoming.transactions import ReportedTransaction
     from cloudgrpc.core.payments.statements.entries import Entry
-    from cloudgrpc.meta.payments.claim_lists import OpenClaim
-    from cloudgrpc.meta.payments.models import Payment
+    from cloudgrpc.gateway.actions.payments.incoming_transactions import IncomingTransactions
+    from cloudgrpc.gateway.meta.payments.claim_lists import OpenClaim
+    from cloudgrpc.gateway.meta.payments.models import Payment
 
 # How much of a statement row the admin sees: enough to recognise the payer and the amount.
 MAX_ROW_LENGTH = 400

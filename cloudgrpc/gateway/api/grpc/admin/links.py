@@ -5,14 +5,14 @@ from __future__ import annotations
 from dataclasses import asdict, dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.grpc.services.links import serialize_link_info
 from cloudgrpc.core.units import format_rfc3339
-from cloudgrpc.meta.links.reports import ListedReport, ModerationDecision
+from cloudgrpc.gateway.api.grpc.services.links import serialize_link_info
+from cloudgrpc.gateway.meta.links.reports import ListedReport, ModerationDecision
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.links.links import PublicLinks
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
+    from cloudgrpc.gateway.actions.links.links import PublicLinks
 
 # Maximum paths per report, so that 200 reports fit in one message.
 MAX_PATHS = 5

@@ -9,11 +9,11 @@ from cloudgrpc.core.units import format_rfc3339, parse_timestamp_us
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.clock_monitor import ClockMonitor
-    from cloudgrpc.actions.photos.scheduling import PreviewScheduler
-    from cloudgrpc.actions.replication.reclaiming import SpaceReclaimer
-    from cloudgrpc.actions.search.indexing import SearchIndexer
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
+    from cloudgrpc.gateway.actions.clock_monitor import ClockMonitor
+    from cloudgrpc.gateway.actions.photos.scheduling import PreviewScheduler
+    from cloudgrpc.gateway.actions.replication.reclaiming import SpaceReclaimer
+    from cloudgrpc.gateway.actions.search.indexing import SearchIndexer
 
 
 @dataclass(kw_only=True)

@@ -5,14 +5,14 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.grpc.admin import admin_serializers as views
+from cloudgrpc.gateway.api.grpc.admin import admin_serializers as views
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.monitoring.overview import StatusCollector
-    from cloudgrpc.actions.nodes.node_admin import NodeAdmin
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
-    from cloudgrpc.meta.nodes.node_admin import DrainResult, NodeRemovalLoss
+    from cloudgrpc.gateway.actions.monitoring.overview import StatusCollector
+    from cloudgrpc.gateway.actions.nodes.node_admin import NodeAdmin
+    from cloudgrpc.gateway.meta.nodes.node_admin import DrainResult, NodeRemovalLoss
 
 
 @dataclass(kw_only=True)

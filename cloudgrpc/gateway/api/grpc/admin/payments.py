@@ -6,24 +6,24 @@ import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.payments.payment_admin import MAX_PAGE_SIZE, parse_filter, with_reference
-from cloudgrpc.api.grpc.services import payment_serializers as views
 from cloudgrpc.config import SITE_RULES
 from cloudgrpc.core.payments.money import DEFAULT_CURRENCY
 from cloudgrpc.core.payments.offers import REAL_MODES
 from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
 from cloudgrpc.core.units import format_day, format_rfc3339, format_size
 from cloudgrpc.errors import InvalidField
+from cloudgrpc.gateway.actions.payments.payment_admin import MAX_PAGE_SIZE, parse_filter, with_reference
+from cloudgrpc.gateway.api.grpc.services import payment_serializers as views
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.accounts.site import SiteAdmin
-    from cloudgrpc.actions.payments.claims import PaymentClaims
-    from cloudgrpc.actions.payments.payment_admin import PaymentAdmin
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
-    from cloudgrpc.meta.payments.payment_admin import RefundPreview
-    from cloudgrpc.meta.payments.payment_lists import PaymentTotals
-    from cloudgrpc.meta.payments.sales import SalesTotals
+    from cloudgrpc.gateway.actions.accounts.site import SiteAdmin
+    from cloudgrpc.gateway.actions.payments.claims import PaymentClaims
+    from cloudgrpc.gateway.actions.payments.payment_admin import PaymentAdmin
+    from cloudgrpc.gateway.meta.payments.payment_admin import RefundPreview
+    from cloudgrpc.gateway.meta.payments.payment_lists import PaymentTotals
+    from cloudgrpc.gateway.meta.payments.sales import SalesTotals
 
 FINISHED_STATES = (PaymentState.COMPLETED, PaymentState.FAILED, PaymentState.CANCELLED)
 

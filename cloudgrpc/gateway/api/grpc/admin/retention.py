@@ -9,8 +9,8 @@ from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.retention import RetentionGuard, SettingReport
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
+    from cloudgrpc.gateway.actions.retention import RetentionGuard, SettingReport
 
 
 @dataclass(kw_only=True)

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.encryption.first_recovery_code import FirstRecoveryCode
-    from cloudgrpc.actions.encryption.master_keys import MasterKeys
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
+    from cloudgrpc.gateway.actions.encryption.first_recovery_code import FirstRecoveryCode
+    from cloudgrpc.gateway.actions.encryption.master_keys import MasterKeys
 
 
 @dataclass(kw_only=True)

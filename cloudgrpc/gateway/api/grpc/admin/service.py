@@ -4,23 +4,23 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from cloudgrpc.api.grpc.admin.access_keys import AdminAccessKeys
-from cloudgrpc.api.grpc.admin.certificates import AdminCertificates
-from cloudgrpc.api.grpc.admin.claims import AdminClaims
-from cloudgrpc.api.grpc.admin.database import AdminDatabase
-from cloudgrpc.api.grpc.admin.events import AdminEvents
-from cloudgrpc.api.grpc.admin.exports import AdminExports
-from cloudgrpc.api.grpc.admin.incoming_transactions import AdminTransactions
-from cloudgrpc.api.grpc.admin.links import AdminLinks
-from cloudgrpc.api.grpc.admin.maintenance import AdminMaintenance
-from cloudgrpc.api.grpc.admin.nodes import AdminNodes
-from cloudgrpc.api.grpc.admin.payments import AdminPayments
-from cloudgrpc.api.grpc.admin.retention import AdminRetention
-from cloudgrpc.api.grpc.admin.secrets import AdminSecrets
-from cloudgrpc.api.grpc.admin.shop import AdminShop
-from cloudgrpc.api.grpc.admin.site import AdminSite
-from cloudgrpc.api.grpc.admin.status import AdminStatus
-from cloudgrpc.api.grpc.admin.users import AdminUsers
+from cloudgrpc.gateway.api.grpc.admin.access_keys import AdminAccessKeys
+from cloudgrpc.gateway.api.grpc.admin.certificates import AdminCertificates
+from cloudgrpc.gateway.api.grpc.admin.claims import AdminClaims
+from cloudgrpc.gateway.api.grpc.admin.database import AdminDatabase
+from cloudgrpc.gateway.api.grpc.admin.events import AdminEvents
+from cloudgrpc.gateway.api.grpc.admin.exports import AdminExports
+from cloudgrpc.gateway.api.grpc.admin.incoming_transactions import AdminTransactions
+from cloudgrpc.gateway.api.grpc.admin.links import AdminLinks
+from cloudgrpc.gateway.api.grpc.admin.maintenance import AdminMaintenance
+from cloudgrpc.gateway.api.grpc.admin.nodes import AdminNodes
+from cloudgrpc.gateway.api.grpc.admin.payments import AdminPayments
+from cloudgrpc.gateway.api.grpc.admin.retention import AdminRetention
+from cloudgrpc.gateway.api.grpc.admin.secrets import AdminSecrets
+from cloudgrpc.gateway.api.grpc.admin.shop import AdminShop
+from cloudgrpc.gateway.api.grpc.admin.site import AdminSite
+from cloudgrpc.gateway.api.grpc.admin.status import AdminStatus
+from cloudgrpc.gateway.api.grpc.admin.users import AdminUsers
 
 
 @dataclass(kw_only=True)

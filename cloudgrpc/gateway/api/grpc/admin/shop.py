@@ -10,10 +10,10 @@ from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.payments.shop import Shop
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
-    from cloudgrpc.meta.payments.models import Voucher
-    from cloudgrpc.meta.payments.sales import SalesTotals
+    from cloudgrpc.gateway.actions.payments.shop import Shop
+    from cloudgrpc.gateway.meta.payments.models import Voucher
+    from cloudgrpc.gateway.meta.payments.sales import SalesTotals
 
 
 @dataclass(kw_only=True)

@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING, Any
 
 import msgspec
 
-from cloudgrpc import languages
+from cloudgrpc.base import languages
+from cloudgrpc.base.text.invisible_characters import clean_text
 from cloudgrpc.config import Tier
 from cloudgrpc.core.accounts import countries
 from cloudgrpc.core.accounts.locales import Locale
@@ -22,13 +23,12 @@ from cloudgrpc.core.accounts.site import (
 from cloudgrpc.core.sharing import email_lists
 from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.text.invisible_characters import clean_text
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-    from cloudgrpc.actions.accounts.site import SiteAdmin
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
+    from cloudgrpc.gateway.actions.accounts.site import SiteAdmin
 
 
 @dataclass(kw_only=True)

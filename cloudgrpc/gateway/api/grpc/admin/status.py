@@ -5,14 +5,14 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.grpc.admin import admin_serializers as views
+from cloudgrpc.gateway.api.grpc.admin import admin_serializers as views
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.monitoring.overview import StatusCollector
-    from cloudgrpc.actions.monitoring.speeds import SpeedMonitor
-    from cloudgrpc.actions.nodes.upgrades import NodeUpgrades
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
+    from cloudgrpc.gateway.actions.monitoring.overview import StatusCollector
+    from cloudgrpc.gateway.actions.monitoring.speeds import SpeedMonitor
+    from cloudgrpc.gateway.actions.nodes.upgrades import NodeUpgrades
 
 
 @dataclass(kw_only=True)

@@ -5,21 +5,21 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.grpc.admin import admin_serializers as views
-from cloudgrpc.api.grpc.services.folder_transfers import add_dependents, serialize_folder_offer
+from cloudgrpc.common.network import rpc
 from cloudgrpc.core.units import format_rfc3339, format_size
 from cloudgrpc.errors import ListTooLong
-from cloudgrpc.meta.accounts.account_admin import StatusChange
-from cloudgrpc.network import rpc
+from cloudgrpc.gateway.api.grpc.admin import admin_serializers as views
+from cloudgrpc.gateway.api.grpc.services.folder_transfers import add_dependents, serialize_folder_offer
+from cloudgrpc.gateway.meta.accounts.account_admin import StatusChange
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.accounts.imports import ImportSessions
-    from cloudgrpc.actions.accounts.sign_in_links import SignInLinks
-    from cloudgrpc.actions.accounts.user_admin import UserAdmin
-    from cloudgrpc.actions.monitoring.overview import StatusCollector
-    from cloudgrpc.actions.sharing.folder_transfers import FolderTransfers
     from cloudgrpc.core.accounts.admin_roles import AdminIdentity
+    from cloudgrpc.gateway.actions.accounts.imports import ImportSessions
+    from cloudgrpc.gateway.actions.accounts.sign_in_links import SignInLinks
+    from cloudgrpc.gateway.actions.accounts.user_admin import UserAdmin
+    from cloudgrpc.gateway.actions.monitoring.overview import StatusCollector
+    from cloudgrpc.gateway.actions.sharing.folder_transfers import FolderTransfers
 
 
 @dataclass(kw_only=True)

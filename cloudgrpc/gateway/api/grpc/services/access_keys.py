@@ -12,11 +12,11 @@ from cloudgrpc.errors import InvalidField
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.accounts.access_keys import AccessKeys
-    from cloudgrpc.actions.accounts.device_sign_in import DeviceSignIn
-    from cloudgrpc.meta.accounts.access_keys import ListedKey
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.accounts.devices import DeviceBackupStatus
+    from cloudgrpc.gateway.actions.accounts.access_keys import AccessKeys
+    from cloudgrpc.gateway.actions.accounts.device_sign_in import DeviceSignIn
+    from cloudgrpc.gateway.meta.accounts.access_keys import ListedKey
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.devices import DeviceBackupStatus
 
 # The maximum number of missing files listed per device.
 MAX_MISSING_FILES_SHOWN = 20

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.grpc.services import serializers
 from cloudgrpc.core.photos import dates
 from cloudgrpc.core.units import format_rfc3339
+from cloudgrpc.gateway.api.grpc.services import serializers
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.links.albums import Albums
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.links.albums import ListedAlbum
+    from cloudgrpc.gateway.actions.links.albums import Albums
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.links.albums import ListedAlbum
 
 
 class AlbumRpcs:

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.grpc.services import serializers
 from cloudgrpc.core.sharing.audience import PEOPLE
+from cloudgrpc.gateway.api.grpc.services import serializers
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.sharing.sharing import ShareManager
     from cloudgrpc.core.sharing.audience import ReaderCounts
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.sharing.access_reports import Audience, NamedGrant
+    from cloudgrpc.gateway.actions.sharing.sharing import ShareManager
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.sharing.access_reports import Audience, NamedGrant
 
 
 class AudienceRpcs:

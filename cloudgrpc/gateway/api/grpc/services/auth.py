@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc import languages
-from cloudgrpc.api.grpc.services.access_keys import AccessKeyRpcs
-from cloudgrpc.api.grpc.services.credential_serializers import serialize_passkey
-from cloudgrpc.api.grpc.services.oidc import OidcRpcs
+from cloudgrpc.base import languages
+from cloudgrpc.common.network.rpc import PIECE_BYTES
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.units import format_day, format_rfc3339, parse_timestamp_us
-from cloudgrpc.network.rpc import PIECE_BYTES
+from cloudgrpc.gateway.api.grpc.services.access_keys import AccessKeyRpcs
+from cloudgrpc.gateway.api.grpc.services.credential_serializers import serialize_passkey
+from cloudgrpc.gateway.api.grpc.services.oidc import OidcRpcs
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
@@ -18,15 +18,15 @@ if TYPE_CHECKING:
 
     import grpc
 
-    from cloudgrpc.actions.accounts.access_keys import AccessKeys
-    from cloudgrpc.actions.accounts.accounts import Accounts
-    from cloudgrpc.actions.accounts.device_sign_in import DeviceSignIn
-    from cloudgrpc.actions.accounts.household import Household
-    from cloudgrpc.actions.accounts.oidc import OidcSignIn
-    from cloudgrpc.actions.accounts.passkeys import Passkeys
-    from cloudgrpc.actions.accounts.self_service import AccountSelfService
-    from cloudgrpc.actions.accounts.site import SiteAdmin
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.actions.accounts.access_keys import AccessKeys
+    from cloudgrpc.gateway.actions.accounts.accounts import Accounts
+    from cloudgrpc.gateway.actions.accounts.device_sign_in import DeviceSignIn
+    from cloudgrpc.gateway.actions.accounts.household import Household
+    from cloudgrpc.gateway.actions.accounts.oidc import OidcSignIn
+    from cloudgrpc.gateway.actions.accounts.passkeys import Passkeys
+    from cloudgrpc.gateway.actions.accounts.self_service import AccountSelfService
+    from cloudgrpc.gateway.actions.accounts.site import SiteAdmin
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
     Context = grpc.aio.ServicerContext[Any, Any]
 

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.grpc.services import serializers
+from cloudgrpc.gateway.api.grpc.services import serializers
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.files.cleanup import StorageCleanup
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.files.deletion_effects import DeletableFile
+    from cloudgrpc.gateway.actions.files.cleanup import StorageCleanup
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.files.deletion_effects import DeletableFile
 
 
 class CleanupRpcs:

@@ -8,8 +8,8 @@ from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.oidc_links import ListedOidcLink
-    from cloudgrpc.meta.accounts.passkeys import ListedPasskey
+    from cloudgrpc.gateway.meta.accounts.oidc_links import ListedOidcLink
+    from cloudgrpc.gateway.meta.accounts.passkeys import ListedPasskey
 
 
 def serialize_passkey(passkey: ListedPasskey) -> pb.PasskeyInfo:

@@ -4,25 +4,25 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.transfers.direct_uploads import DeliveredChunk
-from cloudgrpc.api.grpc.services import serializers
-from cloudgrpc.api.grpc.services.upload import parse_upload_id
-from cloudgrpc.chunks.base import check_id
+from cloudgrpc.common.chunks.base import check_id
+from cloudgrpc.common.trust.identity import node_identity
 from cloudgrpc.core.transfers.tickets import PAGE_CHUNKS
 from cloudgrpc.errors import InvalidField
+from cloudgrpc.gateway.actions.transfers.direct_uploads import DeliveredChunk
+from cloudgrpc.gateway.api.grpc.services import serializers
+from cloudgrpc.gateway.api.grpc.services.upload import parse_upload_id
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.trust.identity import node_identity
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from cloudgrpc.actions.nodes.direct_nodes import DirectNodes
-    from cloudgrpc.actions.transfers.direct_downloads import DirectDownloads, TicketPage
-    from cloudgrpc.actions.transfers.direct_uploads import DirectUploads
-    from cloudgrpc.actions.transfers.downloads import Downloads
+    from cloudgrpc.common.network.rpc import Tls
     from cloudgrpc.core.transfers.tickets import DirectAccess
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.network.rpc import Tls
+    from cloudgrpc.gateway.actions.nodes.direct_nodes import DirectNodes
+    from cloudgrpc.gateway.actions.transfers.direct_downloads import DirectDownloads, TicketPage
+    from cloudgrpc.gateway.actions.transfers.direct_uploads import DirectUploads
+    from cloudgrpc.gateway.actions.transfers.downloads import Downloads
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 # The maximum length of a node list in a request. Extra entries are ignored.
 MAX_NODES = 1000

@@ -6,36 +6,36 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 
-from cloudgrpc.actions.files.file_search import SearchTerms
-from cloudgrpc.api.grpc.services import serializers, small_files, upload_stream
-from cloudgrpc.api.grpc.services.audiences import serialize_audience_counts
-from cloudgrpc.api.grpc.services.hidden_photos import HiddenPhotoRpcs
-from cloudgrpc.api.grpc.services.on_this_day import OnThisDayRpcs
+from cloudgrpc.common.network import rpc
+from cloudgrpc.common.network.wire import pack_data
 from cloudgrpc.core.photos.captions import Caption
 from cloudgrpc.core.photos.search import PhotoSearch
 from cloudgrpc.core.units import parse_timestamp_us
 from cloudgrpc.errors import CloudError, ListTooLong
-from cloudgrpc.meta.files.changes import DeleteConditions, MoveTarget
-from cloudgrpc.meta.files.copying import CopyTarget
-from cloudgrpc.meta.photos.timeline import PhotoFilter
-from cloudgrpc.network import rpc
-from cloudgrpc.network.wire import pack_data
+from cloudgrpc.gateway.actions.files.file_search import SearchTerms
+from cloudgrpc.gateway.api.grpc.services import serializers, small_files, upload_stream
+from cloudgrpc.gateway.api.grpc.services.audiences import serialize_audience_counts
+from cloudgrpc.gateway.api.grpc.services.hidden_photos import HiddenPhotoRpcs
+from cloudgrpc.gateway.api.grpc.services.on_this_day import OnThisDayRpcs
+from cloudgrpc.gateway.meta.files.changes import DeleteConditions, MoveTarget
+from cloudgrpc.gateway.meta.files.copying import CopyTarget
+from cloudgrpc.gateway.meta.photos.timeline import PhotoFilter
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.files.file_search import FileSearch
-    from cloudgrpc.actions.files.files import Files
-    from cloudgrpc.actions.photos.hidden_photos import HiddenPhotos
-    from cloudgrpc.actions.photos.on_this_day import OnThisDayPhotos
-    from cloudgrpc.actions.sharing.sharing import ShareManager
-    from cloudgrpc.actions.transfers.downloads import Downloads
-    from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
-    from cloudgrpc.actions.transfers.small_uploads import SmallUploads
-    from cloudgrpc.actions.transfers.uploads import Uploads
-    from cloudgrpc.api.grpc.services.upload_stream import MessageStream
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.files.file_search import SearchHit
-    from cloudgrpc.servers.rpc_outcomes import AdaptAdvice
+    from cloudgrpc.common.servers.rpc_outcomes import AdaptAdvice
+    from cloudgrpc.gateway.actions.files.file_search import FileSearch
+    from cloudgrpc.gateway.actions.files.files import Files
+    from cloudgrpc.gateway.actions.photos.hidden_photos import HiddenPhotos
+    from cloudgrpc.gateway.actions.photos.on_this_day import OnThisDayPhotos
+    from cloudgrpc.gateway.actions.sharing.sharing import ShareManager
+    from cloudgrpc.gateway.actions.transfers.downloads import Downloads
+    from cloudgrpc.gateway.actions.transfers.small_downloads import SmallDownloads
+    from cloudgrpc.gateway.actions.transfers.small_uploads import SmallUploads
+    from cloudgrpc.gateway.actions.transfers.uploads import Uploads
+    from cloudgrpc.gateway.api.grpc.services.upload_stream import MessageStream
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.files.file_search import SearchHit
 
 Context = grpc.aio.ServicerContext[Any, Any]
 MAX_NEWEST_SHARES = 12

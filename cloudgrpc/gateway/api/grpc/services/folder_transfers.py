@@ -4,21 +4,21 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.grpc.services import serializers
-from cloudgrpc.api.grpc.services.audiences import serialize_access_grant
 from cloudgrpc.core.sharing.audience import GrantKind
 from cloudgrpc.core.units import format_rfc3339
-from cloudgrpc.meta.sharing.access_reports import MAX_LISTED, NamedGrant
+from cloudgrpc.gateway.api.grpc.services import serializers
+from cloudgrpc.gateway.api.grpc.services.audiences import serialize_access_grant
+from cloudgrpc.gateway.meta.sharing.access_reports import MAX_LISTED, NamedGrant
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from cloudgrpc.actions.sharing.folder_transfers import FolderTransfers
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.sharing.dependent_folders import DependentFolder, DependentFolderList
-    from cloudgrpc.meta.sharing.folder_offers import ProposedTransfer
-    from cloudgrpc.meta.sharing.folder_transfer_previews import PreviewedGrant
+    from cloudgrpc.gateway.actions.sharing.folder_transfers import FolderTransfers
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.sharing.dependent_folders import DependentFolder, DependentFolderList
+    from cloudgrpc.gateway.meta.sharing.folder_offers import ProposedTransfer
+    from cloudgrpc.gateway.meta.sharing.folder_transfer_previews import PreviewedGrant
 
 
 class FolderTransferRpcs:

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.grpc.services import serializers
 from cloudgrpc.core.units import parse_timestamp_us
-from cloudgrpc.meta.photos.imported_metadata import ImportedMetadata
+from cloudgrpc.gateway.api.grpc.services import serializers
+from cloudgrpc.gateway.meta.photos.imported_metadata import ImportedMetadata
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.photos.hidden_photos import HiddenPhotos
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.actions.photos.hidden_photos import HiddenPhotos
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 
 class HiddenPhotoRpcs:

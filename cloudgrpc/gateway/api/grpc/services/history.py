@@ -5,24 +5,24 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.grpc.services import serializers
-from cloudgrpc.api.grpc.services.notifications import NotificationRpcs
 from cloudgrpc.core.files.rewind_planner import RewindOptions
 from cloudgrpc.core.units import format_rfc3339, parse_timestamp_us
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.meta.files.trash import RestoreTarget
+from cloudgrpc.gateway.api.grpc.services import serializers
+from cloudgrpc.gateway.api.grpc.services.notifications import NotificationRpcs
+from cloudgrpc.gateway.meta.files.trash import RestoreTarget
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.accounts.notification_lists import NotificationLists
-    from cloudgrpc.actions.events.history import AccountHistory
-    from cloudgrpc.actions.files.rewinds import Rewinds
-    from cloudgrpc.actions.files.trash import Trash, TrashedEntry
-    from cloudgrpc.actions.files.versions import FileVersions
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.events.history import HistoryEvent
-    from cloudgrpc.meta.files.losses import Loss
-    from cloudgrpc.meta.files.versions import ListedVersion
+    from cloudgrpc.gateway.actions.accounts.notification_lists import NotificationLists
+    from cloudgrpc.gateway.actions.events.history import AccountHistory
+    from cloudgrpc.gateway.actions.files.rewinds import Rewinds
+    from cloudgrpc.gateway.actions.files.trash import Trash, TrashedEntry
+    from cloudgrpc.gateway.actions.files.versions import FileVersions
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.events.history import HistoryEvent
+    from cloudgrpc.gateway.meta.files.losses import Loss
+    from cloudgrpc.gateway.meta.files.versions import ListedVersion
 
 
 class HistoryService(NotificationRpcs):

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.nodes.joining import NodeCertificates
+    from cloudgrpc.gateway.actions.nodes.joining import NodeCertificates
 
 
 class JoinService:

@@ -5,16 +5,16 @@ from __future__ import annotations
 from dataclasses import asdict
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.api.grpc.services import serializers
 from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.errors import InvalidField
+from cloudgrpc.gateway.api.grpc.services import serializers
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.links.links import PublicLinks
-    from cloudgrpc.actions.links.sharing_previews import SharingPreviews
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.links.links import ListedLink
+    from cloudgrpc.gateway.actions.links.links import PublicLinks
+    from cloudgrpc.gateway.actions.links.sharing_previews import SharingPreviews
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.links.links import ListedLink
 
 
 class LinkRpcs:

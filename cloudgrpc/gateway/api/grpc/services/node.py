@@ -6,8 +6,9 @@ from dataclasses import asdict
 from typing import TYPE_CHECKING, Any
 from urllib.parse import unquote
 
-from cloudgrpc.actions.nodes.rejected_requests import RejectedRequest
-from cloudgrpc.api.grpc.identities import CALLER, get_claimed_node_id
+from cloudgrpc.common.network.tunnels import TunnelOrigin
+from cloudgrpc.common.servers.identities import CALLER, get_claimed_node_id
+from cloudgrpc.common.servers.rejected_requests import RejectedRequest
 from cloudgrpc.core.nodes import problems
 from cloudgrpc.core.nodes.node_registration import (
     MAX_BYTES,
@@ -19,7 +20,6 @@ from cloudgrpc.core.nodes.node_registration import (
 from cloudgrpc.core.nodes.peers import CURRENT_PEER
 from cloudgrpc.core.nodes.upgrades import UpgradeReport
 from cloudgrpc.errors import IdentityWrong, NodeUnknown
-from cloudgrpc.network.tunnels import TunnelOrigin
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceServicer
 
@@ -28,18 +28,18 @@ if TYPE_CHECKING:
 
     import grpc
 
-    from cloudgrpc.actions.backups.cluster_choice import ClusterChoice
-    from cloudgrpc.actions.backups.log_shipping import LogShipper
-    from cloudgrpc.actions.backups.restore_mode import RestoreMode
-    from cloudgrpc.actions.clock_monitor import ClockMonitor
-    from cloudgrpc.actions.events.audit import RequestAudit
-    from cloudgrpc.actions.nodes.gateway_list import GatewayList
-    from cloudgrpc.actions.nodes.hostname_changes import HostnameChanges
-    from cloudgrpc.actions.nodes.joining import NodeCertificates
-    from cloudgrpc.actions.nodes.nodes import NodeRegistry
-    from cloudgrpc.actions.nodes.recovery_kit_delivery import RecoveryKitDelivery
-    from cloudgrpc.actions.nodes.upgrades import NodeUpgrades
-    from cloudgrpc.network.tunnels import Tunnels
+    from cloudgrpc.common.network.tunnels import Tunnels
+    from cloudgrpc.gateway.actions.backups.cluster_choice import ClusterChoice
+    from cloudgrpc.gateway.actions.backups.log_shipping import LogShipper
+    from cloudgrpc.gateway.actions.backups.restore_mode import RestoreMode
+    from cloudgrpc.gateway.actions.clock_monitor import ClockMonitor
+    from cloudgrpc.gateway.actions.events.audit import RequestAudit
+    from cloudgrpc.gateway.actions.nodes.gateway_list import GatewayList
+    from cloudgrpc.gateway.actions.nodes.hostname_changes import HostnameChanges
+    from cloudgrpc.gateway.actions.nodes.joining import NodeCertificates
+    from cloudgrpc.gateway.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.gateway.actions.nodes.recovery_kit_delivery import RecoveryKitDelivery
+    from cloudgrpc.gateway.actions.nodes.upgrades import NodeUpgrades
 
     Context = grpc.aio.ServicerContext[Any, Any]
 
@@ -162,7 +162,7 @@ class NodeService(NodeServiceServicer):
         )
 
     async def Tunnel(self, requests: AsyncIterator[pb.TunnelRequest], context: Context) -> None:  # type: ignore[override]
-        """Use a node's stream as a tunnel through which this gateway can call it. See `network/tunnels.py`.
+        """Use a node's stream as a tunnel through which this gateway can call it. See `common/network/tunnels.py`.
 
         The first message identifies which instance of the node's store opened the tunnel. The call lasts until the
         tunnel closes.

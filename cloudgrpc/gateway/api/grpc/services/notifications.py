@@ -11,8 +11,8 @@ from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.accounts.notification_lists import NotificationLists
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.actions.accounts.notification_lists import NotificationLists
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 
 class NotificationRpcs:

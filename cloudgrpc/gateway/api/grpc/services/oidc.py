@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.grpc.services.credential_serializers import serialize_oidc_link
+from cloudgrpc.gateway.api.grpc.services.credential_serializers import serialize_oidc_link
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.accounts.oidc import OidcSignIn
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.actions.accounts.oidc import OidcSignIn
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 
 class OidcRpcs:

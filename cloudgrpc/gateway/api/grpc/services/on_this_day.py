@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.grpc.services import serializers
+from cloudgrpc.gateway.api.grpc.services import serializers
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.photos.on_this_day import OnThisDayPhotos
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.photos.on_this_day import OnThisDayPreferences
+    from cloudgrpc.gateway.actions.photos.on_this_day import OnThisDayPhotos
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.photos.on_this_day import OnThisDayPreferences
 
 
 class OnThisDayRpcs:

@@ -4,18 +4,18 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.grpc.services import payment_serializers as views
 from cloudgrpc.core.units import format_rfc3339, format_size
-from cloudgrpc.meta.payments.plans import QuotaSource
+from cloudgrpc.gateway.api.grpc.services import payment_serializers as views
+from cloudgrpc.gateway.meta.payments.plans import QuotaSource
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.payments.claims import PaymentClaims
-    from cloudgrpc.actions.payments.gifts import Gifts
-    from cloudgrpc.actions.payments.payments import CustomerPayments
-    from cloudgrpc.actions.payments.shop import Shop
     from cloudgrpc.core.payments.offers import StorageOffer
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.actions.payments.claims import PaymentClaims
+    from cloudgrpc.gateway.actions.payments.gifts import Gifts
+    from cloudgrpc.gateway.actions.payments.payments import CustomerPayments
+    from cloudgrpc.gateway.actions.payments.shop import Shop
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 
 class PaymentService:

@@ -18,8 +18,8 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 if TYPE_CHECKING:
     from cloudgrpc.core.payments.payment_numbers import PaymentNumber
     from cloudgrpc.core.payments.plans import PlanForecast
-    from cloudgrpc.meta.payments.models import Payment, Plan
-    from cloudgrpc.meta.payments.plans import QuotaSource
+    from cloudgrpc.gateway.meta.payments.models import Payment, Plan
+    from cloudgrpc.gateway.meta.payments.plans import QuotaSource
 
 SELLER_FIELDS = ("seller_name", "seller_address", "seller_tax_id")
 PAYMENT_ID = re.compile(r"[0-9a-f]{32}\Z")

@@ -9,15 +9,15 @@ from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.core.photos import dates
 from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.errors import Missing, ShareUnknown
-from cloudgrpc.meta.files.descriptions import File, Folder
+from cloudgrpc.gateway.meta.files.descriptions import File, Folder
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
     from cloudgrpc.core.photos.media import MediaInfo
     from cloudgrpc.core.search.snippets import ContentMatch
-    from cloudgrpc.meta.files.brief_lists import BriefPage
-    from cloudgrpc.meta.files.file_search import SearchHit
-    from cloudgrpc.meta.sharing.sharing import IncomingShare
+    from cloudgrpc.gateway.meta.files.brief_lists import BriefPage
+    from cloudgrpc.gateway.meta.files.file_search import SearchHit
+    from cloudgrpc.gateway.meta.sharing.sharing import IncomingShare
 
 ENTRY_ID = re.compile(r"[0-9a-f]{32}\Z")
 

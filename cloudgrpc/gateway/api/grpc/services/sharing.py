@@ -4,25 +4,25 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.grpc.services import serializers
-from cloudgrpc.api.grpc.services.albums import AlbumRpcs
-from cloudgrpc.api.grpc.services.audiences import AudienceRpcs, serialize_audience
-from cloudgrpc.api.grpc.services.folder_transfers import FolderTransferRpcs
-from cloudgrpc.api.grpc.services.links import LinkRpcs
 from cloudgrpc.core.sharing.removal import EVERYTHING
 from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.meta.sharing.access_reports import MAX_EXAMPLES
+from cloudgrpc.gateway.api.grpc.services import serializers
+from cloudgrpc.gateway.api.grpc.services.albums import AlbumRpcs
+from cloudgrpc.gateway.api.grpc.services.audiences import AudienceRpcs, serialize_audience
+from cloudgrpc.gateway.api.grpc.services.folder_transfers import FolderTransferRpcs
+from cloudgrpc.gateway.api.grpc.services.links import LinkRpcs
+from cloudgrpc.gateway.meta.sharing.access_reports import MAX_EXAMPLES
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.links.albums import Albums
-    from cloudgrpc.actions.links.links import PublicLinks
-    from cloudgrpc.actions.links.sharing_previews import SharingPreviews
-    from cloudgrpc.actions.sharing.folder_transfers import FolderTransfers
-    from cloudgrpc.actions.sharing.sharing import ShareManager
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.sharing.sharing import OutgoingShare
+    from cloudgrpc.gateway.actions.links.albums import Albums
+    from cloudgrpc.gateway.actions.links.links import PublicLinks
+    from cloudgrpc.gateway.actions.links.sharing_previews import SharingPreviews
+    from cloudgrpc.gateway.actions.sharing.folder_transfers import FolderTransfers
+    from cloudgrpc.gateway.actions.sharing.sharing import ShareManager
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.sharing.sharing import OutgoingShare
 
 
 class SharingService(LinkRpcs, AlbumRpcs, AudienceRpcs, FolderTransferRpcs):

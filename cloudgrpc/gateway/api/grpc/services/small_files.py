@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.transfers.small_uploads import SmallFile
-from cloudgrpc.api.grpc.services import serializers, upload_stream
+from cloudgrpc.common.network import rpc
 from cloudgrpc.errors import CloudError, InvalidField, UploadSizeWrong
-from cloudgrpc.meta.db_errors import hide_connection_details
-from cloudgrpc.network import rpc
+from cloudgrpc.gateway.actions.transfers.small_uploads import SmallFile
+from cloudgrpc.gateway.api.grpc.services import serializers, upload_stream
+from cloudgrpc.gateway.meta.db_errors import hide_connection_details
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.transfers.uploads import UploadResult
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.files.descriptions import File
+    from cloudgrpc.gateway.meta.transfers.uploads import UploadResult
 
 
 def check_batch(request: pb.UploadFilesRequest) -> None:

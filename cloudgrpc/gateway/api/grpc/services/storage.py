@@ -5,17 +5,17 @@ from __future__ import annotations
 from dataclasses import asdict
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.grpc.services.cleanup import CleanupRpcs
 from cloudgrpc.core.units import format_rfc3339
+from cloudgrpc.gateway.api.grpc.services.cleanup import CleanupRpcs
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    from cloudgrpc.actions.encryption.first_recovery_code import RecoveryCodeStep
-    from cloudgrpc.actions.files.cleanup import StorageCleanup
-    from cloudgrpc.actions.files.files import Files
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.actions.encryption.first_recovery_code import RecoveryCodeStep
+    from cloudgrpc.gateway.actions.files.cleanup import StorageCleanup
+    from cloudgrpc.gateway.actions.files.files import Files
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 
 class StorageService(CleanupRpcs):

@@ -5,22 +5,22 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.grpc.services import serializers, upload_stream
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.core.units import format_rfc3339
 from cloudgrpc.errors import InvalidField, UploadUnknown
-from cloudgrpc.meta.transfers.deduplication import RequestedContent
-from cloudgrpc.meta.transfers.originals import BackedUpFile, DeviceFile
+from cloudgrpc.gateway.api.grpc.services import serializers, upload_stream
+from cloudgrpc.gateway.meta.transfers.deduplication import RequestedContent
+from cloudgrpc.gateway.meta.transfers.originals import BackedUpFile, DeviceFile
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
     from collections.abc import Sized
 
-    from cloudgrpc.actions.transfers.deduplication import Deduplication
-    from cloudgrpc.actions.transfers.upload_sessions import UploadSessions
-    from cloudgrpc.api.grpc.services.upload_stream import MessageStream
-    from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.transfers.upload_sessions import Session
+    from cloudgrpc.gateway.actions.transfers.deduplication import Deduplication
+    from cloudgrpc.gateway.actions.transfers.upload_sessions import UploadSessions
+    from cloudgrpc.gateway.api.grpc.services.upload_stream import MessageStream
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.transfers.upload_sessions import Session
 
 MAX_FINGERPRINT_BYTES = 128
 

@@ -11,16 +11,16 @@ from typing import TYPE_CHECKING, Any
 import grpc
 from google.protobuf.message import DecodeError
 
-from cloudgrpc.api.grpc.services import serializers
+from cloudgrpc.common.network.wire import split_data
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.mime_types import choose_type
 from cloudgrpc.errors import InvalidField, PeerSilent
-from cloudgrpc.meta.transfers.uploads import UploadRequest
-from cloudgrpc.network.wire import split_data
+from cloudgrpc.gateway.api.grpc.services import serializers
+from cloudgrpc.gateway.meta.transfers.uploads import UploadRequest
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 Context = grpc.aio.ServicerContext[Any, Any]
 Request = pb.UploadFileRequest | pb.PutChunksRequest

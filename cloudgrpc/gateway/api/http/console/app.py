@@ -17,15 +17,15 @@ from starlette.requests import Request
 from starlette.responses import JSONResponse, PlainTextResponse, Response
 from starlette.routing import Route
 
-from cloudgrpc.actions.accounts.admin_keys import CONSOLE_SESSION
-from cloudgrpc.api.http import json_calls
-from cloudgrpc.api.http.console.cookie import PATH
-from cloudgrpc.api.http.http_calls import build_error_response
-from cloudgrpc.api.http.page_requests import guard_page
-from cloudgrpc.api.http.request_body import RequestBody
-from cloudgrpc.api.http.static_files import StaticFiles
 from cloudgrpc.core.accounts.admin_roles import AdminRole
 from cloudgrpc.errors import AdminKeyWrong, CloudError, InvalidField, NotOffered, PeerSilent
+from cloudgrpc.gateway.actions.accounts.admin_keys import CONSOLE_SESSION
+from cloudgrpc.gateway.api.http import json_calls
+from cloudgrpc.gateway.api.http.console.cookie import PATH
+from cloudgrpc.gateway.api.http.http_calls import build_error_response
+from cloudgrpc.gateway.api.http.page_requests import guard_page
+from cloudgrpc.gateway.api.http.request_body import RequestBody
+from cloudgrpc.gateway.api.http.static_files import StaticFiles
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
@@ -34,10 +34,10 @@ if TYPE_CHECKING:
     from google.protobuf.message import Message
     from starlette.types import Receive, Scope, Send
 
-    from cloudgrpc.actions.accounts.admin_keys import AdminKeys
-    from cloudgrpc.api.calls import GuardedRpc
-    from cloudgrpc.api.http.console.cookie import AdminCookie
-    from cloudgrpc.api.http.http_calls import Endpoint, HttpRequestRunner
+    from cloudgrpc.gateway.actions.accounts.admin_keys import AdminKeys
+    from cloudgrpc.gateway.api.calls import GuardedRpc
+    from cloudgrpc.gateway.api.http.console.cookie import AdminCookie
+    from cloudgrpc.gateway.api.http.http_calls import Endpoint, HttpRequestRunner
 
 PAGES = (PATH, PATH + "/{address:path}")
 

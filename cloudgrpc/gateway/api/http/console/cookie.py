@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 
 from cryptography.fernet import Fernet, InvalidToken
 
-from cloudgrpc.api.http import origins
 from cloudgrpc.core.accounts.admin_roles import CONSOLE_SESSION_S
+from cloudgrpc.gateway.api.http import origins
 
 if TYPE_CHECKING:
     from starlette.requests import Request

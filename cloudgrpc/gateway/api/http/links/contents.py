@@ -5,31 +5,31 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.links.location_stripping import strip_jpeg_location
-from cloudgrpc.api.http import conditional
-from cloudgrpc.api.http.downloads import FileDownloadRoute
-from cloudgrpc.api.http.previews import build_picture_response
-from cloudgrpc.api.http.visitor_language import get_locale
-from cloudgrpc.api.http.web_app import CACHE_BRIEFLY
-from cloudgrpc.api.http.zip_downloads import DEFAULT_ARCHIVE_NAME, ZipDownloadRoute
 from cloudgrpc.core.files.link_policy import make_archive_name
 from cloudgrpc.core.transfers.preconditions import make_file_etags
 from cloudgrpc.errors import Missing, PositionStays
-from cloudgrpc.meta.files.descriptions import File
-from cloudgrpc.meta.links.albums import MAX_MEMBERS
+from cloudgrpc.gateway.actions.links.location_stripping import strip_jpeg_location
+from cloudgrpc.gateway.api.http import conditional
+from cloudgrpc.gateway.api.http.downloads import FileDownloadRoute
+from cloudgrpc.gateway.api.http.previews import build_picture_response
+from cloudgrpc.gateway.api.http.visitor_language import get_locale
+from cloudgrpc.gateway.api.http.web_app import CACHE_BRIEFLY
+from cloudgrpc.gateway.api.http.zip_downloads import DEFAULT_ARCHIVE_NAME, ZipDownloadRoute
+from cloudgrpc.gateway.meta.files.descriptions import File
+from cloudgrpc.gateway.meta.links.albums import MAX_MEMBERS
 
 if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.responses import Response
 
-    from cloudgrpc.actions.links.visits import LinkVisit, LinkVisits
-    from cloudgrpc.actions.photos.previews import PreviewProvider
-    from cloudgrpc.actions.transfers.archiving import ArchiveSource
-    from cloudgrpc.actions.transfers.downloads import Downloads, OpenDownload
-    from cloudgrpc.api.http.conversions import ConversionRoutes
-    from cloudgrpc.api.http.http_calls import HttpRequestRunner
     from cloudgrpc.core.photos.media import Size
-    from cloudgrpc.meta.files.descriptions import Folder
+    from cloudgrpc.gateway.actions.links.visits import LinkVisit, LinkVisits
+    from cloudgrpc.gateway.actions.photos.previews import PreviewProvider
+    from cloudgrpc.gateway.actions.transfers.archiving import ArchiveSource
+    from cloudgrpc.gateway.actions.transfers.downloads import Downloads, OpenDownload
+    from cloudgrpc.gateway.api.http.conversions import ConversionRoutes
+    from cloudgrpc.gateway.api.http.http_calls import HttpRequestRunner
+    from cloudgrpc.gateway.meta.files.descriptions import Folder
 
 # The number of digits of a version ID that the templates put in URLs.
 VERSION_DIGITS = 8

@@ -3,7 +3,7 @@
 import math
 
 from cloudgrpc import errors
-from cloudgrpc.languages import TranslatableText
+from cloudgrpc.base.languages import TranslatableText
 lazy from cloudgrpc.core.accounts.locales import Locale
 
 LINK_INACTIVE = TranslatableText(

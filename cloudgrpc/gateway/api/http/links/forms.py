@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING
 
 from multipart import MultipartError, MultipartSegment, PushMultipartParser, parse_options_header  # type: ignore[import-untyped]
 
-from cloudgrpc.actions.links.visits import VisitorFile
-from cloudgrpc.actions.transfers.spool import open_spool
-from cloudgrpc.api.http.checksum_headers import parse_declared_checksums
-from cloudgrpc.api.http.request_body import RequestBody, get_content_length
 from cloudgrpc.core.files.mime_types import guess_type
 from cloudgrpc.errors import BodyTooLarge, FormUploadTooLarge, InvalidField, LinkFull, PeerSilent
+from cloudgrpc.gateway.actions.links.visits import VisitorFile
+from cloudgrpc.gateway.actions.transfers.spool import open_spool
+from cloudgrpc.gateway.api.http.checksum_headers import parse_declared_checksums
+from cloudgrpc.gateway.api.http.request_body import RequestBody, get_content_length
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, AsyncIterator
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
     from starlette.requests import Request
 
-    from cloudgrpc.actions.links.visits import LinkVisit, LinkVisits
+    from cloudgrpc.gateway.actions.links.visits import LinkVisit, LinkVisits
 
     # A part's headers, some of its data, or None at the end of the part.
     type Event = MultipartSegment | bytes | bytearray | None

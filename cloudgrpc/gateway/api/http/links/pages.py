@@ -9,24 +9,24 @@ from urllib.parse import quote
 
 from starlette.responses import HTMLResponse, JSONResponse
 
-from cloudgrpc import languages
-from cloudgrpc.api.http import parameters
-from cloudgrpc.api.http.compression import CompressedResponse
-from cloudgrpc.api.http.content_headers import INLINE_TYPES, TEXT_TYPE_PREFIXES
-from cloudgrpc.api.http.http_calls import build_error_response
-from cloudgrpc.api.http.links.contents import has_tile
-from cloudgrpc.api.http.links.error_messages import describe_error
-from cloudgrpc.api.http.static_files import STATIC, StaticFiles
-from cloudgrpc.api.http.visitor_language import get_locale
+from cloudgrpc.base import languages
+from cloudgrpc.base.text import text_files
+from cloudgrpc.base.text.invisible_characters import normalise_invisible
 from cloudgrpc.core.files.clutter import is_clutter
 from cloudgrpc.core.files.link_urls import PATH
 from cloudgrpc.core.files.mime_types import normalize_type
 from cloudgrpc.errors import ContentTakenDown, LinkEnded, LinkLocked, LinkPasswordWrong, LinkUsedUp, TooManyTries
-from cloudgrpc.meta.accounts.locales import get_zone
-from cloudgrpc.meta.files.descriptions import Folder
-from cloudgrpc.meta.links.contents import LinkItem
-from cloudgrpc.text import text_files
-from cloudgrpc.text.invisible_characters import normalise_invisible
+from cloudgrpc.gateway.api.http import parameters
+from cloudgrpc.gateway.api.http.compression import CompressedResponse
+from cloudgrpc.gateway.api.http.content_headers import INLINE_TYPES, TEXT_TYPE_PREFIXES
+from cloudgrpc.gateway.api.http.http_calls import build_error_response
+from cloudgrpc.gateway.api.http.links.contents import has_tile
+from cloudgrpc.gateway.api.http.links.error_messages import describe_error
+from cloudgrpc.gateway.api.http.static_files import STATIC, StaticFiles
+from cloudgrpc.gateway.api.http.visitor_language import get_locale
+from cloudgrpc.gateway.meta.accounts.locales import get_zone
+from cloudgrpc.gateway.meta.files.descriptions import Folder
+from cloudgrpc.gateway.meta.links.contents import LinkItem
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -36,11 +36,11 @@ if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.responses import Response
 
-    from cloudgrpc.actions.files.files import Files
-    from cloudgrpc.actions.links.visits import LinkVisit, LinkVisits
-    from cloudgrpc.api.http.links.contents import LinkContents
     from cloudgrpc.errors import CloudError
-    from cloudgrpc.meta.files.descriptions import File
+    from cloudgrpc.gateway.actions.files.files import Files
+    from cloudgrpc.gateway.actions.links.visits import LinkVisit, LinkVisits
+    from cloudgrpc.gateway.api.http.links.contents import LinkContents
+    from cloudgrpc.gateway.meta.files.descriptions import File
 
 PAGE_SIZE = 200
 # The maximum number of listing pages that one request reads while skipping system files.

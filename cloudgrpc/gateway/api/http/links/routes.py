@@ -39,32 +39,32 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 from starlette.routing import Route
 
-from cloudgrpc import languages
-from cloudgrpc.actions.links.visits import UNLOCKED_DAYS
-from cloudgrpc.api.http import parameters
-from cloudgrpc.api.http.http_calls import read_body
-from cloudgrpc.api.http.links.contents import get_etags
-from cloudgrpc.api.http.links.pages import build_link_url
-from cloudgrpc.api.http.streamed_response import StreamedResponse
+from cloudgrpc.base import languages
 from cloudgrpc.core.files.link_downloads import ARCHIVE, DownloadPortion
 from cloudgrpc.core.files.link_urls import PATH
 from cloudgrpc.core.photos.media import POSITIONS
 from cloudgrpc.errors import InvalidField, LinkEnded, LinkLocked, Missing
-from cloudgrpc.meta.files.descriptions import Folder
+from cloudgrpc.gateway.actions.links.visits import UNLOCKED_DAYS
+from cloudgrpc.gateway.api.http import parameters
+from cloudgrpc.gateway.api.http.http_calls import read_body
+from cloudgrpc.gateway.api.http.links.contents import get_etags
+from cloudgrpc.gateway.api.http.links.pages import build_link_url
+from cloudgrpc.gateway.api.http.streamed_response import StreamedResponse
+from cloudgrpc.gateway.meta.files.descriptions import Folder
 
 if TYPE_CHECKING:
     from starlette.types import Message, Receive, Scope, Send
 
-    from cloudgrpc.actions.accounts.site import SiteAdmin
-    from cloudgrpc.actions.links.visits import LinkVisit, LinkVisits
-    from cloudgrpc.actions.visitors.meter import PublicDownloadMeter
-    from cloudgrpc.api.http.http_calls import Endpoint, HttpRequestRunner
-    from cloudgrpc.api.http.links.contents import LinkContents
-    from cloudgrpc.api.http.links.forms import VisitorUploadReceiver
-    from cloudgrpc.api.http.links.pages import LinkPages
-    from cloudgrpc.api.http.links.tus_uploads import VisitorTusReceiver
     from cloudgrpc.core.photos.media import Size
-    from cloudgrpc.meta.links.visits import OpenLink
+    from cloudgrpc.gateway.actions.accounts.site import SiteAdmin
+    from cloudgrpc.gateway.actions.links.visits import LinkVisit, LinkVisits
+    from cloudgrpc.gateway.actions.visitors.meter import PublicDownloadMeter
+    from cloudgrpc.gateway.api.http.http_calls import Endpoint, HttpRequestRunner
+    from cloudgrpc.gateway.api.http.links.contents import LinkContents
+    from cloudgrpc.gateway.api.http.links.forms import VisitorUploadReceiver
+    from cloudgrpc.gateway.api.http.links.pages import LinkPages
+    from cloudgrpc.gateway.api.http.links.tus_uploads import VisitorTusReceiver
+    from cloudgrpc.gateway.meta.links.visits import OpenLink
 
 # Cookie names.
 VISITOR_COOKIE = "visitor"

@@ -11,19 +11,19 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.links.visits import VisitorFile
-from cloudgrpc.api.grpc.services.upload import parse_upload_id
-from cloudgrpc.api.http import tus
-from cloudgrpc.api.http.links.pages import build_link_url
 from cloudgrpc.core.files.mime_types import guess_type
 from cloudgrpc.errors import InvalidField, LinkFull, QuotaExceeded, TooManyItems, UploadEnded, UploadUnknown
+from cloudgrpc.gateway.actions.links.visits import VisitorFile
+from cloudgrpc.gateway.api.grpc.services.upload import parse_upload_id
+from cloudgrpc.gateway.api.http import tus
+from cloudgrpc.gateway.api.http.links.pages import build_link_url
 
 if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.responses import Response
 
-    from cloudgrpc.actions.links.visits import LinkVisit, LinkVisits
-    from cloudgrpc.actions.transfers.ordered_uploads import OrderedUploads
+    from cloudgrpc.gateway.actions.links.visits import LinkVisit, LinkVisits
+    from cloudgrpc.gateway.actions.transfers.ordered_uploads import OrderedUploads
 
 # The smallest piece that the web app sends. A file that fits in one doesn't need to be resumable.
 MIN_PIECE_BYTES = 64 << 10

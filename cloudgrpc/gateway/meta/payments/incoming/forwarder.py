@@ -14,13 +14,13 @@ from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.core.payments.incoming.forwarder import ForwardedSmsOutcome, ForwarderRules, ForwarderSettings
 from cloudgrpc.core.payments.incoming.transactions import TransactionHoldReason, TransactionSource
-from cloudgrpc.meta.accounts import overcommit
-from cloudgrpc.meta.accounts.models import SiteSetting
-from cloudgrpc.meta.backups import revocations
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.payments.incoming import transactions
-from cloudgrpc.meta.payments.models import IncomingTransaction, LastDelivery, Wallet
+from cloudgrpc.gateway.meta.accounts import overcommit
+from cloudgrpc.gateway.meta.accounts.models import SiteSetting
+from cloudgrpc.gateway.meta.backups import revocations
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.payments.incoming import transactions
+from cloudgrpc.gateway.meta.payments.models import IncomingTransaction, LastDelivery, Wallet
 
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import PeerInfo

@@ -13,18 +13,18 @@ from cloudgrpc.core.payments.incoming.transactions import (
     TransactionSource,
 )
 from cloudgrpc.core.payments.payment_states import PaymentState
-from cloudgrpc.meta.accounts import overcommit
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.payments.incoming import forwarder, transactions, wallets
-from cloudgrpc.meta.payments.models import IncomingTransaction, Payment
+from cloudgrpc.gateway.meta.accounts import overcommit
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.payments.incoming import forwarder, transactions, wallets
+from cloudgrpc.gateway.meta.payments.models import IncomingTransaction, Payment
 
 if TYPE_CHECKING:
     from collections.abc import Collection
 
     from cloudgrpc.core.nodes.peers import PeerInfo
     from cloudgrpc.core.payments.incoming.balances import BalanceChange, RunningBalance
-    from cloudgrpc.meta.payments.incoming.wallets import LoadedWallet
+    from cloudgrpc.gateway.meta.payments.incoming.wallets import LoadedWallet
 
 
 def trust_balances(keys: Collection[str]) -> list[str]:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from cloudgrpc.core.payments.incoming.transactions import merge
-from cloudgrpc.meta.payments.incoming import reversals, transactions
+from cloudgrpc.gateway.meta.payments.incoming import reversals, transactions
 
 if TYPE_CHECKING:
     from cloudgrpc.core.payments.incoming.reports import TransactionReport

@@ -11,8 +11,8 @@ import msgspec
 
 from cloudgrpc.core.payments.incoming import returns
 from cloudgrpc.core.payments.incoming.transactions import ReportedReversal, TransactionHoldReason
-from cloudgrpc.meta.payments.incoming import transactions
-from cloudgrpc.meta.payments.models import IncomingReversal, IncomingTransaction, Payment
+from cloudgrpc.gateway.meta.payments.incoming import transactions
+from cloudgrpc.gateway.meta.payments.models import IncomingReversal, IncomingTransaction, Payment
 
 if TYPE_CHECKING:
     from collections.abc import Collection

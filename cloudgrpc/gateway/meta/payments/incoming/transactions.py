@@ -24,12 +24,12 @@ from cloudgrpc.core.payments.incoming.transactions import (
     TransactionSource,
 )
 from cloudgrpc.core.payments.payment_states import PaymentState
-from cloudgrpc.meta.accounts import overcommit
-from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.clock.confirmed_time import confirmed_now
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.files.tree import replace_nul, split_batches
-from cloudgrpc.meta.payments.models import IncomingReversal, IncomingTransaction, Payment, TransactionAlias
+from cloudgrpc.gateway.meta.accounts import overcommit
+from cloudgrpc.gateway.meta.accounts.models import Account
+from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.files.tree import replace_nul, split_batches
+from cloudgrpc.gateway.meta.payments.models import IncomingReversal, IncomingTransaction, Payment, TransactionAlias
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable

@@ -10,9 +10,9 @@ import msgspec
 from cloudgrpc.core.payments.incoming.balances import RunningBalance
 from cloudgrpc.core.payments.incoming.reports import TransactionReport
 from cloudgrpc.core.payments.incoming.transactions import TransactionHoldReason
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.payments.incoming import recording, transactions
-from cloudgrpc.meta.payments.models import Wallet
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.payments.incoming import recording, transactions
+from cloudgrpc.gateway.meta.payments.models import Wallet
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Sequence

@@ -26,17 +26,17 @@ from cloudgrpc.core.payments.incoming import matching
 from cloudgrpc.core.payments.incoming.forwarder import SILENCE_US, ForwardedSmsOutcome
 from cloudgrpc.core.payments.incoming.transactions import PaymentAlarm
 from cloudgrpc.core.payments.payment_ids import SHORT_ID_DIGITS
-from cloudgrpc.meta.accounts import overcommit
-from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.payments import claims, payment_changes, payments, unclaimed_money
-from cloudgrpc.meta.payments.incoming import forwarder, reversals, transactions, wallets
-from cloudgrpc.meta.payments.models import IncomingTransaction, Payment
+from cloudgrpc.gateway.meta.accounts import overcommit
+from cloudgrpc.gateway.meta.db import now, rows
+from cloudgrpc.gateway.meta.payments import claims, payment_changes, payments, unclaimed_money
+from cloudgrpc.gateway.meta.payments.incoming import forwarder, reversals, transactions, wallets
+from cloudgrpc.gateway.meta.payments.models import IncomingTransaction, Payment
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from cloudgrpc.core.nodes.peers import PeerInfo
-    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
 # How long the warning is shown. It can't be dismissed, because it isn't about a particular payment.
 UNMATCHED_REVERSAL_WARNING_US = 2 * DAY_US

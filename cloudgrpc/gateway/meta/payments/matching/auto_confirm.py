@@ -14,13 +14,13 @@ from cloudgrpc.core.payments.incoming.matching import can_auto_confirm
 from cloudgrpc.core.payments.incoming.transactions import CAP_HOLDS
 from cloudgrpc.core.payments.transfers import AmountDifferenceAction
 from cloudgrpc.errors import BuyerGone
-from cloudgrpc.meta.accounts import overcommit
-from cloudgrpc.meta.backups import restore_mode
-from cloudgrpc.meta.models import DATABASE
-from cloudgrpc.meta.payments import claim_lists, claims, payments, unclaimed_money
-from cloudgrpc.meta.payments.claims import ClaimConfirmation
-from cloudgrpc.meta.payments.incoming import forwarder, learning, reversals, transactions
-from cloudgrpc.meta.payments.models import IncomingTransaction, Payment
+from cloudgrpc.gateway.meta.accounts import overcommit
+from cloudgrpc.gateway.meta.backups import restore_mode
+from cloudgrpc.gateway.meta.models import DATABASE
+from cloudgrpc.gateway.meta.payments import claim_lists, claims, payments, unclaimed_money
+from cloudgrpc.gateway.meta.payments.claims import ClaimConfirmation
+from cloudgrpc.gateway.meta.payments.incoming import forwarder, learning, reversals, transactions
+from cloudgrpc.gateway.meta.payments.models import IncomingTransaction, Payment
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection

@@ -16,18 +16,18 @@ from cloudgrpc.core.payments.incoming.reports import TransactionReport
 from cloudgrpc.core.payments.incoming.transactions import ReportedTransaction, TransactionHoldReason, TransactionSource
 from cloudgrpc.core.payments.statements.sms_readings import MAX_FEE_OF_AMOUNT
 from cloudgrpc.errors import ForwarderKeyWrong, TooManyDeliveries
-from cloudgrpc.meta.accounts import rate_limits
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.models import Cluster
-from cloudgrpc.meta.payments import claims
-from cloudgrpc.meta.payments.incoming import forwarder, recording, reversals, transactions, wallets
-from cloudgrpc.meta.payments.matching import auto_confirm
+from cloudgrpc.gateway.meta.accounts import rate_limits
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.models import Cluster
+from cloudgrpc.gateway.meta.payments import claims
+from cloudgrpc.gateway.meta.payments.incoming import forwarder, recording, reversals, transactions, wallets
+from cloudgrpc.gateway.meta.payments.matching import auto_confirm
 
 if TYPE_CHECKING:
     from cloudgrpc.core.payments.incoming.balances import BalanceChange
     from cloudgrpc.core.payments.incoming.forwarder import SmsEnvelope
     from cloudgrpc.core.payments.statements.sms_readings import ScannedSms
-    from cloudgrpc.meta.payments.incoming.wallets import LoadedWallet
+    from cloudgrpc.gateway.meta.payments.incoming.wallets import LoadedWallet
 
 
 def deliver(key: str, envelope: SmsEnvelope, sms: ScannedSms) -> None:

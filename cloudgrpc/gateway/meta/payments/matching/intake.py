@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.payments.incoming import reports
 from cloudgrpc.core.payments.incoming.transactions import PaymentAlarm, TransactionSource
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.events import events
-from cloudgrpc.meta.models import Cluster
-from cloudgrpc.meta.payments import claims
-from cloudgrpc.meta.payments.incoming import learning, recording, transactions
-from cloudgrpc.meta.payments.matching import auto_confirm
+from cloudgrpc.gateway.meta.db import now
+from cloudgrpc.gateway.meta.events import events
+from cloudgrpc.gateway.meta.models import Cluster
+from cloudgrpc.gateway.meta.payments import claims
+from cloudgrpc.gateway.meta.payments.incoming import learning, recording, transactions
+from cloudgrpc.gateway.meta.payments.matching import auto_confirm
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -1,0 +1,1 @@
+"""What the gateway does with chunks on their way to and from nodes: encryption, replication and caching."""

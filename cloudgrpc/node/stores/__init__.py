@@ -1,0 +1,1 @@
+"""The stores that keep a node's chunks: a folder on a disk, or a prefix in an object store."""
