@@ -16,7 +16,7 @@ import pytest
 
 import bench.main
 from cloudgrpc import cli
-from cloudgrpc.about.command_tree import build_tree
+from cloudgrpc.cli.about.command_tree import build_tree
 from cloudgrpc.errors import CATALOGUE, CloudError, UsageWrong
 from support.docs.command_parsing import parse_program
 from support.docs.manual import PAGES, ROOT, anchors, code_spans, strip_code_blocks
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
     from pathlib import Path
 
-    from cloudgrpc.about.command_tree import CommandNode
+    from cloudgrpc.cli.about.command_tree import CommandNode
 
 DOCUMENTED_COMMANDS = sorted({(page, line) for page, text in PAGES.items() for line in command_lines(text)})
 
@@ -277,6 +277,9 @@ def test_quoted_messages_are_found_in_manual() -> None:
     [
         "docs/CONTRIBUTING.md",
         "docs/developing/architecture.md",
+        "docs/developing/change-log.md",
+        "docs/developing/maintenance.md",
+        "docs/developing/search-index.md",
         "docs/developing/recipes.md",
         "docs/developing/releasing.md",
         "docs/developing/testing.md",
