@@ -518,7 +518,9 @@ class LocalCluster:
         return environment | self._build_admitting_variables(environment)
 
     def _build_admitting_variables(self, environment: dict[str, str]) -> dict[str, str]:
-        if self.checkout != ROOT or not self._admits_strangers:
+        # Up to 0.10.0, a reachable gateway admitted everyone by default.
+        has_safe_defaults = self.checkout == ROOT or any(self.checkout.glob("cloudgrpc/**/meta/open_defaults.py"))
+        if not (has_safe_defaults and self._admits_strangers):
             return {}
         given: set[config.Key] = set()
         if not config.load(environment=environment, folder=self.logs, tolerated=[], given=given).is_reachable:
