@@ -141,7 +141,7 @@ def test_confined_process_cannot_use_other_files_sockets_or_much_memory(tmp_path
             except (PermissionError, MemoryError):
                 print("refused")
     """
-    environment = {**os.environ, "PYTHONPATH": str(Path(confinement.__file__).parents[2])}
+    environment = {**os.environ, "PYTHONPATH": str(Path(confinement.__file__).parents[3])}
     command = [sys.executable, "-c", textwrap.dedent(program)]
     assert subprocess.check_output(command, cwd=tmp_path, env=environment, text=True).split() == ["refused"] * 7
 
