@@ -20,7 +20,7 @@ from support.metadata.meta_database import opened
 
 pytestmark = pytest.mark.quick
 
-SOURCE = Path(flushing.__file__).parents[1]
+SOURCE = Path(flushing.__file__).parents[2]
 F_FULLFSYNC = 51
 
 
