@@ -12,6 +12,8 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.errors import SetupFailed
+from cloudgrpc.gateway.process import offered_release
+from cloudgrpc.host.serve import settings
 from cloudgrpc.host.setup.releases import LOCK_FILE, Releases
 from support.processes.program import ROOT, run_to_end
 
@@ -66,6 +68,11 @@ def test_packaged_lock_file_matches_tested_lock_file() -> None:
     assert (ROOT / LOCK_FILE).read_bytes() == (ROOT / "scripts/locks/run.txt").read_bytes()
 
 
+def test_lock_file_stays_where_installed_releases_look_for_it() -> None:
+    """A release rejects a newer wheel unless it has this file."""
+    assert (ROOT / "cloudgrpc/host/setup/files/packages.txt").is_file()
+
+
 @pytest.mark.lengthy
 def test_wheel_install_uses_locked_version_even_if_newer_exists(release: Path, tmp_path: Path) -> None:
     folder = Releases(tmp_path / "opt").add(release)
@@ -92,6 +99,23 @@ def test_wheel_install_names_missing_python_and_changes_nothing(tmp_path: Path) 
     with pytest.raises(SetupFailed, match=r"needs Python 3\.99 or newer"):
         Releases(tmp_path / "opt").add(wheel)
     assert list(tmp_path.glob("opt/releases/*")) == []
+
+
+@pytest.mark.parametrize("is_editable", [False, True], ids=["regular", "editable"])
+def test_gateway_installed_by_pip_offers_itself_as_a_wheel(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, is_editable: bool
+) -> None:
+    # Use the package's real file names, so that this fails if the file that the gateway looks for is moved.
+    sources = [path.relative_to(ROOT).as_posix() for path in (ROOT / "cloudgrpc").rglob("*.py")]
+    names = ["__editable__.cloudgrpc.pth"] if is_editable else sources
+    site = tmp_path / "site-packages"
+    with zipfile.ZipFile(build_wheel(tmp_path, "cloudgrpc", "9.0", dict.fromkeys(names, ""))) as wheel:
+        wheel.extractall(site)
+        (site / "cloudgrpc-9.0.dist-info/RECORD").write_text("".join(f"{name},,\n" for name in wheel.namelist()))
+    monkeypatch.setattr(offered_release, "PACKAGE", site / "cloudgrpc")
+    monkeypatch.setattr(offered_release, "INSTALLED", tmp_path / "offered")
+    offered = offered_release.files(settings.load(tmp_path))
+    assert [path.suffix for path in offered] == ([] if is_editable else [".whl"])
 
 
 def test_join_command_rejects_32_bit_system_on_64_bit_kernel(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

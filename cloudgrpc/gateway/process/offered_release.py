@@ -105,7 +105,7 @@ def _build_wheel(folder: Path) -> list[Path]:
     members = _list_installed_files()
     # An editable install doesn't list its source files, and an install that didn't come from a wheel has no WHEEL file.
     names = {member.name for member in members}
-    if "cli.py" not in names or "WHEEL" not in names:
+    if "__init__.py" not in names or "WHEEL" not in names:
         return []
 
     packed = io.BytesIO()

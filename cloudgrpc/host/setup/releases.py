@@ -30,7 +30,8 @@ if TYPE_CHECKING:
 NAME = "cloudgrpc"
 DOWNLOADS_FOLDER = "offered"
 
-# The file in a wheel that lists the tested versions of its dependencies, with their hashes.
+# The file in a wheel that lists the tested versions of its dependencies, with their hashes. Installed releases look
+# for it at this path in newer wheels, so moving it would break their upgrades.
 LOCK_FILE = "cloudgrpc/host/setup/files/packages.txt"
 REQUIRES_PYTHON = re.compile(r"^Requires-Python: >=(\d+\.\d+)", re.MULTILINE)
 
