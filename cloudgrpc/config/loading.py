@@ -87,7 +87,7 @@ VARIABLE_ALIASES = {
 }
 PREFIX = "CLOUDGRPC_"
 
-# Variables that use the settings prefix but aren't settings. Read by cli.py, deployment.py and serve/.
+# Variables that use the settings prefix but aren't settings. Read by cli/, base/deployment.py and host/serve/.
 NON_SETTING_VARIABLES = frozenset({"CLOUDGRPC_CONFIG", "CLOUDGRPC_CONTAINER", "CLOUDGRPC_URL", "CLOUDGRPC_OWNER"})
 
 # Read by client/access_key.py.

@@ -74,7 +74,7 @@ _GROUPS = {
     ),
 }
 _MODULES = {name: module for group in _GROUPS.values() for name, module, _ in group}
-# Subcommands that open the database directly, without a gateway. Their modules are in servers/database.
+# Subcommands that open the database directly, without a gateway. Their modules are in host/database.
 DATABASE_SUBCOMMANDS = {
     name: f"cloudgrpc.host.database.{module}"
     for name, module in _MODULES.items()

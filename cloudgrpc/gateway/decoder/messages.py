@@ -19,7 +19,7 @@ from msgspec import Meta, Struct
 
 from cloudgrpc.core.search.readable_files import MAX_LETTERS, MAX_SCANNED_PAGES, Gap
 
-# Must match the command name in cli.py.
+# Must match the command name in cli/__init__.py.
 COMMAND = "decode-previews"
 
 # The environment variable that tells a video conversion worker which folder to store originals in.

@@ -309,7 +309,7 @@ class LocalCluster:
         """Run each of these maintenance tasks once, in order, and wait for it to finish.
 
         Each run starts after this call, so it sees everything the test has done. The task names are defined in
-        servers/gateway/components/.
+        gateway/process/components/.
         """
         for name in names:
             self._wait_for_maintenance()
