@@ -25,7 +25,6 @@ OTHER_MODULES = {
     "branding",
     "forwarded_sms",
     "json_calls",
-    "monitoring",
     "release_downloads",
     "reverse_proxy",
     "security_txt",
