@@ -32,7 +32,7 @@ def collect_queries() -> dict[str, prepared.PreparedQuery[..., Any]]:
     queries = {}
     for path in sorted(META.rglob("*.py")):
         if "@prepared." in path.read_text():
-            module = importlib.import_module(".".join(path.relative_to(META.parents[1]).with_suffix("").parts))
+            module = importlib.import_module(".".join(path.relative_to(META.parents[2]).with_suffix("").parts))
             queries |= {
                 f"{path.stem}.{name}": value
                 for name, value in vars(module).items()
