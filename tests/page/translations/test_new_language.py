@@ -51,7 +51,7 @@ def mail(tmp_path_factory):
 @pytest.fixture(scope="module")
 def translated_cluster(make_shared_cluster, folder, mail):
     cluster = make_shared_cluster(nodes=1, capacity_gb=500, start=False, production=True, **mail.variables())
-    cluster.checkout = folder.parents[2]
+    cluster.checkout = folder.parents[3]
     cluster.start()
     admin(cluster, "site", "set", "--country", "KE", "--currency", "KES", "--yes")
     admin(cluster, "price", "set", "month", "--name", "Місяць", "--size", "10GB", "--price", 100, "--days", 30, "--yes")
