@@ -3,9 +3,11 @@
 No file has to wait long for the others.
 """
 
+import base64
 import re
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
+from contextlib import ExitStack, closing
+from http.client import HTTPConnection
 
 import pytest
 import requests
@@ -47,12 +49,26 @@ def count_requests(ports, verb):
     return sum(map(float, re.findall(rf"requests_total.*NodeService/{verb}.* (\S+)", text)))
 
 
+def read_simultaneously(cluster, dav):
+    """Request every file while the gateway is paused, so that the requests overlap however slow this machine is."""
+    credentials = base64.b64encode(f"{dav.user.email}:{dav.key}".encode()).decode()
+    with ExitStack() as stack:
+        connections = {name: stack.enter_context(closing(HTTPConnection(HOST, dav.port, CALL_S))) for name in FILES}
+        cluster.pause("gateway")
+        try:
+            for name, connection in connections.items():
+                connection.request("GET", f"{dav.root}/{name}", headers={"Authorization": f"Basic {credentials}"})
+        finally:
+            cluster.resume("gateway")
+        return {name: connection.getresponse().read() for name, connection in connections.items()}
+
+
 def test_folder_upload_and_download_need_fewer_node_requests_than_files(cluster, metrics_ports):
     dav = DavClient(new_user(cluster))
     stores, fetches = count_requests(metrics_ports, "Store"), count_requests(metrics_ports, "Retrieve")
     with ThreadPoolExecutor(8) as threads:
         list(threads.map(lambda name: dav("PUT", f"/{name}", 201, FILES[name]), FILES))
-    assert {name: dav.read(f"/{name}") for name in FILES} == FILES
+    assert read_simultaneously(cluster, dav) == FILES
     assert 0 < count_requests(metrics_ports, "Store") - stores < len(FILES)
     assert 0 < count_requests(metrics_ports, "Retrieve") - fetches < len(FILES)
 
