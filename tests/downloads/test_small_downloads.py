@@ -31,13 +31,13 @@ if TYPE_CHECKING:
 pytestmark = [pytest.mark.slow, pytest.mark.on_disk]
 
 OLD_NODE_SCRIPT = """
-from cloudgrpc.node import service as node_disk
+from cloudgrpc.node.service import NodeDiskService
 from cloudgrpc.cli import main
 
 async def unknown(*_):
     raise NotImplementedError
 
-node_disk.NodeDiskService.RetrieveChunks = unknown
+NodeDiskService.RetrieveChunks = NodeDiskService.ShareMemory = unknown
 main()
 """
 SAMPLE_FILES = {"empty": b"", "one": b"1", "page": content(4096)}
