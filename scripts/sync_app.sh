@@ -1,9 +1,8 @@
 #!/usr/bin/env bash
-# Unpack Debian 13's nextcloudcmd and its libraries into a folder for tests/apps, without installing anything on this
-# machine. The packages come from apt's configured Debian mirror. An existing folder is left as it is.
+# Unpack the current nextcloudcmd and its libraries into a folder for tests/apps, without installing anything on this
+# machine. The packages come from the testing suite on apt's configured Debian mirror. An older version is replaced.
 set -euo pipefail
 folder=${TEST_SYNC_APP:-/var/tmp/cloudgrpc-sync-app}
-[ ! -x "$folder/nextcloudcmd" ] || exit 0
 
 # This reads only the configuration, so it also works before the first `apt-get update`.
 mirror=$(apt-get indextargets --no-release-info --format '$(RELEASE) $(REPO_URI)' 'Component: main' |
@@ -13,14 +12,18 @@ work=$(mktemp -d "$folder.XXXXXX")
 trap 'rm -rf "$work"' EXIT
 mkdir -p "$work"/{lists/partial,archives/partial,none,app}
 touch "$work/status"
-echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror trixie main" > "$work/sources.list"
-apt=(
-    apt-get -qq -o Dir::Etc::SourceList="$work/sources.list" -o Dir::Etc::SourceParts="$work/none"
+echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror testing main" > "$work/sources.list"
+apt_options=(
+    -qq -o Dir::Etc::SourceList="$work/sources.list" -o Dir::Etc::SourceParts="$work/none"
     -o Dir::State::Lists="$work/lists" -o Dir::State::Status="$work/status" -o Dir::Cache="$work"
     -o Acquire::Languages=none -o Debug::NoLocking=true -o APT::Sandbox::User="$(id -un)"
 )
-"${apt[@]}" update
-"${apt[@]}" install -y --download-only --no-install-recommends nextcloud-desktop-cmd
+apt-get "${apt_options[@]}" update
+apt-cache "${apt_options[@]}" show --no-all-versions nextcloud-desktop-cmd | grep '^Version:' > "$work/app/version"
+if cmp -s "$work/app/version" "$folder/version"; then
+    exit 0
+fi
+apt-get "${apt_options[@]}" install -y --download-only --no-install-recommends nextcloud-desktop-cmd
 for package in "$work"/archives/{lib,nextcloud,zlib}*.deb; do
     dpkg-deb -x "$package" "$work/app"
 done
@@ -35,4 +38,7 @@ exec "$libraries"/ld-linux*.so.? --library-path "$libraries:$libraries/nextcloud
 END
 chmod +x "$work/app/nextcloudcmd"
 "$work/app/nextcloudcmd" --version
+if [ -x "$folder/nextcloudcmd" ]; then
+    mv -T "$folder" "$work/older"
+fi
 mv -T "$work/app" "$folder"
