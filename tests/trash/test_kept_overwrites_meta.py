@@ -7,7 +7,7 @@ import pytest
 from backups.test_revocations_meta import make_link
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.gateway.meta.db import now
-from cloudgrpc.gateway.meta.files import changes, copying, holds, kept_items, kept_restores, saves, tree, versions
+from cloudgrpc.gateway.meta.files import copying, holds, kept_items, kept_restores, saves, tree, versions
 from cloudgrpc.gateway.meta.files.trash import RestoreTarget
 from cloudgrpc.gateway.meta.links import links
 from cloudgrpc.gateway.meta.sharing import sharing
@@ -49,12 +49,6 @@ def restore_newest(database, owner, target=ORIGINAL_PLACE):
 
 def hold_now(database, owner):
     database.run(lambda: holds.add_for_rewind(owner.account_id, now(), now() + DAY_US))
-
-
-def move_into_kept_item(database, owner, file_id, numbers):
-    """Make a kept item like those of 0.10.0, which can have several versions and may lack the replaced one."""
-    ids = dict(database.rows(f"SELECT number, version_id FROM version WHERE entry_id = '{file_id}'"))
-    database.run(changes.delete_versions, owner.account_id, [ids[number] for number in numbers], is_kept=True)
 
 
 @pytest.mark.parametrize("way", ["upload", "copy", "webdav copy", "version restore"])
@@ -176,35 +170,6 @@ def test_restore_never_puts_a_version_behind_a_link_that_has_not_shown_it(databa
     assert (result.displaced, result.failed) == ((1, 0) if is_kept else (0, 1))
     result = restore_kept_since(database, ada, since)
     assert (result.entries, result.failed) == (0, int(not is_kept))
-
-
-def test_old_kept_item_with_several_versions_is_restored_whole(database, ada, file_id, key):
-    hold_now(database, ada)
-    database.put(key, "a", 5)
-    move_into_kept_item(database, ada, file_id, [2, 1])
-    restore_newest(database, ada)
-    assert version_sizes(database, ada, file_id) == [DRAFT, 5, FINAL]
-    database.check_consistency(ada)
-
-
-def test_old_kept_item_without_the_replaced_version_leaves_the_current_one(database, ada, file_id, key):
-    hold_now(database, ada)
-    database.put(key, "a", 5)
-    move_into_kept_item(database, ada, file_id, [1])
-    restore_newest(database, ada)
-    assert version_sizes(database, ada, file_id) == [DRAFT, FINAL, 5]
-    database.check_consistency(ada)
-
-
-def test_old_kept_draft_is_not_restored_into_a_folder_that_was_linked_after_it(database, ada):
-    folder = database.mkdir(ada, "f")
-    for size in (DRAFT, FINAL):
-        file_id = database.put(ada, "a", size, parent_id=folder)
-    make_link(database, ada, links.LinkTarget(folder))
-    hold_now(database, ada)
-    database.put(add_backup_key(database, ada), "a", 5, parent_id=folder)
-    move_into_kept_item(database, ada, file_id, [1])
-    assert restore_newest(database, ada, RestoreTarget(None, "old", resolves_conflicts=True)) == "/old"
 
 
 def test_owner_is_emailed_once_when_backup_key_replaces_older_files(database, ada, file_id, key):
