@@ -65,7 +65,7 @@ def decode(raw_code: str) -> JoinCode:
         raise JoinCodeUnreadable(reason=Phrase("it doesn't start with {prefix}", prefix=PREFIX))
     rest = text.removeprefix(PREFIX)
     try:
-        packed = base64.b64decode(rest + "=" * (-len(rest) % 4), altchars="-_", validate=True)
+        packed = base64.b64decode(rest, altchars="-_", padded=False, ignorechars=b"")
         if _compute_checksum(packed[CHECKSUM_BYTES:]) != packed[:CHECKSUM_BYTES]:
             raise JoinCodeUnreadable(reason=TranslatableText("part of it is missing or mistyped"))
         return msgspec.msgpack.decode(packed[CHECKSUM_BYTES:], type=JoinCode)

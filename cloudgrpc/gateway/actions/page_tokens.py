@@ -24,7 +24,7 @@ def read_token(token: str, *shape: type) -> Any:
     if not token:
         return None
     try:
-        values = json.loads(base64.urlsafe_b64decode(token.encode()))
+        values = json.loads(base64.b64decode(token, altchars="-_", ignorechars=b""))
     except ValueError, RecursionError:
         values = None
     if (

@@ -170,6 +170,6 @@ def _encode_token(marker: str) -> str | None:
 
 def _decode_token(token: str) -> str:
     try:
-        return base64.b64decode(token + "=" * (-len(token) % 4), altchars="-_", validate=True).decode()
+        return base64.b64decode(token, altchars="-_", padded=False, ignorechars=b"").decode()
     except ValueError as error:
         raise S3RequestInvalid(s3_code="InvalidArgument", reason="The continuation token is invalid.") from error
