@@ -1,8 +1,8 @@
 """Set everything up, then run the checks and tests.
 
 With no arguments, this runs ruff, the quick tests on SQLite, and one scenario per topic against a real cluster. That
-takes about five minutes on two cores. With topics, paths or other pytest arguments such as -k WORD, it runs only the
-selected tests, including slow ones, and skips the checks.
+takes about five minutes on two cores. Use --changed before you commit, and --release before a release. Any other
+arguments go to pytest: a topic, a path or -k WORD runs only those tests, including slow ones, and skips the checks.
 
 Tests that need a program such as Chromium or rclone are skipped if it's missing, unless the CI variable is set. A
 check's output is only shown if it fails. The last line is `N passed, N failed`, counting both checks and tests, and the
@@ -34,7 +34,6 @@ from environment import ROOT
 sys.path.insert(0, str(ROOT / "tests"))
 
 from support.runs.reaper import Reaper
-from support.runs.tiers import TIERS
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -59,9 +58,10 @@ PARALLEL_ARGS = ["-n", str(WORKERS), "--dist", "loadfile", "--no-loadscope-reord
 # This mode hands out one test at a time, so the longest ones, which are listed first, start on different workers.
 SETUP_PARALLEL_ARGS = ["-n", str(WORKERS), "--dist", "loadgroup", "--no-loadscope-reorder"]
 
-# The checks in the default run. `--rest` runs the others.
+# The checks in the default run. CI runs the others afterwards.
 FAST_CHECKS = ("ruff format", "ruff check", "test collection")
 
+ALL_PARTS = "all"
 SLOWEST_TESTS = 20
 SLOWEST_FILES = 10
 MAX_MODULE_LINES = 600  # longer modules are reported, as they may be doing two jobs
@@ -97,14 +97,9 @@ def list_checks() -> dict[str, list[str]]:
     }
 
 
-def select_checks(flags: list[str]) -> dict[str, list[str]]:
-    """Return the checks for these tier flags. The default run and `--rest` run each check once between them."""
-    checks = list_checks()
-    if not flags:
-        return {name: checks[name] for name in FAST_CHECKS}
-    if flags == ["--rest"]:
-        return {name: command for name, command in checks.items() if name not in FAST_CHECKS}
-    return checks
+def select_checks(*, is_ci: bool) -> dict[str, list[str]]:
+    """Return the checks of the default run, or those that CI adds to it."""
+    return {name: command for name, command in list_checks().items() if (name in FAST_CHECKS) != is_ci}
 
 
 def run_checks(checks: dict[str, list[str]]) -> Counter[str]:
@@ -273,32 +268,29 @@ def build_parser() -> argparse.ArgumentParser:
     """Return the parser of this script's own options. All other arguments go to pytest."""
     parser = argparse.ArgumentParser(
         prog="scripts/test.py",
-        usage="%(prog)s [option] [TOPIC | PATH | pytest argument]…",
+        usage="%(prog)s [--changed [BASE] | --release [PART]] [TOPIC | PATH | pytest argument]…",
         description=__doc__,
         epilog=textwrap.fill(f"Topics: {', '.join(topics.all_topics())}", 120),
         formatter_class=argparse.RawDescriptionHelpFormatter,
         allow_abbrev=False,
     )
-    parser.set_defaults(tiers=[])
+    mode = parser.add_mutually_exclusive_group()
     changed = "the checks, and all tests for topics with uncommitted changes, or with any changes since BASE"
-    part = "with --release, run only this part; setup takes up to two hours, and each other part up to one"
-    parser.add_argument("--part", choices=topics.RELEASE_PARTS, help=part)
-    parser.add_argument("--changed", nargs="?", const="HEAD", metavar="BASE", help=changed)
-    minutes = "with --samples, stop after this time and list the files that were left"
-    parser.add_argument("--minutes", type=float, help=minutes)
-    for name, tier in TIERS.items():
-        flag = f"--{name}"
-        parser.add_argument(flag, dest="tiers", action="append_const", const=flag, help=tier.description)
+    mode.add_argument("--changed", nargs="?", const="HEAD", metavar="BASE", help=changed)
+    release = f"the tests that CI leaves out, which take hours, or only one part: {', '.join(topics.RELEASE_PARTS)}"
+    mode.add_argument("--release", nargs="?", const=ALL_PARTS, metavar="PART", help=release)
+    # What .ci/run adds to the default run.
+    mode.add_argument("--ci", action="store_true", help=argparse.SUPPRESS)
     return parser
 
 
 def main(words: list[str]) -> int:
     parser = build_parser()
     options, pytest_args = parser.parse_known_args(words)
-    if options.part and (options.tiers != ["--release"] or options.changed or pytest_args):
-        parser.error("--part needs --release, and no other arguments")
-    if options.minutes is not None and (options.tiers != ["--samples"] or options.changed or pytest_args):
-        parser.error("--minutes needs --samples, and no other arguments")
+    if options.release not in {None, ALL_PARTS, *topics.RELEASE_PARTS}:
+        parser.error(f"--release needs one of these parts, or none: {', '.join(topics.RELEASE_PARTS)}")
+    if pytest_args and (options.release or options.ci):
+        parser.error("to run only some tests, give their topic, path or -k WORD without any other option")
     try:
         changed_paths = topics.changed_paths(options.changed) if options.changed else []
     except subprocess.CalledProcessError:
@@ -308,31 +300,22 @@ def main(words: list[str]) -> int:
     with closing(Reaper(environment.PYTHON)) as reaper, tempfile.TemporaryDirectory() as folder:
         reaper.remove_if_killed(Path(folder))
         if options.changed:
-            results = run_changed(changed_paths, [*options.tiers, *pytest_args], Path(folder))
+            results = run_changed(changed_paths, pytest_args, Path(folder))
+        elif options.release:
+            parts = list(topics.RELEASE_PARTS) if options.release == ALL_PARTS else [options.release]
+            results = run_release(parts, Path(folder))
         elif pytest_args:
             # Selected tests run one at a time, so that their output stays in order.
-            results = run_tests([*options.tiers, *expand_topics(pytest_args)], Path(folder))
-        elif options.tiers == ["--samples"]:
-            time_limit = [] if options.minutes is None else [f"--minutes={options.minutes}"]
-            results = run_tests(["--samples", *time_limit, *PARALLEL_ARGS], Path(folder))
-        elif options.tiers == ["--release"]:
-            results = run_release([options.part] if options.part else list(topics.RELEASE_PARTS), Path(folder))
+            results = run_tests(expand_topics(pytest_args), Path(folder))
         else:
-            results = run_tiers(options.tiers, Path(folder))
+            results = run_checks(select_checks(is_ci=options.ci))
+            results += run_tests([*PARALLEL_ARGS, "--ci" if options.ci else "--cov"], Path(folder))
     minutes, seconds = divmod(round(time.perf_counter() - started), 60)
     print(f"The run took {minutes} min {seconds} s.")
     if not words:
-        print("For the type checks and more tests, on both databases, run: python3 scripts/test.py --full")
+        print("To check types and test your changes on both databases, run: python3 scripts/test.py --changed")
     print(format_summary(results))
     return 1 if results["failed"] else 0
-
-
-def run_tiers(flags: list[str], folder: Path) -> Counter[str]:
-    """Run the checks and all tests of the tiers with these flags. Without flags, run the default tier."""
-    results = run_checks(select_checks(flags))
-    if "--release" in flags:
-        results += build_executable()
-    return results + run_tests([*flags, *PARALLEL_ARGS], folder)
 
 
 def run_release(parts: list[str], folder: Path) -> Counter[str]:

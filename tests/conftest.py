@@ -33,7 +33,7 @@ from support.clusters.shared_clusters import SharedCluster
 from support.metadata import row_limit
 from support.processes.environment import clean_environment
 from support.processes.program import DISK, free_port
-from support.runs import cpu_time, samples, tiers
+from support.runs import cpu_time, tiers
 from support.runs.reaper import Reaper
 from support.servers.campay_sandbox import SandboxServer
 from support.servers.postgres import Postgres
@@ -47,7 +47,7 @@ if TYPE_CHECKING:
     from support.clients.grpc_user import GrpcUser
     from support.servers.postgres import Database
 
-pytest_plugins = ["support.metadata.fixtures", "support.runs.samples"]
+pytest_plugins = ["support.metadata.fixtures"]
 
 CLUSTERS = pytest.StashKey[list[LocalCluster]]()
 SHARED_CLUSTERS = pytest.StashKey[dict[LocalCluster, SharedCluster]]()
@@ -110,11 +110,7 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     # Workers take one file at a time. Run the quick files last, so that all workers finish at about the same time.
     items.sort(key=lambda item: bool(item.get_closest_marker("quick")))
-    levels = dict(assign_levels(items))
-    if config.getoption("--samples"):
-        selected = samples.choose_samples(levels)
-    else:
-        selected = select_by_level(levels, get_selected_levels(config))
+    selected = select_by_level(dict(assign_levels(items)), get_selected_levels(config))
     config.hook.pytest_deselected(items=list(set(items) - set(selected)))
     items[:] = selected
 
@@ -152,30 +148,21 @@ def get_selected_levels(config: pytest.Config) -> set[tiers.SuiteLevel]:
 
 def assign_levels(items: list[pytest.Item]) -> Iterator[tuple[pytest.Item, tiers.SuiteLevel]]:
     sampled: set[str] = set()
-    files_with_postgres_case: set[Path] = set()
+    tests_with_sqlite_case = {get_test_id(item) for item in items if not has_postgres_parameter(item)}
     for item in items:
         marks = {mark.name for mark in item.iter_markers()}
-        test = item.nodeid.partition("[")[0]
+        test = get_test_id(item)
         is_sample = "sample" in marks and "soak" not in marks and test not in sampled
         if is_sample:
             sampled.add(test)
-        level = tiers.get_level(test, marks, needs_postgres=needs_postgres(item), is_sample=is_sample)
-        # The metadata tests check the queries on both databases, so one such case per file is enough for CI.
-        if level is tiers.SuiteLevel.CI and is_postgres_cluster_case(item):
-            if item.path in files_with_postgres_case:
-                level = tiers.SuiteLevel.SLOW
-            files_with_postgres_case.add(item.path)
-        yield item, level
+        is_twin = has_postgres_parameter(item) and test in tests_with_sqlite_case
+        needs_postgres = has_postgres_parameter(item) or "postgres" in getattr(item, "fixturenames", [])
+        yield item, tiers.get_level(test, marks, needs_postgres=needs_postgres, is_twin=is_twin, is_sample=is_sample)
 
 
-def needs_postgres(item: pytest.Item) -> bool:
-    return has_postgres_parameter(item) or "postgres" in getattr(item, "fixturenames", [])
-
-
-def is_postgres_cluster_case(item: pytest.Item) -> bool:
-    """Return whether this is the PostgreSQL case of a cluster test that runs on both databases."""
-    has_cluster = not {"make_cluster", "make_shared_cluster"}.isdisjoint(getattr(item, "fixturenames", []))
-    return has_cluster and has_postgres_parameter(item)
+def get_test_id(item: pytest.Item) -> str:
+    """Return the ID that all cases of a parametrised test share."""
+    return item.nodeid.partition("[")[0]
 
 
 def has_postgres_parameter(item: pytest.Item) -> bool:
@@ -284,8 +271,6 @@ def clock(tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPa
 @pytest.fixture(scope="session")
 def postgres(pytestconfig: pytest.Config) -> Iterator[Postgres]:
     """A real PostgreSQL server, started by the first test that needs it."""
-    if pytestconfig.getoption("--quick"):
-        pytest.fail('a quick test needs PostgreSQL: take the fixture `postgres`, or name the parameter "postgres"')
     server = Postgres(pytestconfig.stash[REAPER])
     pytestconfig.stash[CPU_METER].include_daemon(server.pid)
     yield server

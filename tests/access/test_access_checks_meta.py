@@ -9,7 +9,7 @@ from dataclasses import replace
 import pytest
 
 from cloudgrpc.core.accounts.access_keys import KeyScope
-from cloudgrpc.errors import ContentTakenDown, InvitationStopped, LinksSuspended, Missing
+from cloudgrpc.errors import AccessKeyReadOnly, ContentTakenDown, InvitationStopped, LinksSuspended, Missing, OwnerOnly
 from cloudgrpc.gateway.meta.files import changes, files, tree
 from cloudgrpc.gateway.meta.files.models import Entry, Version
 from cloudgrpc.gateway.meta.links import access_check, albums, takedowns
@@ -18,10 +18,11 @@ from cloudgrpc.gateway.meta.links.visits import VisitorPrincipal
 from cloudgrpc.gateway.meta.sharing import sharing
 from cloudgrpc.gateway.meta.sharing.sharing import Terms
 
-pytestmark = pytest.mark.quick
+pytestmark = [pytest.mark.quick, pytest.mark.both_databases]
 
 FOLDER_KEY = KeyScope("key", "app", is_confined=True, is_read_only=False)
 DRIVE_KEY = KeyScope("key", "app", is_confined=False, is_read_only=False)
+READ_ONLY_KEY = KeyScope("key", "app", is_confined=False, is_read_only=True)
 
 
 class AccessCheckScenario:
@@ -42,11 +43,11 @@ class AccessCheckScenario:
             "owner": owner,
             "owner's key for the folder": replace(owner, root_id=self.folder_id, key=FOLDER_KEY),
             "owner's key for another folder": replace(owner, root_id=other_id, key=FOLDER_KEY),
-            "owner's player": access_check.PlayerPrincipal(owner.account_id, owner.email, owner.root_id, DRIVE_KEY),
+            "owner's player": access_check.PlayerPrincipal.from_caller(replace(owner, key=DRIVE_KEY)),
             "member": member,
             "member's key": replace(member, key=DRIVE_KEY),
             "member's key for a folder": replace(member, root_id=database.mkdir(member, "own"), key=FOLDER_KEY),
-            "member's player": access_check.PlayerPrincipal(member.account_id, member.email, member.root_id, DRIVE_KEY),
+            "member's player": access_check.PlayerPrincipal.from_caller(replace(member, key=DRIVE_KEY)),
             "stranger": replace(member, email="stranger@example.org"),
             "visitor": VisitorPrincipal(owner.account_id, self.folder_id),
             "visitor of another folder": VisitorPrincipal(owner.account_id, other_id),
@@ -131,7 +132,6 @@ VISITORS = {"visitor": "own", "album's visitor": "own", "reviewing operator": "o
 MEMBERS = ("member", "member's key", "member's player")
 
 
-@pytest.mark.lengthy
 @pytest.mark.parametrize(
     ("steps", "permissions"),
     [
@@ -173,6 +173,18 @@ def test_trashed_file_is_hidden_from_member_and_folder_key(scene):
     } == tops
 
 
+def test_read_only_key_cannot_delete_its_owners_file(scene):
+    with pytest.raises(AccessKeyReadOnly):
+        scene.database.run(changes.trash, replace(scene.owner, key=READ_ONLY_KEY), scene.file_id)
+
+
+def test_editor_cannot_delete_the_shared_item_itself(scene):
+    other_id = scene.database.put(scene.owner, "notes", 1)
+    scene.database.run(sharing.share, scene.owner, other_id, scene.member.email, Terms("write", None))
+    with pytest.raises(OwnerOnly):
+        scene.database.run(changes.trash, scene.member, other_id)
+
+
 def test_only_owner_and_owner_keys_skip_access_check(scene):
     skipping = {name for name, person in scene.people.items() if access_check.is_owner(person, scene.file)}
     assert skipping == {"owner", "owner's key for the folder", "owner's key for another folder"}
@@ -183,7 +195,6 @@ FREE = "free"
 
 
 # Each outcome is the account charged for the download or the error raised, in the same order as `REQUESTERS`.
-@pytest.mark.lengthy
 @pytest.mark.parametrize(
     ("steps", "outcomes"),
     [
@@ -224,6 +235,15 @@ def test_owner_pays_for_invited_member_archive_and_copy_to_another_drive(scene):
     assert payer.account_id == charge.payer.account_id == scene.owner.account_id
     assert charge.size_bytes == 10
     assert scene.database.run(access_check.get_copy_charge, scene.member, scene.file_id, scene.folder_id) is None
+    charge = scene.database.run(access_check.get_copy_charge, scene.member, scene.folder_id, scene.member.root_id)
+    assert charge.size_bytes == 10
+
+
+@pytest.mark.parametrize("steps", ["", "invite share_file_for_writing"])
+def test_archive_and_copy_of_file_shared_by_name_are_free(scene, steps):
+    scene.apply(steps)
+    assert not scene.database.run(access_check.get_archive_payers, scene.member, [scene.file_id])
+    assert scene.database.run(access_check.get_copy_charge, scene.member, scene.file_id, scene.member.root_id) is None
 
 
 def test_taken_down_content_can_be_copied_by_direct_but_not_invited_member(scene):

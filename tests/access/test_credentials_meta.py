@@ -12,6 +12,7 @@ from cloudgrpc.errors import (
     AccessKeyWrong,
     AccountClosed,
     AccountDisabled,
+    DatabaseUnavailable,
     DeviceLinkEnded,
     Missing,
     PairingCodeEnded,
@@ -111,6 +112,25 @@ def test_first_use_only_lifts_expiry_of_device_key_and_notifies_once(database, a
         assert database.run(access_keys.find_pending_owner, digest) == ""
         with pytest.raises(AccessKeyExpired):
             database.run(access_key_auth.find, digest)
+
+
+def test_recording_use_of_revoked_key_changes_nothing(database, alice):
+    before = database.digest()
+    database.run(access_key_auth.touch, "phone", visitor())
+    assert database.digest() == before
+
+
+def test_only_keys_for_programs_have_an_s3_secret(database, alice):
+    app, phone = add_key(database, alice, AccessKeyOptions("app")), add_key(database, alice, PHONE)
+    assert database.run(access_key_auth.find_s3_digest, app.key.key_id) == "app"
+    with pytest.raises(AccessKeyWrong):
+        database.run(access_key_auth.find_s3_digest, phone.key.key_id)
+
+
+def test_unknown_key_is_not_called_wrong_while_a_backup_is_awaited(database):
+    database.sql("UPDATE cluster SET restored_at = 1, backup_made_at = NULL")
+    with pytest.raises(DatabaseUnavailable):
+        database.run(access_key_auth.find, "phone")
 
 
 @pytest.mark.parametrize("column", ["pairing_expires_at", "expires_at"])

@@ -90,6 +90,7 @@ def test_set_quota_is_rejected_if_quota_differs_from_expected(database: Meta, al
     assert quota(database, alice) == 3 * GB
 
 
+@pytest.mark.both_databases
 def test_concurrent_quota_changes_with_same_expected_value_have_one_winner(database: Meta, alice: Caller) -> None:
     actions = [partial(account_admin.set_quota, alice.email, (2 + each) * GB, GB, KEY_NAME, ADMIN) for each in range(4)]
     outcomes = database.race(actions)
@@ -137,6 +138,7 @@ def test_surviving_session_of_disabled_account_is_rejected(database: Meta, alice
         database.read(accounts.find_caller, digest)
 
 
+@pytest.mark.both_databases
 def test_concurrent_sign_in_and_disable_leave_no_working_session(database: Meta, alice: Caller) -> None:
     digests = [session() for _ in range(3)]
     proofs = [database.verify_email(alice.email) for _ in digests]
@@ -183,6 +185,7 @@ def test_upload_in_progress_cannot_commit_while_account_is_disabled(database: Me
     assert database.commit(upload_id).version == 1
 
 
+@pytest.mark.both_databases
 def test_commit_concurrent_with_disable_stores_file_or_is_rejected(database: Meta, alice: Caller) -> None:
     uploading = [database.begin(alice, f"f{number}", 1) for number in range(4)]
     for upload_id in uploading:

@@ -43,6 +43,7 @@ ONCE = RateLimit("once", HOUR, 1)
 # Rate limits
 
 
+@pytest.mark.both_databases
 def test_concurrent_requests_are_allowed_only_up_to_rate_limit(database: Meta) -> None:
     waits = database.race([functools.partial(rate_limits.take, [RateLimit("some", HOUR, 3)])] * 8)
     assert sorted(wait > 0 for wait in waits) == [False] * 3 + [True] * 5
@@ -74,6 +75,7 @@ def test_used_challenge_is_rejected_until_it_expires_and_then_deleted(database: 
         database.run(passkeys._use_challenge, "new")
 
 
+@pytest.mark.both_databases
 def test_rate_limit_allows_request_during_concurrent_sweep(database: Meta) -> None:
     brief = RateLimit("brief", 1, HOUR)  # never limits anyone, so every sweep deletes its row
     for _ in range(25):

@@ -66,6 +66,7 @@ def send_due(database: Meta, budget: EmailBudget = BUDGET) -> list:
     return digests
 
 
+@pytest.mark.both_databases
 def test_each_rank_leaves_part_of_budget_for_higher_ranks(database: Meta) -> None:
     alice, bob, carl, young = (
         paying_user(database).email,
@@ -99,6 +100,7 @@ def test_each_rank_leaves_part_of_budget_for_higher_ranks(database: Meta) -> Non
     spend_open_budget(database)
 
 
+@pytest.mark.both_databases
 def test_each_network_gets_two_newcomer_codes_after_abuser_spends_budget(database: Meta) -> None:
     def mails(host: str) -> int:
         return request_codes(database, f"{new_id()}@example.org", "phone", count=4, host=host).count(EmailGrant.MAIL)
@@ -215,6 +217,7 @@ def test_share_email_allowance_grows_with_sender_account_age_and_payments(databa
     assert lines == [(0, False), (5, False), (20, True), (50, True)]
 
 
+@pytest.mark.both_databases
 def test_reserve_rejects_emails_with_and_without_account_alike(database: Meta) -> None:
     alice = paying_user(database).email
     spend_open_budget(database)
@@ -223,6 +226,7 @@ def test_reserve_rejects_emails_with_and_without_account_alike(database: Meta) -
         assert request_codes(database, alice, device) == [EmailGrant.RESERVE] * count
 
 
+@pytest.mark.both_databases
 def test_accounts_with_same_mailbox_share_reserve_allowance(database: Meta) -> None:
     emails = [f"mallory+{number}@example.org" for number in range(3)]
     for email in emails:

@@ -55,6 +55,7 @@ def test_code_is_single_use(database: Meta) -> None:
     assert check_code(database) == (CodeVerdict.SPENT, 0)
 
 
+@pytest.mark.both_databases
 def test_code_is_single_use_under_concurrent_attempts(database: Meta) -> None:
     database.run(accounts.issue_code, EMAIL, "code", [], visitor())
     attempts = [functools.partial(accounts.verify_code, EMAIL, "code", new_id(), [], visitor()) for _ in range(8)]
@@ -104,6 +105,7 @@ def test_link_expires_with_its_code(database: Meta) -> None:
         database.run(accounts.use_link, EMAIL, "link", new_id(), visitor())
 
 
+@pytest.mark.both_databases
 def test_link_is_single_use_under_concurrent_attempts(database: Meta) -> None:
     remember(database, "link")
     database.race([functools.partial(accounts.use_link, EMAIL, "link", new_id(), visitor()) for _ in range(8)])
@@ -116,6 +118,7 @@ def test_correct_code_is_rejected_after_five_wrong_attempts(database: Meta) -> N
     assert check_code(database) == (CodeVerdict.SPENT, 0)
 
 
+@pytest.mark.both_databases
 def test_concurrent_wrong_codes_are_all_counted(database: Meta) -> None:
     database.run(accounts.issue_code, EMAIL, "code", [], visitor())
     guesses = [functools.partial(accounts.verify_code, EMAIL, f"guess{n}", new_id(), [], visitor()) for n in range(12)]
@@ -204,6 +207,7 @@ def test_behind_a_proxy_enrolment_needs_the_verification_token(database: Meta) -
         enroll(database, "", peer="")
 
 
+@pytest.mark.both_databases
 def test_concurrent_logins_with_same_token_create_one_session(database: Meta) -> None:
     enroll(database, database.verify_email(EMAIL))
     proof = database.verify_email(EMAIL)
@@ -220,6 +224,7 @@ def test_duplicate_enrolment_is_rejected_and_token_still_works_for_login(databas
     assert log_in(database, proof).account_id == first.account_id
 
 
+@pytest.mark.both_databases
 def test_concurrent_enrolments_with_same_email_create_one_account(database: Meta) -> None:
     proofs = [database.verify_email(EMAIL, peer=f"peer{n}") for n in range(6)]
     results = database.race(
@@ -236,6 +241,7 @@ def test_login_without_account_is_rejected_and_token_still_works_for_enrolment(d
     assert enroll(database, proof).email == EMAIL
 
 
+@pytest.mark.both_databases
 def test_concurrent_enrolments_never_exceed_overcommit_limit(database: Meta) -> None:
     promise = OvercommitPolicy(GB // 4, 2, 4.0)  # 1 GB / 2 replicas * 4 overcommit = 2 GB, enough for eight users
     proofs = {f"p{n}@example.org": database.verify_email(f"p{n}@example.org") for n in range(12)}

@@ -38,7 +38,7 @@ from support.metadata.plain_events import PlainEvent
 if TYPE_CHECKING:
     from pathlib import Path
 
-pytestmark = pytest.mark.quick
+pytestmark = [pytest.mark.quick, pytest.mark.both_databases]
 
 
 class RestoreInterruptedError(Exception):

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
     from support.metadata.meta_database import Meta
 
-pytestmark = [pytest.mark.quick, pytest.mark.lengthy]
+pytestmark = [pytest.mark.both_databases, pytest.mark.quick, pytest.mark.lengthy]
 
 # More rows than fit in a single INSERT.
 FILES = 130

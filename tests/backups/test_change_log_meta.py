@@ -30,7 +30,7 @@ from support.metadata.meta_database import visitor
 from support.metadata.purchases import buy
 from support.processes.program import PATIENCE_S
 
-pytestmark = pytest.mark.quick
+pytestmark = [pytest.mark.quick, pytest.mark.both_databases]
 
 
 def write_full_backup():

@@ -19,7 +19,7 @@ from cloudgrpc.gateway.meta.db import is_postgres
 from cloudgrpc.gateway.meta.export.snapshot import open_backup
 from cloudgrpc.gateway.meta.models import DATABASE
 
-pytestmark = pytest.mark.quick
+pytestmark = [pytest.mark.quick, pytest.mark.both_databases]
 
 KEYRING = Keyring({"0a0a0a0a": b"m" * 32}, "0a0a0a0a")
 ACCOUNT_KEY = KEYRING.make_account_key(b"a" * 32)

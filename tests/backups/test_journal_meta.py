@@ -23,7 +23,7 @@ from support.metadata.meta_database import visitor
 from support.metadata.payments import GENEROUS_POLICY
 from support.metadata.purchases import MONTH, buy, order_transfer
 
-pytestmark = pytest.mark.quick
+pytestmark = [pytest.mark.quick, pytest.mark.both_databases]
 
 FREE_BYTES = 100
 PERMANENT_OFFER = StorageOffer("ever", "Ever", "", 20_000, 500, 500)

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.gateway.meta.backups.restore_mode import Reconciliation
 
-pytestmark = pytest.mark.quick
+pytestmark = [pytest.mark.quick, pytest.mark.both_databases]
 
 DAY = 24 * HOUR
 

@@ -27,7 +27,7 @@ from cloudgrpc.gateway.meta.replication import orphans
 from support.metadata.backups import distrust_clock
 from support.metadata.purchases import begin
 
-pytestmark = pytest.mark.quick
+pytestmark = [pytest.mark.quick, pytest.mark.both_databases]
 
 GRACE_US = 3 * DAY_US
 # Generations and positions come from the clock, so these are from a server whose clock is decades ahead.

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from cloudgrpc.gateway.meta.accounts.accounts import Caller
     from support.servers.postgres import Postgres
 
-pytestmark = pytest.mark.usefixtures("keyring")
+pytestmark = [pytest.mark.usefixtures("keyring"), pytest.mark.both_databases]
 
 FEW, PAGE = 300, 2
 

@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
     from support.clusters.cluster import LocalCluster
 
-pytestmark = [pytest.mark.quick, pytest.mark.usefixtures("keyring")]
+pytestmark = [pytest.mark.both_databases, pytest.mark.quick, pytest.mark.usefixtures("keyring")]
 
 DEMOTE = "SET default_transaction_read_only = on"
 

@@ -15,7 +15,7 @@ from support.processes.program import PATIENCE_S
 if TYPE_CHECKING:
     from support.metadata.meta_database import Meta
 
-pytestmark = [pytest.mark.quick, pytest.mark.lengthy]
+pytestmark = [pytest.mark.both_databases, pytest.mark.quick, pytest.mark.lengthy]
 
 HOUR_US = 3600 * 10**6
 

@@ -12,7 +12,7 @@ from cloudgrpc.gateway.meta.backups import restore_mode, revocation_replay
 from cloudgrpc.gateway.meta.db import now
 from support.metadata.meta_database import opened
 
-pytestmark = [pytest.mark.quick, pytest.mark.lengthy, pytest.mark.usefixtures("keyring")]
+pytestmark = [pytest.mark.both_databases, pytest.mark.quick, pytest.mark.lengthy, pytest.mark.usefixtures("keyring")]
 
 GUEST = hash_email("guest@example.org")
 

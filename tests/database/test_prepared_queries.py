@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
     from support.metadata.fixtures import Meta
 
-pytestmark = pytest.mark.quick
+pytestmark = [pytest.mark.quick, pytest.mark.both_databases]
 
 META = Path(prepared.__file__).parent
 SAMPLES = {"str": "x", "int": 1, "bool": True, "Sequence[str]": ["x"]}

@@ -8,7 +8,7 @@ from cloudgrpc.gateway.meta import schema
 from cloudgrpc.gateway.meta.links import invitation_limits
 from support.metadata.meta_database import opened
 
-pytestmark = [pytest.mark.quick, pytest.mark.lengthy, pytest.mark.usefixtures("keyring")]
+pytestmark = [pytest.mark.both_databases, pytest.mark.quick, pytest.mark.lengthy, pytest.mark.usefixtures("keyring")]
 
 OLD_ROWS = """
     INSERT INTO account (account_id, email, full_name, quota_bytes, used_bytes, reserved_bytes, root_id, created_at)

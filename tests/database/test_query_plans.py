@@ -75,7 +75,7 @@ if TYPE_CHECKING:
 
     from support.servers.postgres import Postgres
 
-pytestmark = [pytest.mark.quick, pytest.mark.usefixtures("keyring")]
+pytestmark = [pytest.mark.both_databases, pytest.mark.quick, pytest.mark.usefixtures("keyring")]
 
 # Tables where a full scan is allowed, because they stay small or because an operation needs all their rows.
 SCAN_ALLOWED = {

@@ -21,7 +21,7 @@ from cloudgrpc.gateway.meta.read_groups import MAX_RUNNING_GROUPS
 from support.processes.program import PATIENCE_S
 from support.runs.waiting import async_wait_until
 
-pytestmark = pytest.mark.quick
+pytestmark = [pytest.mark.quick, pytest.mark.both_databases]
 
 RANDOM = SqlStatement("SELECT random() + %s", order=[0])
 

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc import config
 
-pytestmark = [pytest.mark.quick, pytest.mark.usefixtures("keyring")]
+pytestmark = [pytest.mark.both_databases, pytest.mark.quick, pytest.mark.usefixtures("keyring")]
 
 STEPS = schema_steps.list_names()
 TYPES = {

@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
     from support.servers.postgres import Database, Postgres
 
-pytestmark = [pytest.mark.quick, pytest.mark.usefixtures("keyring")]
+pytestmark = [pytest.mark.both_databases, pytest.mark.quick, pytest.mark.usefixtures("keyring")]
 
 
 @pytest.fixture

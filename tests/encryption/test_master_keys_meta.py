@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
     from support.metadata.meta_database import Meta
 
-pytestmark = [pytest.mark.quick, pytest.mark.usefixtures("keyring")]
+pytestmark = [pytest.mark.both_databases, pytest.mark.quick, pytest.mark.usefixtures("keyring")]
 
 OLD, NEW = {"11111111": b"\x01" * 32}, {"22222222": b"\x02" * 32}
 

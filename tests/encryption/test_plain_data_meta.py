@@ -426,6 +426,7 @@ def test_chunk_left_by_crash_before_swap_is_garbage_collected(database: Meta, pl
 # Races
 
 
+@pytest.mark.both_databases
 @pytest.mark.lengthy
 def test_copies_made_during_encryption_share_key_and_chunks(database: Meta, alice: Caller, bob: Caller) -> None:
     for turn in range(4):
@@ -461,6 +462,7 @@ def test_copies_made_during_encryption_share_key_and_chunks(database: Meta, alic
     database.check_consistency(alice, bob)
 
 
+@pytest.mark.both_databases
 def test_swap_waits_for_copy_in_progress(database: Meta, alice: Caller, bob: Caller) -> None:
     file_id = put_plain(database, alice, "a", 10)
     database.run(sharing.share, alice, file_id, bob.email, Terms("read", None))
@@ -487,6 +489,7 @@ def test_swap_waits_for_copy_in_progress(database: Meta, alice: Caller, bob: Cal
     database.check_consistency(alice, bob)
 
 
+@pytest.mark.both_databases
 def test_deleting_file_during_swap_leaks_no_chunks(database: Meta, alice: Caller) -> None:
     for turn in range(4):
         file_id = put_plain(database, alice, f"a{turn}", 10)

@@ -109,6 +109,7 @@ def test_each_upload_gets_own_data_key_under_one_account_key(database: Meta, ali
     assert row.wrapped_key != another_row.wrapped_key
 
 
+@pytest.mark.both_databases
 def test_concurrent_first_uploads_create_one_account_key(database: Meta, alice: Caller) -> None:
     operations = [
         partial(
@@ -457,6 +458,7 @@ def test_upload_with_damaged_key_is_listed_and_can_be_cancelled(database: Meta, 
 # Number of SQL statements
 
 
+@pytest.mark.both_databases
 def test_encrypted_file_needs_no_extra_sql_statements(
     database: Meta, alice: Caller, caplog: pytest.LogCaptureFixture
 ) -> None:

@@ -105,6 +105,7 @@ def test_follower_sees_event_that_commits_later_with_lower_id(database: Meta, st
     assert slow_id < quick_id, "or the test would prove nothing"
 
 
+@pytest.mark.both_databases
 def test_concurrent_numbering_in_small_batches_gives_consecutive_numbers(database: Meta, start_number: int) -> None:
     for n in range(30):
         record(database, f"{n}")
@@ -117,6 +118,7 @@ def test_concurrent_numbering_in_small_batches_gives_consecutive_numbers(databas
     assert database.run(events.assign_numbers, 4) == (0, start_number + 30)
 
 
+@pytest.mark.both_databases
 def test_follower_sees_each_event_once_in_order_during_concurrent_writes(database: Meta, start_number: int) -> None:
     count, seen, after, is_over = 60, list[EventRecord](), start_number, threading.Event()
 
@@ -340,6 +342,7 @@ def listener(database: Meta) -> Iterator[EventListener]:
     database.database.notifier.set_listener(None)
 
 
+@pytest.mark.both_databases
 def test_notifier_fires_only_after_commit_that_recorded_events(database: Meta, listener: EventListener) -> None:
     seen: list[bool] = []
 

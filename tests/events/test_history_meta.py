@@ -223,6 +223,7 @@ def test_long_messages_shorten_page(database: Meta, monkeypatch: pytest.MonkeyPa
     assert len(read_history(database, alice)) == 7
 
 
+@pytest.mark.both_databases
 def test_legacy_events_get_code_and_path_appropriate_to_each_reader(database: Meta, alice: Caller, bob: Caller) -> None:
     def old_wording(message: str) -> str:
         message = re.sub("^the folder ", "folder ", message)

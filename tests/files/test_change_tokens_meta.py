@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from cloudgrpc.gateway.meta.accounts.accounts import Caller
     from cloudgrpc.gateway.meta.webdav.read_operations import DavResource
 
-pytestmark = pytest.mark.quick
+pytestmark = [pytest.mark.quick, pytest.mark.both_databases]
 
 ResourcesByPath = dict[tuple[str, ...], "DavResource"]
 

@@ -177,6 +177,7 @@ def test_duplicate_in_use_is_listed_before_older_duplicate(database, alice, bob,
     assert duplicate_paths(database, alice) == [["/folder/used", "/older"]]
 
 
+@pytest.mark.both_databases
 def test_concurrent_deletion_of_both_duplicates_rejects_one(database, alice, put):
     first_id = put("one", "equal")
     other_id = put("other", "equal")

@@ -210,6 +210,7 @@ def _create_writable_share(database: Meta, owner: Caller, grantee: Caller) -> st
     return folder
 
 
+@pytest.mark.both_databases
 def test_concurrent_copies_enforce_quota_exactly(database: Meta) -> None:
     carol = database.enroll(quota=100)
     folder = database.mkdir(carol, "folder")
@@ -224,6 +225,7 @@ def test_concurrent_copies_enforce_quota_exactly(database: Meta) -> None:
 # Races that could delete a chunk that a new copy needs
 
 
+@pytest.mark.both_databases
 @pytest.mark.lengthy
 def test_copy_racing_with_purge_and_sweep_is_complete_or_fails(database: Meta, alice: Caller, bob: Caller) -> None:
     for number in range(ROUNDS):
@@ -250,6 +252,7 @@ def _purge_and_sweep(person: Caller, entry_id: str) -> int:
     return size
 
 
+@pytest.mark.both_databases
 @pytest.mark.lengthy
 def test_copy_racing_with_version_pruning_is_complete(database: Meta, alice: Caller, bob: Caller) -> None:
     for number in range(ROUNDS):
@@ -268,6 +271,7 @@ def test_copy_racing_with_version_pruning_is_complete(database: Meta, alice: Cal
         database.check_consistency(alice, bob)
 
 
+@pytest.mark.both_databases
 def test_concurrent_copies_between_two_drives_do_not_deadlock(database: Meta, alice: Caller, bob: Caller) -> None:
     his, hers = database.mkdir(bob, "his"), database.mkdir(alice, "hers")
     database.run(sharing.share, bob, his, alice.email, WRITE)

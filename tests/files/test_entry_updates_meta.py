@@ -19,7 +19,7 @@ from trash.test_rewind_audiences_meta import create_link, visible_sizes
 if TYPE_CHECKING:
     from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
-pytestmark = pytest.mark.quick
+pytestmark = [pytest.mark.quick, pytest.mark.both_databases]
 
 
 @pytest.fixture

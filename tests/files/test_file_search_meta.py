@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from cloudgrpc.gateway.meta.accounts.accounts import Caller
     from cloudgrpc.gateway.meta.files.file_search import SearchHit
 
-pytestmark = pytest.mark.quick
+pytestmark = [pytest.mark.quick, pytest.mark.both_databases]
 
 ANYTHING = SearchFilter(None, "", "", None, None)
 

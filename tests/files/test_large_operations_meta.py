@@ -115,6 +115,7 @@ def count(database: Meta, source: str) -> int:
     return database.rows(f"SELECT COUNT(*) FROM {source}")[0][0]
 
 
+@pytest.mark.both_databases
 @pytest.mark.lengthy
 def test_row_limit_rejects_oversized_transaction(database: Meta, alice: Caller) -> None:
     if database.is_postgres:

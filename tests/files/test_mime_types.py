@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 import requests
 
 from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE
@@ -10,6 +11,8 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.cookie_client import CookieClient
 from support.clients.grpc_user import small_file
 from support.processes.program import ROOT
+
+pytestmark = pytest.mark.both_databases
 
 TYPES = {
     "a.JPG": "image/jpeg",

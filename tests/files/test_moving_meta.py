@@ -137,6 +137,7 @@ def test_move_checks_depth_even_when_path_gets_shorter(database: Meta, alice: Ca
     assert move(database, alice, top, target, "x", limits=DriveLimits(3, 100)) == "/t/u/x"
 
 
+@pytest.mark.both_databases
 def test_concurrent_moves_that_would_form_cycle_let_one_succeed(database: Meta, alice: Caller) -> None:
     for number in range(ROUNDS):
         a_id, b_id = database.mkdir(alice, f"one{number}"), database.mkdir(alice, f"two{number}")
@@ -153,6 +154,7 @@ def test_concurrent_moves_that_would_form_cycle_let_one_succeed(database: Meta, 
         )
 
 
+@pytest.mark.both_databases
 def test_three_concurrent_circular_moves_leave_all_folders_reachable(database: Meta, alice: Caller) -> None:
     for number in range(ROUNDS):
         ids = [database.mkdir(alice, f"{name}{number}") for name in "abc"]
@@ -162,6 +164,7 @@ def test_three_concurrent_circular_moves_leave_all_folders_reachable(database: M
             get_path(database, alice, folder_id)
 
 
+@pytest.mark.both_databases
 def test_move_racing_with_target_deletion_either_fails_or_ends_in_trash(database: Meta, alice: Caller) -> None:
     for number in range(ROUNDS):
         target, file_id = database.mkdir(alice, "target"), database.put(alice, f"file{number}", 1)
@@ -178,6 +181,7 @@ def test_move_racing_with_target_deletion_either_fails_or_ends_in_trash(database
     database.check_consistency(alice)
 
 
+@pytest.mark.both_databases
 def test_concurrent_renames_to_same_name_let_one_succeed(database: Meta, alice: Caller) -> None:
     ids = [database.put(alice, f"file{n}", 1) for n in range(4)]
     results = database.race(
@@ -237,6 +241,7 @@ def test_delete_by_grantee_goes_to_owners_trash_and_records_actor(database: Meta
     assert event.message == "/secret/shared/file was moved to the trash"
 
 
+@pytest.mark.both_databases
 def test_concurrent_purges_free_bytes_once(database: Meta, alice: Caller) -> None:
     for number in range(ROUNDS):
         folder = database.mkdir(alice, f"folder{number}")

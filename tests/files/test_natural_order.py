@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from cloudgrpc.gateway.meta.accounts.accounts import Caller
     from support.metadata.meta_database import Meta
 
-pytestmark = pytest.mark.quick
+pytestmark = [pytest.mark.quick, pytest.mark.both_databases]
 
 ORDERED = [
     *("_draft", "(old)", "🐍", "1", "02", "2", "10", "99999999999999999999999", "a", "a b", "a_b", "a-b", "a.b", "a1"),

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from cloudgrpc.gateway.meta.accounts.accounts import Caller
     from cloudgrpc.gateway.meta.files.folder_lists import FolderPage
 
-pytestmark = pytest.mark.quick
+pytestmark = [pytest.mark.quick, pytest.mark.both_databases]
 
 NAMES = st.text("aAäz0 .-", min_size=1, max_size=3)
 

@@ -27,7 +27,7 @@ from cloudgrpc.gateway.meta.photos import video_copies
 from support.metadata.backups import another_database
 from support.metadata.meta_database import database_settings, opened
 
-pytestmark = [pytest.mark.quick, pytest.mark.parametrize("engine", ["sqlite", "postgres"])]
+pytestmark = [pytest.mark.both_databases, pytest.mark.quick, pytest.mark.parametrize("engine", ["sqlite", "postgres"])]
 
 OLD_SCHEMA = "0018_bad_days"
 BACKUP_TABLES = ("cluster", "account", "entry", "version", "media", "wanted_copy", "payment")

@@ -24,7 +24,7 @@ from cloudgrpc.gateway.meta.db import now
 from cloudgrpc.gateway.meta.jobs import queue
 from support.metadata.purchases import buy
 
-pytestmark = pytest.mark.quick
+pytestmark = [pytest.mark.quick, pytest.mark.both_databases]
 
 SUBJECT = "film"
 

@@ -24,6 +24,7 @@ if TYPE_CHECKING:
 NODES = ["node1", "node2", "node3"]
 
 pytestmark = [
+    pytest.mark.both_databases,
     pytest.mark.quick,
     pytest.mark.usefixtures("keyring"),
     pytest.mark.usefixtures("unsealed"),

@@ -84,6 +84,7 @@ def test_join_code_is_bound_to_first_key_which_can_retry(database: Meta) -> None
     database.run(certificates.redeem_join_code, CODE, "node4", KEY)
 
 
+@pytest.mark.both_databases
 def test_concurrent_use_of_join_code_succeeds_for_only_one_key(database: Meta) -> None:
     invite(database)
     results = database.race(
@@ -230,6 +231,7 @@ def test_join_fails_if_code_is_revoked_during_signing(database: Meta) -> None:
     assert database.run(Certificate.select().count) == 0
 
 
+@pytest.mark.both_databases
 def test_concurrent_revocation_and_renewal_leave_no_valid_certificate(database: Meta) -> None:
     invite(database)
     join(database, "a1")
@@ -243,6 +245,7 @@ def test_concurrent_revocation_and_renewal_leave_no_valid_certificate(database: 
     assert not any(listing.is_valid(cert) for cert in listing.certificates)
 
 
+@pytest.mark.both_databases
 def test_concurrent_revocation_and_join_leave_no_valid_certificate(database: Meta) -> None:
     invite(database)
     database.run(certificates.redeem_join_code, CODE, "node4", KEY)

@@ -94,6 +94,7 @@ def test_last_remaining_node_cannot_be_drained(database: Meta, alice: Caller) ->
     assert database.digest() == before
 
 
+@pytest.mark.both_databases
 def test_concurrent_drains_of_all_nodes_leave_one_node(database: Meta, alice: Caller) -> None:
     results = database.race([functools.partial(node_admin.drain, item, 2, KEY) for item in NODES])
     assert Counter(type(item).__name__ for item in results) == {"DrainResult": 2, "LastNode": 1}
@@ -252,6 +253,7 @@ def test_acknowledgement_from_removed_node_is_ignored(database: Meta, alice: Cal
     database.check_consistency(alice)
 
 
+@pytest.mark.both_databases
 def test_commit_racing_node_removal_keeps_quorum_or_fails(database: Meta, alice: Caller) -> None:
     for turn in range(4):
         database.add_node("going", instance_id=f"folder{turn}")

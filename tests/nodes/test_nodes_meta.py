@@ -90,6 +90,7 @@ def test_node_capacity_is_added_to_pool_immediately_and_only_once(database: Meta
     assert database.events("node.joined") == 2
 
 
+@pytest.mark.both_databases
 def test_concurrent_registrations_add_each_node_once(database: Meta) -> None:
     same = [functools.partial(nodes.register, node_registration("node1"))] * 4
     others = [functools.partial(nodes.register, node_registration(f"other{n}")) for n in range(4)]
@@ -106,6 +107,7 @@ def test_other_instance_cannot_take_id_of_online_node(database: Meta, alice: Cal
     assert database.digest() == before
 
 
+@pytest.mark.both_databases
 def test_concurrent_claims_on_offline_node_id_have_one_winner(database: Meta, alice: Caller) -> None:
     database.set_offline("node1")
     results = database.race(
@@ -225,6 +227,7 @@ def test_removed_folder_is_rejected_under_any_id_but_new_folder_is_accepted(data
     assert get_node(database, "node1").is_online
 
 
+@pytest.mark.both_databases
 def test_registration_racing_removal_leaves_node_removed(database: Meta, alice: Caller) -> None:
     for attempt in range(5):
         database.add_node(f"gone{attempt}")
@@ -259,6 +262,7 @@ def test_heartbeat_from_unknown_node_or_folder_is_rejected(database: Meta, alice
     assert database.digest() == before
 
 
+@pytest.mark.both_databases
 def test_silent_node_is_marked_offline_once(database: Meta, alice: Caller) -> None:
     database.age("node", "last_heartbeat_at", HOUR + SECOND, "node_id = 'node1'")
     database.age("node", "last_heartbeat_at", HOUR // 2, "node_id = 'node2'")
@@ -271,6 +275,7 @@ def test_silent_node_is_marked_offline_once(database: Meta, alice: Caller) -> No
     assert database.read(nodes.get_pool_capacity) == 3 * GB  # offline nodes count, because quotas rely on them
 
 
+@pytest.mark.both_databases
 def test_lease_has_one_holder_until_it_expires(database: Meta) -> None:
     def take(holder: str) -> functools.partial[set[str]]:
         return functools.partial(nodes.acquire_leases, ["upkeep"], holder, HOUR)
@@ -464,6 +469,7 @@ def test_bad_copy_is_dropped_once_enough_good_copies_exist(database: Meta, alice
     assert database.read(copies.find_replaced_bad_copies, 2, 10) == []
 
 
+@pytest.mark.both_databases
 def test_concurrent_add_good_and_mark_bad_each_take_effect_once(database: Meta, alice: Caller) -> None:
     chunk_id = put(database, alice, "node1")
     operations = [functools.partial(copies.record_good_copy, chunk_id, "node2")] * 3

@@ -5,6 +5,8 @@ from __future__ import annotations
 import importlib
 from functools import partial
 
+import pytest
+
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.files.attributes import FileAttributes
 from cloudgrpc.core.jobs import PREVIEW, VIDEO_COPY
@@ -67,6 +69,7 @@ def test_preview_queue_is_round_robin_by_account_with_newest_photo_first(databas
     assert database.read(queue.find_next_due, PREVIEW, bob.account_id).account_id == bob.account_id
 
 
+@pytest.mark.both_databases
 def test_only_one_gateway_can_claim_a_version(database, alice):
     claim = partial(backlog.claim, add_photo(database, alice).version_id)
     assert sum(result is not None for result in database.race([claim] * 4)) == 1
@@ -198,6 +201,7 @@ def test_lost_preview_is_requeued_and_not_counted_as_lost_file(database, alice):
     make_previews(database, file)
 
 
+@pytest.mark.both_databases
 def test_upgrade_queues_previews_for_existing_photos(database, alice):
     file = add_photo(database, alice, "IMG-20230704-WA0007.jpg")
     database.put(alice, "notes.txt", 100)
@@ -211,6 +215,7 @@ def read_date(database, person, file):
     return dates.format_iso(database.read(files.find_file, person, file.file_id).media.taken_at)
 
 
+@pytest.mark.both_databases
 def test_upgrade_rereads_undated_camcorder_videos_and_likely_motion_photos(database, alice):
     reread = {
         "00001.MTS": 100,
@@ -240,6 +245,7 @@ def test_failed_preview_is_retried_once_per_new_decoder(database, alice):
         assert media_states(database) == [expected]
 
 
+@pytest.mark.both_databases
 def test_upgrade_rereads_undated_photos_without_losing_previews(database, alice):
     file = add_photo(database, alice)
     old = make_previews(database, file)
@@ -271,6 +277,7 @@ def test_corrected_date_survives_decoding_sidecar_mtime_change_and_new_version(d
     database.check_totals()
 
 
+@pytest.mark.both_databases
 def test_upgrade_queues_existing_sidecar_files(database, alice):
     sidecar = add_photo(database, alice, "a.jpg.json")
     database.put(alice, "package.json", 100)
@@ -291,6 +298,7 @@ def request_video_copy(database, person, name, duration_ms=1000):
     return queue.DueJob(person.account_id, version_id)
 
 
+@pytest.mark.both_databases
 def test_reread_video_keeps_its_small_copy(database, alice):
     version_id = request_video_copy(database, alice, "a.mp4").subject
     copy = StoredRendition(-1000, 10, plan_previews(database)[0].chunk)
@@ -310,6 +318,7 @@ def test_video_copy_queue_is_round_robin_and_short_videos_skip_ahead(database, a
     assert database.read(video_copies.find_next_due, "", video_copies.VideoCopyLimits(100, 60_000)) == short
 
 
+@pytest.mark.both_databases
 def test_video_copy_is_claimed_by_one_gateway_and_fails_after_repeated_crashes(database, alice):
     due = request_video_copy(database, alice, "a.mp4", 1)
     database.run(lambda: Account.update(quota_bytes=1 << 30).execute())

@@ -24,7 +24,7 @@ from cloudgrpc.gateway.meta.sharing import sharing
 from support.metadata.meta_database import KEEP, LIMITS
 from support.metadata.migrations import run_fill
 
-pytestmark = pytest.mark.quick
+pytestmark = [pytest.mark.quick, pytest.mark.both_databases]
 
 IN_1987 = parse_timestamp_us("1987-05-01T12:00:00Z", "")
 IN_2019 = parse_timestamp_us("2019-05-01T12:00:00Z", "")

@@ -233,6 +233,7 @@ def test_large_cluster_without_totals_is_read_in_batches(
     assert 0 < max(sizes) <= 40
 
 
+@pytest.mark.both_databases
 @pytest.mark.lengthy
 def test_range_stored_concurrently_by_several_gateways_is_counted_once(database: Meta, alice: Caller) -> None:
     database.run(generated.files, alice.account_id, FILES, 4 * FILES, len(NODES))
@@ -321,6 +322,7 @@ def postgres_meta(postgres: Postgres, tmp_path_factory: pytest.TempPathFactory) 
         yield meta
 
 
+@pytest.mark.both_databases
 @pytest.mark.lengthy
 def test_maintenance_reads_do_not_scale_with_cluster_size(database: Meta, alice: Caller) -> None:
     def idle_round() -> None:

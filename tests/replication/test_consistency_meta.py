@@ -18,7 +18,7 @@ from support.metadata.meta_database import KEEP, LIMITS, Meta, plan
 if TYPE_CHECKING:
     from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
-pytestmark = pytest.mark.quick
+pytestmark = [pytest.mark.quick, pytest.mark.both_databases]
 
 
 @pytest.fixture

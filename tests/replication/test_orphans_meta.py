@@ -127,6 +127,7 @@ def test_orphans_over_batch_limit_are_marked_in_later_runs(database: Meta, alice
     assert marked_chunks(database, limit=3) < gone
 
 
+@pytest.mark.both_databases
 def test_concurrent_leaders_mark_each_orphan_copy_once(database: Meta, alice: Caller) -> None:
     for _ in range(5):
         database.orphan(alice, on=["node1", "node2"])
@@ -334,6 +335,7 @@ def test_stray_marked_for_deletion_does_not_become_copy_to_verify(database: Meta
     assert marked_chunks(database) == {chunk_id}
 
 
+@pytest.mark.both_databases
 def test_inventory_concurrent_with_upload_commits_finds_no_strays(database: Meta, alice: Caller) -> None:
     listed: list[str] = []
     for _ in range(4):

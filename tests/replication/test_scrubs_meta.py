@@ -134,6 +134,7 @@ def test_requested_scrub_restarts_immediately_and_supersedes_running_pass(databa
     assert database.events("scrub.asked") == 2
 
 
+@pytest.mark.both_databases
 def test_concurrent_leaders_begin_and_end_only_one_scrub_pass(database: Meta, alice: Caller) -> None:
     began = database.race([functools.partial(scrubs.start_pass, "node1")] * 4)
     assert len(set(began)) == 1

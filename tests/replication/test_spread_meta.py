@@ -249,6 +249,7 @@ def test_bad_copy_of_unused_chunk_is_deleted_if_another_node_has_a_good_copy(dat
     assert database.read(orphans.list_pending_deletions, "node1", 10) == [gone]
 
 
+@pytest.mark.both_databases
 def test_concurrent_surplus_deletions_leave_enough_copies(database: Meta, alice: Caller) -> None:
     """If two gateways both think they're the leader, they may choose different copies of the same chunk."""
     chunk_ids = [put(database, alice, *NODES[:3]) for _ in range(6)]
@@ -266,6 +267,7 @@ def test_concurrent_surplus_deletions_leave_enough_copies(database: Meta, alice:
         assert sorted(map(str, states)) == ["doomed", "good", "good"]
 
 
+@pytest.mark.both_databases
 def test_copy_turning_bad_during_surplus_deletion_never_loses_data(database: Meta, alice: Caller) -> None:
     for _ in range(6):
         chunk_id = put(database, alice, "node1", "node2")

@@ -3,6 +3,7 @@
 import runpy
 import subprocess
 import sys
+import tomllib
 
 import pytest
 
@@ -24,9 +25,14 @@ def test_ci_runs_every_check_once(monkeypatch):
     monkeypatch.setattr(sys, "path", [*sys.path])
     script = runpy.run_path(str(ROOT / "scripts" / "test.py"))
     select_checks, all_checks = script["select_checks"], script["list_checks"]()
-    assert sorted([*select_checks([]), *select_checks(["--rest"])]) == sorted(all_checks)
-    assert "mypy" not in select_checks([])
-    assert select_checks(["--quick"]) == select_checks(["--full"]) == all_checks
+    assert sorted([*select_checks(is_ci=False), *select_checks(is_ci=True)]) == sorted(all_checks)
+    assert "mypy" not in select_checks(is_ci=False)
+
+
+def test_modules_that_need_full_coverage_exist():
+    """coverage silently ignores a module that has moved."""
+    settings = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))
+    assert [path for path in settings["tool"]["coverage"]["run"]["include"] if not (ROOT / path).is_file()] == []
 
 
 @pytest.mark.lengthy

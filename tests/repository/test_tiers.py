@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import re
 import subprocess
 import sys
 from typing import TYPE_CHECKING
@@ -27,6 +26,13 @@ def test_plain(): ...
 @mark.parametrize("engine", ["sqlite", "postgres"])
 def test_quick(engine): ...
 @mark.quick
+@mark.both_databases
+def test_locks(database): ...
+def test_cluster(anna): ...
+@mark.quick
+@mark.parametrize("database", ["postgres"], indirect=True)
+def test_only_on(database): ...
+@mark.quick
 @mark.lengthy
 def test_lengthy(): ...
 @mark.story
@@ -42,9 +48,9 @@ def test_executable(): ...
 @mark.release
 def test_wine(): ...
 """
-DEFAULT = {"quick[sqlite]", "story"}
-FULL = DEFAULT | {"plain", "lengthy", "quick[postgres]", "sample[1]"}
-RELEASE = {"slow", "sample[2]", "executable", "wine"}
+DEFAULT = {"quick[sqlite]", "locks[sqlite]", "story"}
+CI = {"plain", "lengthy", "locks[postgres]", "cluster[sqlite]", "only_on[postgres]", "sample[1]"}
+RELEASE = {"slow", "quick[postgres]", "cluster[postgres]", "sample[2]", "executable", "wine"}
 
 
 def run_pytest(folder, words):
@@ -70,16 +76,14 @@ def collect(folder, words):
 @pytest.mark.parametrize(
     ("words", "expected"),
     [
-        (["--quick"], {"quick[sqlite]"}),
         ([], DEFAULT),
-        (["--full"], FULL),
-        (["--rest"], FULL - DEFAULT),
+        (["--ci"], CI),
         (["--release"], RELEASE),
-        (["--soak"], FULL | RELEASE - {"executable"} | {"sample[0]"}),
-        (["test_marked.py"], FULL | RELEASE),
+        (["--soak"], DEFAULT | CI | RELEASE - {"executable"} | {"sample[0]"}),
+        (["test_marked.py"], DEFAULT | CI | RELEASE),
         (["-k", "test_slow"], {"slow"}),
     ],
-    ids=["quick", "default", "full", "rest", "release", "soak", "path", "name"],
+    ids=["default", "ci", "release", "soak", "path", "name"],
 )
 def test_tier_selects_tests_by_marker(tmp_path: Path, words: list[str], expected: set[str]) -> None:
     (tmp_path / "test_marked.py").write_text(MARKED_TESTS)
@@ -89,44 +93,7 @@ def test_tier_selects_tests_by_marker(tmp_path: Path, words: list[str], expected
 def test_ci_runs_the_slow_tests_of_critical_topics(tmp_path):
     (tmp_path / "tests" / "payments").mkdir(parents=True)
     (tmp_path / "tests" / "payments" / "test_marked.py").write_text(MARKED_TESTS)
-    assert set(collect(tmp_path, ["--rest"])) == FULL - DEFAULT | {"slow", "sample[2]"}
-
-
-def write_tests(path, mark, *functions):
-    path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_text("\n".join(["import pytest, threading", f"pytestmark = pytest.mark.{mark}", *functions]))
-
-
-def test_ci_keeps_one_postgresql_case_per_cluster_file(tmp_path):
-    for topic in ("links", "payments"):
-        cluster_tests = [f"def test_{topic}_{number}(anna): ..." for number in (1, 2)]
-        others = ["def test_metadata(database): ...", "def test_only_on_postgresql(cluster, postgres): ..."]
-        write_tests(tmp_path / "tests" / topic / "test_both.py", "on_disk", *cluster_tests, *others)
-    assert collect(tmp_path, ["--release"]) == ["links_2[postgres]", "payments_2[postgres]"]
-
-
-def test_samples_are_one_case_of_each_file_that_ci_would_never_run(tmp_path):
-    (tmp_path / "test_marked.py").write_text(MARKED_TESTS)
-    write_tests(tmp_path / "test_long.py", "release", "def test_long(): ...")
-    slow_tests = ["def test_machine(world): ...", "def test_first(): ...", "def test_second(): ..."]
-    write_tests(tmp_path / "test_slow.py", "slow", "@pytest.mark.soak\ndef test_soak(): ...", *slow_tests)
-    write_tests(tmp_path / "tests" / "docker" / "test_engine.py", "release", "def test_engine(): ...")
-    assert collect(tmp_path, ["--samples"]) == ["first", "long"]
-
-
-def test_samples_stop_at_time_limit_and_list_the_files_left(tmp_path):
-    write_tests(
-        tmp_path / "test_endless.py", "slow", "@pytest.mark.timeout(0)\ndef test_endless(): threading.Event().wait()"
-    )
-    write_tests(tmp_path / "test_later.py", "slow", "def test_later(): ...")
-    result = run_pytest(tmp_path, ["--samples", "--minutes=0.05", "-rs"])
-    assert result.returncode == 0, result.stdout
-    assert re.findall(r"(test_\w+)\.py.*time ran out", result.stdout) == ["test_endless", "test_later"]
-
-
-def test_sample_that_fails_in_time_fails_the_run(tmp_path):
-    write_tests(tmp_path / "test_broken.py", "slow", "def test_broken(): assert False")
-    assert run_pytest(tmp_path, ["--samples", "--minutes=9"]).returncode == 1
+    assert set(collect(tmp_path, ["--ci"])) == CI | {"slow", "sample[2]"}
 
 
 def test_files_with_longest_tests_run_first_and_are_not_split(tmp_path):

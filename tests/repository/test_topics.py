@@ -7,7 +7,6 @@ import sys
 import pytest
 
 from support.processes.program import ROOT
-from support.runs.samples import SPECIAL_PATHS
 from support.runs.tiers import CRITICAL_PATHS
 
 pytestmark = pytest.mark.quick
@@ -74,8 +73,8 @@ def test_ci_script_offers_every_release_part():
     assert usage.stderr.rpartition(":")[2].split() == evaluate_with_topics(ROOT, "topics.RELEASE_PARTS")
 
 
-def test_critical_and_special_paths_exist():
-    for prefix in (*CRITICAL_PATHS, *SPECIAL_PATHS):
+def test_critical_paths_exist():
+    for prefix in CRITICAL_PATHS:
         path, _, test = prefix.partition("::")
         assert (ROOT / path).exists()
         assert not test or f"def {test}" in (ROOT / path).read_text(encoding="utf-8")

@@ -10,7 +10,7 @@ from cloudgrpc.gateway.meta.s3 import listing
 from support.metadata.large_folder import add_folders_statement, clone_statements
 from support.metadata.query_cost import measure_work
 
-pytestmark = [pytest.mark.quick, pytest.mark.lengthy]
+pytestmark = [pytest.mark.both_databases, pytest.mark.quick, pytest.mark.lengthy]
 
 PAGE_SIZE = 5
 # For each letter. A query that skips or sorts these keys takes at least one step for each.

@@ -8,7 +8,7 @@ from cloudgrpc.core.s3.listing import ListingQuery
 from cloudgrpc.gateway.meta.files import tree
 from cloudgrpc.gateway.meta.s3 import listing
 
-pytestmark = pytest.mark.quick
+pytestmark = [pytest.mark.quick, pytest.mark.both_databases]
 
 KEYS = [
     *("a.b/x", "a-", "a/x", "a/y/z", "a/y.z", "a0", "a b/c-d", "A", "b/c/d/e-f", "b/c/d/e-g", "b/c.d"),

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from cloudgrpc.gateway.meta.accounts.accounts import Caller
     from support.metadata.meta_database import Meta
 
-pytestmark = pytest.mark.quick
+pytestmark = [pytest.mark.quick, pytest.mark.both_databases]
 
 
 @pytest.fixture

@@ -20,7 +20,7 @@ from support.metadata.backups import another_database, back_up, restore
 from support.metadata.meta_database import sealing_with
 from support.metadata.query_cost import measure_work
 
-pytestmark = pytest.mark.quick
+pytestmark = [pytest.mark.quick, pytest.mark.both_databases]
 
 OLD_KEY = {"0b0b0b0b": bytes([11]) * 32}
 NEW_KEY = {"0c0c0c0c": bytes([12]) * 32}

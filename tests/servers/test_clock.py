@@ -49,7 +49,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-pytestmark = [pytest.mark.quick, pytest.mark.usefixtures("keyring")]
+pytestmark = [pytest.mark.both_databases, pytest.mark.quick, pytest.mark.usefixtures("keyring")]
 
 REAL_NS = time.time_ns
 GRACE_US = 3 * DAY_US

@@ -68,6 +68,7 @@ def test_admission_is_limited_per_iteration_and_flood_does_not_delay_other_addre
     assert overload.turns.taken == 0
 
 
+@pytest.mark.both_databases
 @pytest.mark.quick
 def test_unauthenticated_calls_fill_queue_and_every_gateway_warns_of_rejections(database: Meta, clock: Any) -> None:
     db, may_end = database.database, threading.Event()

@@ -18,6 +18,8 @@ from support.clusters.settings import IDLE
 from support.metadata.meta_database import opened
 from support.processes.program import free_port
 
+pytestmark = pytest.mark.both_databases
+
 DAY_S = 86_400
 BEHIND_PROXY = config.Config(gateway=config.Gateway(behind_proxy=True))
 

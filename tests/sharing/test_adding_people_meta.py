@@ -33,6 +33,7 @@ def office(database):
     return Office(database)
 
 
+@pytest.mark.both_databases
 @pytest.mark.lengthy
 def test_adding_list_to_large_share_reads_members_a_few_times_and_keeps_to_the_limit(new_database):
     owner = new_database.enroll(quota=1)

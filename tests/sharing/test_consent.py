@@ -149,6 +149,7 @@ def test_ended_share_stays_listed_for_apps_but_inaccessible_for_30_days(
     assert list_dav(database, bob) == []
 
 
+@pytest.mark.both_databases
 @pytest.mark.lengthy
 def test_pending_shares_do_not_slow_down_polling_or_listing(database: Meta, alice: Caller, bob: Caller) -> None:
     if database.is_postgres:

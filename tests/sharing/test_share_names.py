@@ -77,6 +77,7 @@ def test_lookalike_share_names_are_numbered(database: Meta, alice: Caller, bob: 
     assert set(ids_by_name(database, bob)) == {"Q 1", "Q\N{NO-BREAK SPACE}1 (2)"}
 
 
+@pytest.mark.both_databases
 def test_concurrent_shares_get_different_names(database: Meta, alice: Caller, bob: Caller) -> None:
     database.race([partial(sharing.share, alice, make_folder(database, alice), bob.email, READ) for _ in range(6)])
     assert len(ids_by_name(database, bob)) == 6
@@ -108,6 +109,7 @@ def test_share_names_follow_recipient_and_stay_reserved_when_owner_email_is_reus
     assert ids_by_name(database, bob) == {"Reports (2)": existing, "Reports (3)": waiting, "Reports (4)": later}
 
 
+@pytest.mark.both_databases
 def test_shares_from_version_0_2_keep_their_names(database: Meta, alice: Caller, bob: Caller) -> None:
     trashed, first, second = (make_folder(database, alice) for _ in range(3))
     database.mkdir(bob, "shared")
@@ -133,6 +135,7 @@ def test_shares_of_disabled_owner_work_again_once_enabled(database: Meta, alice:
     assert database.read(tree.resolve_entry, bob, folder_id).permission == "write"
 
 
+@pytest.mark.both_databases
 def test_upgrade_renames_entries_and_shares_with_noncharacters(database: Meta, alice: Caller, bob: Caller) -> None:
     ids = [database.mkdir(alice, name) for name in ("a_b", "a\ufffeb", "c\U0001ffff")]
     share(database, alice, ids[2], bob.email, READ)

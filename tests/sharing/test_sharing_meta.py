@@ -90,6 +90,7 @@ def test_sharing_again_updates_existing_share(database: Meta, alice: Caller, bob
     assert (database.events("share.made"), database.events("share.changed")) == (1, 2)
 
 
+@pytest.mark.both_databases
 def test_concurrent_shares_of_same_entry_create_one_share(database: Meta, alice: Caller, bob: Caller) -> None:
     file_id = database.put(alice, "a", 1)
     share_ids = database.race([partial(sharing.share, alice, file_id, bob.email, terms) for terms in [READ, WRITE] * 4])
@@ -270,6 +271,7 @@ def test_upload_cannot_commit_after_share_is_removed_or_made_read_only(
     assert database.run(Entry.select().where(Entry.kind == "file").count) == 0
 
 
+@pytest.mark.both_databases
 def test_unshare_waits_for_member_change_that_passed_permission_check(
     database: Meta, alice: Caller, bob: Caller
 ) -> None:

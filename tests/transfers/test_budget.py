@@ -128,6 +128,7 @@ def test_reads_of_100_accounts_finish_while_event_loop_is_blocked(database: Meta
     asyncio.run(work())
 
 
+@pytest.mark.both_databases
 def test_long_reads_of_one_account_do_not_delay_another_account(database: Meta) -> None:
     async def work() -> None:
         release = threading.Event()
@@ -143,6 +144,7 @@ def test_long_reads_of_one_account_do_not_delay_another_account(database: Meta) 
     asyncio.run(work())
 
 
+@pytest.mark.both_databases
 def test_sqlite_download_is_not_delayed_by_own_accounts_long_reads(
     database: Meta, gateway: Gateway, alice: Caller
 ) -> None:

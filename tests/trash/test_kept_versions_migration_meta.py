@@ -14,7 +14,7 @@ from support.metadata.backup_keys import add_backup_key, list_kept, version_size
 from support.metadata.meta_database import LIMITS
 from support.metadata.migrations import run_fill
 
-pytestmark = pytest.mark.quick
+pytestmark = [pytest.mark.quick, pytest.mark.both_databases]
 
 DRAFT, FINAL, BY_KEY = 10, 20, 5
 

@@ -127,6 +127,7 @@ def test_shared_folder_alarm_ignores_small_share_of_folder_and_owner_device(
     assert emails_after_pause(database) == []
 
 
+@pytest.mark.both_databases
 @pytest.mark.lengthy
 def test_mass_change_check_does_not_read_folder_contents_in_write(new_database: Meta) -> None:
     def measure_check(file_count: int) -> int:

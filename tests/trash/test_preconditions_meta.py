@@ -98,6 +98,7 @@ def test_purge_of_live_folder_rejects_only_changes_inside_it(database: Meta, ali
     assert database.run(changes.purge, alice, folder_id, current) == 10
 
 
+@pytest.mark.both_databases
 def test_concurrent_restore_and_purge_never_both_succeed(database: Meta, alice: Caller) -> None:
     for number in range(5):
         file_id = database.put(alice, f"file {number}", 1)
@@ -231,6 +232,7 @@ def test_account_removal_rejects_account_changed_since_view(database: Meta, alic
         database.read(users.find, alice.email)
 
 
+@pytest.mark.both_databases
 @pytest.mark.parametrize("target", ["folder", "account"])
 def test_deletion_notices_change_earlier_in_same_commit(database: Meta, alice: Caller, target: str) -> None:
     if database.is_postgres:

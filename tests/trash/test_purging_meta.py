@@ -100,6 +100,7 @@ def test_shared_chunk_becomes_unreferenced_when_last_file_is_purged(database: Me
     database.check_consistency(alice)
 
 
+@pytest.mark.both_databases
 def test_concurrent_sweeps_release_each_chunk_exactly_once(database: Meta, alice: Caller) -> None:
     for number in range(4):
         file_id = database.put(alice, "file", 5, 5)
@@ -113,6 +114,7 @@ def test_concurrent_sweeps_release_each_chunk_exactly_once(database: Meta, alice
         assert database.run(Chunk.select().where(Chunk.unreferenced_at.is_null(False)).count) == 2 * (number + 1)
 
 
+@pytest.mark.both_databases
 def test_concurrent_release_of_last_two_references_marks_chunk_unreferenced(database: Meta, alice: Caller) -> None:
     for number in range(6):
         file_id = database.put(alice, f"file{number}", 5, 5)

@@ -1,6 +1,6 @@
 """Test nightly restic backups of a fixed-size data set, through rclone and WebDAV.
 
-The tests replay restic_nights.txt, which `RECORD_RESTIC=1 python3 scripts/test.py --release -k record_restic`
+The tests replay restic_nights.txt, which `RECORD_RESTIC=1 python3 scripts/test.py -k record_restic`
 regenerates. test_backup_month.py runs the real programs.
 """
 

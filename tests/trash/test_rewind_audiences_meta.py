@@ -245,7 +245,6 @@ def test_file_is_not_restored_by_default_into_folder_since_moved_under_link(data
     )
 
 
-@pytest.mark.lengthy
 @pytest.mark.parametrize("deleted", ["the photo", "its folder"])
 @pytest.mark.parametrize("way", ["restore", "restore to a folder", "rewind with consent"])
 def test_photo_returns_to_album_linked_after_its_deletion_only_with_consent(

@@ -241,6 +241,7 @@ def test_failed_restore_leaves_trash_unchanged(database: Meta, alice: Caller, bo
 # Races
 
 
+@pytest.mark.both_databases
 def test_concurrent_restore_and_purge_leave_entry_purged(database: Meta, alice: Caller) -> None:
     for _ in range(ROUNDS):
         folder = database.mkdir(alice, "folder")
@@ -255,6 +256,7 @@ def test_concurrent_restore_and_purge_leave_entry_purged(database: Meta, alice: 
         database.check_consistency(alice)
 
 
+@pytest.mark.both_databases
 def test_restore_while_emptying_trash_leaves_file_live_or_deleted(database: Meta, alice: Caller) -> None:
     for _ in range(ROUNDS):
         file_id = put_in_trash(database, alice, "file", 10)
@@ -276,6 +278,7 @@ def test_restore_while_emptying_trash_leaves_file_live_or_deleted(database: Meta
         database.check_consistency(alice)
 
 
+@pytest.mark.both_databases
 def test_concurrent_restores_of_same_name_get_distinct_names(database: Meta, alice: Caller) -> None:
     ids = [put_in_trash(database, alice, "file", 1) for _ in range(4)]
     paths = database.race([partial(trash.restore, alice, file_id, RESOLVE_CONFLICTS, LIMITS) for file_id in ids])

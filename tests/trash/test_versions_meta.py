@@ -122,6 +122,7 @@ def test_restore_of_oldest_version_works_while_it_is_pruned(database: Meta, alic
     assert database.read(chunk_lists.list_chunks, database.read(files.find_file, alice, file_id).version_id, -1, 9)
 
 
+@pytest.mark.both_databases
 def test_concurrent_restores_never_exceed_quota(database: Meta) -> None:
     carol = database.enroll(quota=100)
     ids = [put(database, carol, name, 20, 5) for name in ("a", "b", "c")]
@@ -186,6 +187,7 @@ def test_restore_by_share_editor_is_charged_to_owner(database: Meta, alice: Call
     assert (event.account_id, event.actor_id) == (alice.account_id, bob.account_id)
 
 
+@pytest.mark.both_databases
 def test_concurrent_restore_and_upload_each_add_a_version(database: Meta, alice: Caller) -> None:
     for number in range(ROUNDS):
         name = f"file{number}"

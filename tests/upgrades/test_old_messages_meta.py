@@ -19,7 +19,7 @@ from cloudgrpc.gateway.meta.events import history
 from cloudgrpc.gateway.meta.payments.models import Payment
 from support.metadata.meta_database import opened
 
-pytestmark = [pytest.mark.quick, pytest.mark.usefixtures("keyring")]
+pytestmark = [pytest.mark.both_databases, pytest.mark.quick, pytest.mark.usefixtures("keyring")]
 
 OLD_ROWS = [
     """INSERT INTO event (at, kind, message, account_id, actor_id, details) VALUES

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from cloudgrpc.errors import CloudError
     from cloudgrpc.gateway.meta.accounts.accounts import Caller
 
-pytestmark = [pytest.mark.quick, pytest.mark.usefixtures("keyring")]
+pytestmark = [pytest.mark.both_databases, pytest.mark.quick, pytest.mark.usefixtures("keyring")]
 
 SIZE = 10
 

@@ -256,6 +256,7 @@ def test_request_id_cannot_be_reused_for_different_upload(database: Meta, alice:
         database.run(begin_call(alice, request_id="s"))
 
 
+@pytest.mark.both_databases
 def test_concurrent_begins_with_same_request_id_share_one_session(database: Meta, alice: Caller) -> None:
     begun = database.race([begin_call(alice, request_id="r") for _ in range(4)])
     assert len({session.upload_id for session in begun}) == 1
@@ -290,6 +291,7 @@ def test_older_stream_cannot_store_chunk_taken_over_by_newer_stream(database: Me
     assert find_session(database, alice, upload_id).stored == (ChunkSpan(1, 1),), "what nobody else sends is welcome"
 
 
+@pytest.mark.both_databases
 def test_concurrent_streams_leave_one_chunk_per_position(database: Meta, alice: Caller) -> None:
     upload_id = begin(database, alice)
     ids = [[PlannedChunk(position, new_id()) for position in range(4)] for _ in range(4)]
@@ -449,6 +451,7 @@ def test_expected_version_at_finish_overrides_the_one_at_begin(database: Meta, a
         assert database.run(finish_call(database, alice, upload_id, expected=current)) == result, "the first answer"
 
 
+@pytest.mark.both_databases
 def test_concurrent_finish_and_chunk_resend_lose_nothing(database: Meta, alice: Caller) -> None:
     for attempt in range(4):
         upload_id = begin(database, alice, f"film{attempt}")
@@ -465,6 +468,7 @@ def test_concurrent_finish_and_chunk_resend_lose_nothing(database: Meta, alice: 
         assert database.used(alice.account_id) == database.recount_usage(alice.account_id)
 
 
+@pytest.mark.both_databases
 def test_concurrent_finishes_create_one_version(database: Meta, alice: Caller) -> None:
     upload_id = begin(database, alice)
     send(database, upload_id, 0, 1, 2, 3)
@@ -584,6 +588,7 @@ def test_finish_fails_if_share_was_removed_or_made_read_only(database: Meta, ali
     assert database.used(alice.account_id) == (0, 0)
 
 
+@pytest.mark.both_databases
 def test_quota_can_be_reserved_to_last_byte_but_not_beyond(database: Meta) -> None:
     person = database.enroll(quota=SIZE + 10)
     begin(database, person)

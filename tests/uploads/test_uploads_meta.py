@@ -183,6 +183,7 @@ def test_each_acknowledgement_renews_lease(database: Meta, alice: Caller) -> Non
     assert database.commit(upload_id).chunks_stored == 1
 
 
+@pytest.mark.both_databases
 def test_exactly_one_of_concurrent_commit_and_abort_succeeds(database: Meta, alice: Caller) -> None:
     for attempt in range(4):
         upload_id = database.begin(alice, f"file{attempt}", 10)
@@ -268,6 +269,7 @@ def test_node_returning_with_new_folder_loses_its_acknowledgements(database: Met
 # Quota
 
 
+@pytest.mark.both_databases
 @settings(max_examples=8, suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow])
 @given(st.lists(st.integers(0, 400), min_size=2, max_size=10), st.integers(0, 900))
 def test_concurrent_uploads_never_exceed_quota(database: Meta, sizes: list[int], before: int) -> None:
@@ -345,6 +347,7 @@ def test_retry_replaces_unfinished_attempt(database: Meta, alice: Caller) -> Non
     assert database.run(Version.select().count) == 1
 
 
+@pytest.mark.both_databases
 def test_concurrent_retries_leave_one_open_upload(database: Meta, alice: Caller) -> None:
     results = database.race([begin_call(alice, "a", 400, request_id="r") for _ in range(3)])
     assert [type(result) for result in results] == [StartedUpload] * 3  # each retry replaces the previous one
@@ -416,6 +419,7 @@ def test_upload_enforces_expected_version(database: Meta, alice: Caller) -> None
     assert database.used(alice.account_id) == (20, 0)
 
 
+@pytest.mark.both_databases
 def test_concurrent_first_uploads_of_same_name_create_one_file(database: Meta, alice: Caller) -> None:
     calls = []
     for _ in range(5):
@@ -491,6 +495,7 @@ def test_upload_to_file_id_adds_version_and_ignores_name(database: Meta, alice: 
 # Races that can only happen on PostgreSQL. SQLite runs one transaction at a time, with the same outcome.
 
 
+@pytest.mark.both_databases
 def test_concurrent_uploads_into_one_folder_do_not_deadlock(
     database: Meta, alice: Caller, deadlocks: Callable[[], int]
 ) -> None:
@@ -510,6 +515,7 @@ def test_concurrent_uploads_into_one_folder_do_not_deadlock(
     assert deadlocks() == before  # a deadlock would cost a second before PostgreSQL detects it
 
 
+@pytest.mark.both_databases
 def test_uploads_into_each_others_drives_do_not_deadlock(
     database: Meta, alice: Caller, deadlocks: Callable[[], int]
 ) -> None:
@@ -532,6 +538,7 @@ def test_uploads_into_each_others_drives_do_not_deadlock(
     assert deadlocks() == before
 
 
+@pytest.mark.both_databases
 def test_heartbeat_is_not_blocked_by_upload_to_its_node(database: Meta, alice: Caller) -> None:
     if not database.is_postgres:
         pytest.skip("SQLite has one writer")
@@ -556,6 +563,7 @@ def test_heartbeat_is_not_blocked_by_upload_to_its_node(database: Meta, alice: C
     asyncio.run(beat_meanwhile())
 
 
+@pytest.mark.both_databases
 @pytest.mark.parametrize("way", [changes.trash, changes.purge])
 def test_concurrent_commit_and_delete_behave_as_if_run_in_sequence(database: Meta, alice: Caller, way: Any) -> None:
     for attempt in range(4):
@@ -574,6 +582,7 @@ def test_concurrent_commit_and_delete_behave_as_if_run_in_sequence(database: Met
         assert database.used(alice.account_id) == database.recount_usage(alice.account_id)
 
 
+@pytest.mark.both_databases
 def test_concurrent_purges_never_make_usage_negative(database: Meta, alice: Caller) -> None:
     file_ids = [database.put(alice, f"file{n}", 100) for n in range(5)]
     deletes = [functools.partial(changes.purge, alice, file_id) for file_id in file_ids * 2]

@@ -16,7 +16,7 @@ from cloudgrpc.gateway.meta.transfers.path_writes import FileDetails
 from cloudgrpc.gateway.meta.webdav.path_lookup import DavRequest
 from support.metadata.transfers import reader
 
-pytestmark = pytest.mark.quick
+pytestmark = [pytest.mark.quick, pytest.mark.both_databases]
 
 
 @pytest.mark.parametrize(

@@ -640,6 +640,7 @@ def test_customer_history_hides_admin_name_ip_address_and_device(buying: Sandbox
     assert "11 XAF" not in history_text
 
 
+@pytest.mark.both_databases
 def test_account_removal_racing_with_payment_leaves_no_quota(buying: SandboxCustomer) -> None:
     for _ in range(5):
         bob = buying.database.enroll()

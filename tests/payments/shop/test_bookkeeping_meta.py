@@ -150,6 +150,7 @@ def test_accounts_that_joined_a_full_server_get_free_storage_in_order_once_per_m
     assert len(database.rows("SELECT 1 FROM notice WHERE kind = 'free_storage_added'")) == 2
 
 
+@pytest.mark.both_databases
 @pytest.mark.usefixtures("keyring")
 def test_upgrade_finds_accounts_that_missed_their_free_storage(settings, tmp_path):
     with opened(settings, tmp_path) as old:

@@ -18,7 +18,7 @@ from support.metadata.meta_database import visitor
 from support.metadata.payments import GENEROUS_POLICY
 from support.metadata.purchases import MONTH, begin, buy
 
-pytestmark = pytest.mark.quick
+pytestmark = [pytest.mark.quick, pytest.mark.both_databases]
 
 
 def test_removed_account_is_not_credited(database, alice):

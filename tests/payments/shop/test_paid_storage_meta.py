@@ -136,6 +136,7 @@ def test_extending_a_gift_keeps_queued_year(database):
     assert list_days(database, ann) == [(1000, 30), (1000, 30), (200, 360)]
 
 
+@pytest.mark.both_databases
 @pytest.mark.parametrize("is_last_refunded", [False, True])
 def test_replay_keeps_conversion_that_only_one_copy_of_a_purchase_has(database, is_last_refunded):
     ann = database.enroll(100)
@@ -189,6 +190,7 @@ def test_replay_ends_a_cut_and_keeps_free_part_of_recreated_account(database, re
         assert (quota(restored, ann), quota(restored, bob)) == (1100, 1070)
 
 
+@pytest.mark.both_databases
 def test_upgrade_recognises_free_accounts_from_before_the_free_quota_was_lowered(database):
     *_, raised, _ = [database.enroll(size_bytes) for size_bytes in (100, 100, 1, 500)]
     set_total(database, raised, 100)

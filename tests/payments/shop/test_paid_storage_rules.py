@@ -6,7 +6,7 @@ import pytest
 
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments.paid_storage import QuotaParts, compute_paid_storage
-from cloudgrpc.core.payments.plans import PlanPurchase, build_timeline, find_period_to_renew
+from cloudgrpc.core.payments.plans import ClaimedRenewal, PlanPurchase, build_timeline, find_period_to_renew
 from support.metadata.purchases import credit_in_order
 
 pytestmark = pytest.mark.quick
@@ -89,3 +89,10 @@ def test_typed_total_decides_quota_after_expiry_and_after_a_payment(typed, after
     assert quota.with_paid(0) == QuotaParts(after_expiry, 0)
     assert quota.with_paid(15).with_paid(0) == QuotaParts(after_expiry, 0)
     assert quota.without_cut() == QuotaParts(after_payment, 100)
+
+
+@pytest.mark.parametrize(("renewal_bytes", "paid_bytes"), [(50, 50), (5, 10)])
+def test_claimed_renewal_only_outlasts_a_smaller_plan(renewal_bytes, paid_bytes):
+    purchases = credit_in_order([purchase(0, MEDIUM), purchase(1, SMALL)])
+    renewal = ClaimedRenewal(renewal_bytes, claimed_at=29 * DAY_US)
+    assert compute_paid_storage(purchases, [renewal], 31 * DAY_US).total_bytes == paid_bytes

@@ -16,7 +16,7 @@ from cloudgrpc.gateway.meta.models import DATABASE
 from cloudgrpc.gateway.meta.payments import plans
 from support.metadata.meta_database import database_settings, opened
 
-pytestmark = [pytest.mark.quick, pytest.mark.lengthy]
+pytestmark = [pytest.mark.both_databases, pytest.mark.quick, pytest.mark.lengthy]
 
 LAST_MIGRATION_OF_0_9_0 = "0027_places"
 # Storage, days and price.

@@ -91,12 +91,14 @@ def test_plan_sends_reminders_expires_keeps_files_and_can_be_renewed(database):
     assert sum(month.sales for month in report.months.values()) == 1000
 
 
-def test_permanent_purchase_clears_plan_expiry(database):
+@pytest.mark.parametrize(("bought_bytes", "is_cleared"), [(1000, True), (100, False)])
+def test_permanent_purchase_clears_plan_expiry_if_the_files_fit_again(database, bought_bytes, is_cleared):
     alice = database.enroll(100)
     buy(database, alice)
+    database.put(alice, "film", 900)
     advance_days(database, 31)
-    buy(database, alice, StorageOffer("ever", "Ever", "", 1000, 500, 500))
-    assert database.read(plans.get_plan, alice.account_id).ended_at is None
+    buy(database, alice, StorageOffer("ever", "Ever", "", bought_bytes, 500, 500))
+    assert (database.read(plans.get_plan, alice.account_id).ended_at is None) == is_cleared
 
 
 def test_refund_removes_only_its_own_period(database):
@@ -117,6 +119,7 @@ def test_renewal_is_allowed_when_pool_is_sold_out(database):
         buy(database, alice, StorageOffer("large", "Large", "", 2000, 900, 900, days=30), sold_out)
 
 
+@pytest.mark.both_databases
 def test_concurrent_voucher_redemptions_have_one_winner_and_no_receipt_gaps(database):
     people = [database.enroll(100) for _ in range(4)]
     database.run(vouchers.add, ["a", "b"], MONTH, "", "boss")
@@ -263,6 +266,7 @@ def test_free_storage_is_once_per_mailbox_and_empty_accounts_do_not_block_sales(
         enroll(database, "f@mx.trash.example", policy, SiteSettings(blocked_domains=("trash.example",)))
 
 
+@pytest.mark.both_databases
 def test_upgrade_fixes_mailbox_digest_stored_without_dots(database):
     database.add_node("pool")
     enroll(database, "j.oe@example.org", GENEROUS_POLICY)

@@ -110,6 +110,7 @@ def test_earlier_false_claim_does_not_block_real_payer(database):
         order_and_claim(database, payer, f"0{ID.lower()}")
 
 
+@pytest.mark.both_databases
 def test_concurrent_confirmations_of_same_id_add_storage_once(database):
     buyers = [database.enroll(100) for _ in range(3)]
     confirmations = [ClaimConfirmation(order_and_claim(database, buyer), ID, 500) for buyer in buyers] * 2

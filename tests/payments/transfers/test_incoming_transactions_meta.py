@@ -164,6 +164,7 @@ def test_payers_transaction_is_suggested_and_attaching_it_uses_up_both_ids(shop,
             shop.claim(used_id)
 
 
+@pytest.mark.both_databases
 def test_transaction_attached_to_two_orders_concurrently_pays_only_one(shop, alice, bob):
     orders = [shop.order(alice), shop.order(bob)]
     confirmations = [ClaimConfirmation(one, A, PRICE, claimed_id="") for one in orders]

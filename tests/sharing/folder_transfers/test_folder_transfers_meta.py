@@ -427,6 +427,7 @@ def test_crash_between_steps_leaves_old_state_and_offer_can_be_accepted_again(of
     database.check_consistency(office.owner, office.editor)
 
 
+@pytest.mark.both_databases
 def test_concurrent_accepts_start_one_transfer(office, database):
     accept = partial(folder_transfers.begin, office.editor, office.offer(), "")
     outcomes = database.race([accept] * 3)

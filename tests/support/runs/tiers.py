@@ -1,4 +1,4 @@
-"""Select the tests for a run based on their marks and paths. Used by `scripts/test.py` and `conftest.py`.
+"""Select the tests for a run based on their marks and paths.
 
 Each test belongs to exactly one level, and a tier is a set of levels. The selection isn't random and doesn't depend on
 the change being tested, so CI always runs the same tests.
@@ -11,8 +11,7 @@ from enum import Enum, auto
 
 
 class SuiteLevel(Enum):
-    QUICK = auto()
-    STORY = auto()
+    DEFAULT = auto()
     CI = auto()
     SLOW = auto()
     EXECUTABLE = auto()
@@ -79,27 +78,26 @@ CRITICAL_PATHS = (
     "tests/upgrades/",
 )
 
-DEFAULT = {SuiteLevel.QUICK, SuiteLevel.STORY}
-FULL = {*DEFAULT, SuiteLevel.CI}
+DEFAULT = {SuiteLevel.DEFAULT}
+IN_CI = {*DEFAULT, SuiteLevel.CI}
 LONG = {SuiteLevel.RELEASE, SuiteLevel.SOAK}
 # When a developer selects tests by path or keyword, slow tests run too.
-SELECTED_BY_KEYWORD = {*FULL, SuiteLevel.SLOW, SuiteLevel.RELEASE}
+SELECTED_BY_KEYWORD = {*IN_CI, SuiteLevel.SLOW, SuiteLevel.RELEASE}
 SELECTED_BY_PATH = {*SELECTED_BY_KEYWORD, SuiteLevel.EXECUTABLE}
 
+# Each tier is an option of pytest.
 TIERS = {
-    "quick": SuiteTier({SuiteLevel.QUICK}, "all the checks, and the tests that need no cluster and no PostgreSQL"),
-    "full": SuiteTier(FULL, "the default run and --rest together"),
-    "rest": SuiteTier(FULL - DEFAULT, "the slower checks and tests, which CI runs after the default run"),
-    "samples": SuiteTier({SuiteLevel.SLOW, *LONG}, "one case of each file that --full leaves out; CI runs these last"),
-    "release": SuiteTier(SELECTED_BY_PATH - FULL, "the tests that --full leaves out, which must pass before a release"),
+    "ci": SuiteTier({SuiteLevel.CI}, "the tests that CI runs after the default run"),
+    "release": SuiteTier(SELECTED_BY_PATH - IN_CI, "the tests that CI leaves out, which must pass before a release"),
     "soak": SuiteTier({*SELECTED_BY_KEYWORD, SuiteLevel.SOAK}, "the slow tests and the long runs too"),
 }
 
 
-def get_level(test_id: str, marks: set[str], *, needs_postgres: bool, is_sample: bool) -> SuiteLevel:
+def get_level(test_id: str, marks: set[str], *, needs_postgres: bool, is_twin: bool, is_sample: bool) -> SuiteLevel:
     """Return a test's level.
 
-    `is_sample` is true for the first case of a test marked `sample`.
+    `is_twin` is true for the PostgreSQL case of a test that also runs on SQLite, and `is_sample` for the first case of
+    a test marked `sample`.
     """
     if "soak" in marks:
         return SuiteLevel.SOAK
@@ -108,11 +106,13 @@ def get_level(test_id: str, marks: set[str], *, needs_postgres: bool, is_sample:
     if "executable" in marks:
         return SuiteLevel.EXECUTABLE
     if "story" in marks:
-        return SuiteLevel.STORY
+        return SuiteLevel.DEFAULT
+    if is_twin and "both_databases" not in marks:
+        return SuiteLevel.SLOW
     if "slow" in marks:
         return SuiteLevel.CI if is_sample or test_id.startswith(CRITICAL_PATHS) else SuiteLevel.SLOW
     if "quick" in marks and "lengthy" not in marks and not needs_postgres:
-        return SuiteLevel.QUICK
+        return SuiteLevel.DEFAULT
     return SuiteLevel.CI
 
 

@@ -83,7 +83,8 @@ def touch(digest: str, peer: PeerInfo) -> None:
     if key := _find_by_digest(digest):
         # Lock the account before the key's row, in the same order as when a key is revoked.
         tree.lock([key.account_id])
-        if AccessKey.update({**usage, AccessKey.until_at: None}).where(is_this_key, is_new).execute():
+        first_use = AccessKey.update({**usage, AccessKey.until_at: None}).where(is_this_key, is_new)
+        if first_use.execute():  # pragma: no branch - only a concurrent request on PostgreSQL can come first
             notifications.add(key.email, DeviceAdded(device=key.name, added_at=now()))
 
 

@@ -371,7 +371,7 @@ def _get_top_purged_at(entry_id: str) -> ModelSelect[Entry]:
 
 
 @prepared.deferred
-def _lock(account_id: str) -> Select:
+def _lock(account_id: str) -> Select:  # pragma: no cover - only PostgreSQL has row locks
     return locked(Account.select(Account.account_id).where(Account.account_id == account_id))
 
 
@@ -505,7 +505,7 @@ def lock(account_ids: Iterable[str]) -> None:
 
     SQLite doesn't need locks, because it only allows one writer at a time.
     """
-    if is_postgres() and (ordered_ids := sorted(set(account_ids))):
+    if is_postgres() and (ordered_ids := sorted(set(account_ids))):  # pragma: no cover - needs PostgreSQL
         for account_id in ordered_ids:
             _lock(account_id)
         # This sends the lock requests, and is a separate statement that runs once they've been granted.
