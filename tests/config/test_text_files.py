@@ -140,6 +140,13 @@ def test_export_with_a_line_added_in_another_encoding_is_rejected(encoding: str)
         text_files.decode_export(content)
 
 
+@pytest.mark.parametrize("name", ["Zoé", "voilà", "O\u2019Neil", "Ma\u014bga", "\u0639\u0644\u064a"])
+def test_windows_1252_export_with_one_line_in_utf_8_is_rejected(name: str) -> None:
+    content = f"{name};a@example.org\r\n".encode() + "Hélène Côté;b@example.org\r\n".encode("cp1252")
+    with pytest.raises(text_files.NotUnicodeError, match="line 2 "):
+        text_files.decode_export(content)
+
+
 @pytest.mark.parametrize("added", [b"payroll/\r\n", b"payroll\n", b"tax\r\nbanks\r\n", b"hr\r\nx\0"])
 @pytest.mark.parametrize("decode", [text_files.decode, text_files.decode_export])
 def test_utf_16_file_with_ascii_appended_is_rejected(decode, added: bytes) -> None:
@@ -156,12 +163,13 @@ def test_export_with_nul_is_rejected() -> None:
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
 @pytest.mark.parametrize("missing_bytes", [1, 2, 3])
 def test_text_cut_inside_character_keeps_its_accents(encoding: str, missing_bytes: int) -> None:
-    assert text_files.decode_any("été\U0001f600".encode(encoding)[:-missing_bytes]) == "été"
+    start = text_files.drop_cut_character("été\U0001f600".encode(encoding)[:-missing_bytes])
+    assert text_files.decode_any(start) == "été"
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig"])
-def test_stray_byte_does_not_garble_the_rest_of_a_text(encoding: str) -> None:
-    assert text_files.decode_any("préau réservé\n".encode(encoding) + b"\xe0 voir").startswith("préau réservé\n")
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16", "cp1252"])
+def test_text_cut_between_characters_loses_nothing(encoding: str) -> None:
+    assert text_files.decode_any(text_files.drop_cut_character("été 5 €".encode(encoding))) == "été 5 €"
 
 
 @pytest.mark.parametrize("name", ["1\u00a0Go", "\U0001f468\u200d\U0001f467", "\U0001fae9"])

@@ -17,7 +17,6 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 BOM = "\ufeff"
-REPLACEMENT = "\ufffd"
 MAX_BOM_BYTES = 3
 # Joining two files leaves the second one's byte-order mark at the start of a line.
 LINE_BREAK = re.compile(f"(?:\r\r\n|\r\n?|\n){BOM}?")
@@ -26,7 +25,11 @@ CTRL_Z = "\x1a"
 # An unassigned character.
 ASCII_CRLF_AS_UTF_16 = "\u0a0d"
 # Latin-1 accepts any bytes, so the library never has to guess. Its guesses garble short French texts.
-DOCUMENT_ENCODINGS = ("utf-8", "windows-1252", "latin-1")
+LEGACY_ENCODINGS = ("windows-1252", "latin-1")
+EMPTY_FILES = frozenset({b"", codecs.BOM_UTF8, codecs.BOM_UTF16_LE, codecs.BOM_UTF32_LE})
+# A no-break space, a closing quote or an ellipsis in Windows-1252. After an accent, as in "«CAFÉ»", it happens to be
+# valid UTF-8. After the two excluded bytes, it's the end of a real UTF-8 letter or dash.
+LEGACY_PUNCTUATION = re.compile(rb"(?<![\xc3\x80])[\xa0\xbb\x85\x92\x94]")
 
 UNREADABLE_SECRET = TranslatableText("the file is damaged or isn't Unicode text; if you edited it, save it as UTF-8")
 
@@ -60,22 +63,28 @@ def decode_export(content: bytes) -> str:
 
     Raises: NotUnicodeError for NUL, or for invalid bytes in a Unicode file, which would change an address or a name.
     """
-    text = decode_any(content)
-    return decode(content) if REPLACEMENT in text else _normalise_lines(text, content)
+    # The library falls back to Windows-1252 for the whole file, even if some of it is Unicode.
+    document = _open_document(content)
+    if document.original_encoding in LEGACY_ENCODINGS and _has_unicode(content):
+        return decode(content)
+    return _normalise_lines(document.unicode_markup or "", content)
 
 
 def decode_any(content: bytes) -> str:
-    """Decode Unicode or Windows-1252 text for search or a preview, without ever failing. It may be cut anywhere."""
-    # The library warns about an empty file, and takes a UTF-16 mark with nothing after it for two letters.
-    if content in {b"", codecs.BOM_UTF16_LE}:
-        return ""
-    body, marked_encoding = EncodingDetector.strip_byte_order_mark(content)
-    text = body.decode(marked_encoding or "utf-8", errors="replace").removesuffix(REPLACEMENT)
-    non_ascii_count = len(text) - len(text.encode("ascii", "ignore"))
-    # UnicodeDammit would read a whole Unicode file as Windows-1252 because of one stray byte or a cut character.
-    if marked_encoding or text.count(REPLACEMENT) < non_ascii_count / 2:
-        return text
-    return UnicodeDammit(content, user_encodings=DOCUMENT_ENCODINGS).unicode_markup or ""
+    """Decode Unicode or Windows-1252 text for search or a preview, without ever failing.
+
+    Pass the start of a longer file through `drop_cut_character` first.
+    """
+    return _open_document(content).unicode_markup or ""
+
+
+def drop_cut_character(start: bytes) -> bytes:
+    """Make the start of a file end between two characters, or it would no longer be valid Unicode."""
+    body, marked_encoding = EncodingDetector.strip_byte_order_mark(start)
+    decoder = codecs.getincrementaldecoder(marked_encoding or "utf-8")(errors="ignore")
+    decoder.decode(body)
+    unfinished, _ = decoder.getstate()
+    return start.removesuffix(unfinished)
 
 
 def configure_stream(stream: TextIO) -> TextIO:
@@ -96,6 +105,17 @@ def configure_stream(stream: TextIO) -> TextIO:
 def read_line(stream: TextIO, limit: int = -1) -> str:
     """Read a password or a code from a redirected stream."""
     return configure_stream(stream).readline(limit).removeprefix(BOM)
+
+
+def _open_document(content: bytes) -> UnicodeDammit:
+    # The library warns about an empty file, and takes a UTF-16 mark with nothing after it for two letters.
+    return UnicodeDammit("" if content in EMPTY_FILES else content, user_encodings=("utf-8", *LEGACY_ENCODINGS))  # type: ignore[arg-type]
+
+
+def _has_unicode(content: bytes) -> bool:
+    """Return whether a file has a byte-order mark, or any character in UTF-8 besides ASCII."""
+    _, marked_encoding = EncodingDetector.strip_byte_order_mark(content)
+    return bool(marked_encoding) or not LEGACY_PUNCTUATION.sub(b" ", content).decode(errors="ignore").isascii()
 
 
 def _normalise_lines(text: str, content: bytes) -> str:

@@ -211,10 +211,11 @@ def _format_old_cell(value: object) -> str:
 
 def _read_plain_text(file: BinaryIO, request: TextRequest, findings: _Findings) -> Iterator[str]:
     content = file.read(request.max_letters * MAX_LETTER_BYTES)
-    text = text_files.decode_any(content)
+    is_cut = bool(file.read(1))
+    text = text_files.decode_any(text_files.drop_cut_character(content) if is_cut else content)
     if len(BINARY_CHARACTER.findall(text)) > len(text) * MAX_BINARY_SHARE:
         raise ValueError("not a text file")
-    if file.read(1):
+    if is_cut:
         findings.gap = "too_long"
     if not request.is_plain_text and web_page_text.is_web_page(text):
         findings.picture_bytes = web_page_text.measure_pictures(text)

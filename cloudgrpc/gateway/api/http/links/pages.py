@@ -163,7 +163,7 @@ class LinkPages:
             "view": view if is_given else "",
             "is_given": is_given,
             "is_tile": is_tile,
-            "text": text_files.decode_any(start),
+            "text": text_files.decode_any(start if is_whole else text_files.drop_cut_character(start)),
             "is_cut": not is_whole,
             "previous": is_tile and await self._visits.find_neighbour(visit, file, backwards=True),
             "next": is_tile and await self._visits.find_neighbour(visit, file, backwards=False),
