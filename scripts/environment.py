@@ -73,7 +73,8 @@ def require_python() -> None:
             os.execv(newer, [newer, *sys.argv])
         current = ".".join(map(str, sys.version_info[:3]))
         _fail(
-            f"CloudGrpc needs Python {MIN_PYTHON[0]}.{MIN_PYTHON[1]} or newer, but found {current} ({sys.executable})."
+            f"CloudGrpc needs Python {MIN_PYTHON[0]}.{MIN_PYTHON[1]} or newer, but found {current} ({sys.executable}). "
+            "To install it, see the Install section of docs/running/upgrading.md."
         )
     # Several packages have no 32-bit wheels. Check Python rather than the kernel, because 32-bit Raspberry Pi OS often
     # runs on a 64-bit kernel.

@@ -200,4 +200,7 @@ def test_script_hands_over_to_a_supported_python(tmp_path: Path) -> None:
     command = [sys.executable, "-c", as_older + "environment.require_python()"]
     run = partial(subprocess.run, command, cwd=ROOT / "scripts", capture_output=True, text=True, check=False)
     assert run(env={"PATH": str(tmp_path)}).stdout == "run.py setup\n"
-    assert "needs Python 3.15 or newer, but found 3.11.2" in run(env={"PATH": str(tmp_path / "none")}).stderr
+    message = run(env={"PATH": str(tmp_path / "none")}).stderr
+    assert "needs Python 3.15 or newer, but found 3.11.2" in message
+    assert "the Install section of docs/running/upgrading.md" in message
+    assert "\n## Install\n" in (ROOT / "docs/running/upgrading.md").read_text(encoding="utf-8")
