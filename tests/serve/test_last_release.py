@@ -13,7 +13,7 @@ import pytest
 from support.clusters.exports import tree
 from support.processes.program import ROOT
 from support.releases.earlier_releases import check_out
-from support.releases.executable import RELEASE_0_10_0, kill
+from support.releases.executable import RELEASE_0_11_0, kill
 from support.runs.waiting import wait_until
 from support.servers.served import OWNER, PATIENCE_S, served_server
 from upgrades.last_release import (
@@ -37,7 +37,7 @@ class ServeInstallation(Installation):
         self.client_prefix = []
         self.client_folder = str(server.folder)
         self._server = server
-        self._install(check_out(RELEASE_0_10_0, server.folder / "released"))
+        self._install(check_out(RELEASE_0_11_0, server.folder / "released"))
         server.start(*SHOP_FLAGS, "--set=node.zone=office")
         self._remote_folder = server.folder / "remote"
         self._remote = cleanup.enter_context(self._start_remote_node())
@@ -121,7 +121,7 @@ def sign_in(server, key_name):
 
 
 def test_manual_restores_pre_upgrade_backup_on_last_release(tmp_path):
-    released = str(check_out(RELEASE_0_10_0, tmp_path / "released"))
+    released = str(check_out(RELEASE_0_11_0, tmp_path / "released"))
     with served_server(tmp_path, [tmp_path / "disk"]) as server:
         server.environment["PYTHONPATH"] = released
         server.start()

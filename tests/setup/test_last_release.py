@@ -6,7 +6,7 @@ import pytest
 
 from cloudgrpc import __version__
 from support.processes.installed_programs import installed
-from support.releases.executable import RELEASE_0_10_0
+from support.releases.executable import RELEASE_0_11_0
 from support.servers.family import type_at_terminal
 from support.servers.world import ACME, DOMAIN
 from upgrades.last_release import DELETE_RECORDING, SHOP_FLAGS, Installation, run_scenario
@@ -38,8 +38,8 @@ class SetupInstallation(Installation):
         self._archive = server.pack(__version__)
 
         server.sh(OFFLINE_WITHOUT_TESSERACT)
-        program = server.release("first", RELEASE_0_10_0)
-        self._remote.release("first", RELEASE_0_10_0)
+        program = server.release("first", RELEASE_0_11_0)
+        self._remote.release("first", RELEASE_0_11_0)
         flags = shlex.join([*SHOP_FLAGS, "--postgres=local", "--set=gateway.processes=1"])
         server.sh(f"sudo {program} setup {world.setup_flags(server)} {flags}")
         for node_id, machine in (("own", server), ("home", self._remote)):

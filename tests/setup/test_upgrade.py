@@ -10,7 +10,7 @@ import pytest
 from cloudgrpc import __version__
 from cloudgrpc.gateway.meta import schema_steps
 from support.processes.installed_programs import installed
-from support.releases.executable import RELEASE_0_4_0, RELEASE_0_6_0, RELEASE_0_10_0
+from support.releases.executable import RELEASE_0_4_0, RELEASE_0_6_0, RELEASE_0_11_0
 from support.servers.drive import EMAIL, RELEASED, Drive
 from support.servers.family import type_at_terminal
 from support.servers.machines import PYTHON
@@ -20,7 +20,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(1500)]
 
 HOME = "/var/lib/cloudgrpc"
 RELEASED_STATE, NEW_STATE = ("0.3.0", "0017_office_and_scale"), (__version__, schema_steps.list_names()[-1])
-LAST_RELEASE_STATE = ("0.10.0", "0034_s3")
+LAST_RELEASE_STATE = ("0.11.0", "0048_teams")
 BREAK_UPLOADS = """
 if sys.argv[1:] == ["gateway"]:
     from cloudgrpc.gateway.actions.webdav.path_uploads import PathUploads
@@ -46,7 +46,8 @@ def set_up_cluster(world, commit="", flags="", preparation="true"):
     drive = Drive(world)
     drive.server.sh(preparation)
     program = drive.server.release("first", commit)
-    drive.server.sh(f"{program} setup {world.setup_flags(drive.server, is_old_release=bool(commit))} {flags}")
+    is_old_release = commit not in {"", RELEASE_0_11_0}
+    drive.server.sh(f"{program} setup {world.setup_flags(drive.server, is_old_release=is_old_release)} {flags}")
     for name in ("one", "two"):
         drive.server.sh(f"{program} setup node --yes --capacity 5 --join -", drive.invite(name))
     drive.add_customer()
@@ -65,7 +66,7 @@ def check_state(drive, state):
 def test_back_refuses_after_migration_and_manual_restores_pre_upgrade_backup(world, engine):
     if engine == "postgres":
         installed("pg_ctlcluster")
-    drive = set_up_cluster(world, RELEASE_0_10_0, "--postgres local" * (engine == "postgres"))
+    drive = set_up_cluster(world, RELEASE_0_11_0, "--postgres local" * (engine == "postgres"))
     server = drive.server
     stored = list(drive.stored)
     output = server.sh(f"sudo cloudgrpc upgrade {server.pack(__version__)} --yes")

@@ -24,7 +24,7 @@ from support.files.media_files import DOUALA, jpeg
 from support.files.printed_pages import build_pdf
 from support.runs.waiting import wait_until
 
-LAST_VERSION = "0.10.0"
+LAST_VERSION = "0.11.0"
 PATIENCE_S = 300
 PRICE = 1500
 PLAN_MB = 10
@@ -125,11 +125,14 @@ class Person:
 
     def upload(self, path, content):
         folder, _, name = path.rpartition("/")
-        target = f"/files?name={quote(name)}&parent={self.find_id(folder) if folder else ''}"
+        self.upload_into(self.find_id(folder) if folder else "", name, content)
+        self.files[path] = content
+
+    def upload_into(self, folder_id, name, content):
+        target = f"/files?name={quote(name)}&parent={folder_id}"
         options = ("-X", "PUT", "-H", "Content-Type: application/octet-stream", "--data-binary", "@-")
         status, body = self.request(target, *options, body=content)
         assert status in {200, 201}, body
-        self.files[path] = content
 
     def download(self, file_id, query=""):
         """Return a file's content, or None if this person has no access to it."""
@@ -149,8 +152,8 @@ class Person:
         self.call("FileService/ShareFile", fileId=entry_id, shareWithEmail=member.email, permission=permission)
         member.call("SharingService/AnswerShares", ownerEmail=self.email, answer="accept")
 
-    def unshare(self, path, member, **fields):
-        self.call("SharingService/UnshareFile", fileId=self.find_id(path), sharedWithEmail=member.email, **fields)
+    def unshare(self, path, member):
+        self.call("SharingService/UnshareFile", fileId=self.find_id(path), sharedWithEmail=member.email)
 
     def add_device_key(self, name):
         return self.call("AuthService/AddAccessKey", options={"name": name, "forDevice": True})["key"]
@@ -335,6 +338,25 @@ class Subscriber:
         return [(item["tierName"], item["validFrom"], item["validUntil"]) for item in sources if item.get("validUntil")]
 
 
+class Team:
+    """A team with one manager, and a file in each of its two folders."""
+
+    def __init__(self, server, manager):
+        self._manager = manager
+        team = manager.call("TeamService/CreateTeam", name="Design")["team"]
+        server.run(f"admin quota {team['teamEmail']} 1MB --yes")
+        self._folder_ids = {"Design": team["folderId"], "Managers only": team["managersFolderId"]}
+        for name, folder_id in self._folder_ids.items():
+            manager.upload_into(folder_id, "plan.txt", name.encode())
+        self.email = team["teamEmail"]
+        self.files = {f"{name}/plan.txt": name.encode() for name in self._folder_ids}
+
+    def check(self):
+        assert [team["role"] for team in self._manager.call("TeamService/ListTeams")["teams"]] == ["manager"]
+        for name, folder_id in self._folder_ids.items():
+            assert self._manager.download_folder(folder_id) == {"plan.txt": name.encode()}
+
+
 class Office:
     """Four colleagues. Anna owns `PROJECT`, Bob can edit it, Carol can view it, and Dave can view its parent folder.
 
@@ -374,6 +396,7 @@ class Office:
         invitation = anna.call("SharingService/CreateLink", fileId=self._team_id, options={"access": "join_write"})
         self._invitation_url = invitation["link"]["url"]
         self.join_team()
+        self.design = Team(server, anna)
         self._erin = Person(server, "erin")
         self._blocked_email = self._erin.email
 
@@ -440,7 +463,7 @@ class Office:
         assert carol.periods[-1][0] == "Year"
         dave.refund_first_month()
         self.anna.share("Team", self.carol, "read")
-        self.anna.unshare("Team", self.dave, barRejoining=True)
+        self.anna.unshare("Team", self.dave)
 
         # A member who syncs a computer gets a deadline in the transfer's notification.
         self.carol.sync(self.carol.add_device_key("desktop"), "MKCOL", "Drafts")
@@ -493,6 +516,7 @@ class Office:
             person.call("HistoryService/ListHistory")
         assert self.anna.download(self.anna.find_id("notes.txt"), "?version=1") == b"first draft"
         self.shop.check()
+        self.design.check()
         for subscriber in self._subscribers:
             subscriber.check()
 
@@ -545,7 +569,8 @@ def run_scenario(server):
     office.check_bookmark(archive_id, "/Archive")
 
     _wait_for_change_log(server)
-    files = {f"{person.email}/{path}": content for person in office.people for path, content in person.files.items()}
+    owners = [*office.people, office.design]
+    files = {f"{owner.email}/{path}": content for owner in owners for path, content in owner.files.items()}
     from_server, from_disk = server.export(code)
     _check_files(from_server, files)
     _check_files(from_disk, files)

@@ -9,13 +9,14 @@
     VERSION.sqlite.tar.gz        a release whose schema's archive has no backups (use `--name VERSION`)
 
 The backup file and the nodes' full backup are taken before the last payments and the cases in `revocations.py`, so only
-the database and the nodes' change log have those. Archives before 0034_s3 have none of this.
+the database and the nodes' change log have those. Archives before 0034_s3 have none of this. From 0048_teams, the
+archives also have the data in `office.py`, and the server was first installed with 0.10.0.
 
 Before you add a release's first migration, take a snapshot of the data that the last release produces. Check it out
 next to this one. The current test harness then runs it and fills a cluster on each database engine:
 
     git worktree add --detach /tmp/before COMMIT            the last release
-    .venv/bin/python tests/upgrades/make.py /tmp/before     writes both archives in about 30 s
+    .venv/bin/python tests/upgrades/make.py /tmp/before     writes both archives in a few minutes
     git worktree remove /tmp/before
 
 The old version runs from its own checkout, using this checkout's Python packages. Features that it doesn't
@@ -49,11 +50,13 @@ from support.clients.direct_client import upload_with_checksum  # noqa: E402
 from support.clients.file_transfers import digest  # noqa: E402
 from support.clusters.cluster import LocalCluster  # noqa: E402
 from support.processes.program import free_port  # noqa: E402
+from support.releases.earlier_releases import check_out  # noqa: E402
+from support.releases.executable import RELEASE_0_10_0  # noqa: E402
 from support.runs.reaper import Reaper  # noqa: E402
 from support.servers.campay_sandbox import SandboxServer  # noqa: E402
 from support.servers.oidc_providers import FakeProvider, OidcProvider  # noqa: E402
 from support.servers.postgres import Database, Postgres, wheel_install  # noqa: E402
-from upgrades import revocations  # noqa: E402
+from upgrades import office, revocations  # noqa: E402
 from upgrades.saved_archives import BACKUP_FILE, list_periods  # noqa: E402
 
 if TYPE_CHECKING:
@@ -75,6 +78,7 @@ FEATURE_MIGRATIONS = {
     "journal": 18,
     "change_log": 21,
     "direct_uploads": 34,
+    "office": 48,
 }
 PUBLIC_URL = "https://drive.example.org"
 TIERS = [
@@ -113,6 +117,9 @@ class OldCluster(LocalCluster):
 
     def __init__(self, checkout: Path, folder: Path, database: Database | None, **settings: object) -> None:
         super().__init__(folder, nodes=2, capacity_gb=2, database=database, **settings)
+        self.use_release(checkout)
+
+    def use_release(self, checkout: Path) -> None:
         self.checkout = checkout
         self.known = _supported_settings(checkout)
 
@@ -133,6 +140,8 @@ def make_archive(checkout: Path, database: Database | None, name: str) -> None:
     ):
         settings = {**LONG_RETENTION, **campay.variables(), **provider.settings(), "web_port": free_port()}
         settings["upkeep_backup_s"] = 3600
+        # A reachable server only lets its admins pay in the sandbox.
+        settings["alerts_emails"] = json.dumps(["alice@example.org"])
         if number >= FEATURE_MIGRATIONS["plans"]:
             settings["payments_tiers"] = json.dumps(TIERS)
         cluster = OldCluster(checkout, Path(folder), database, **settings)
@@ -141,14 +150,22 @@ def make_archive(checkout: Path, database: Database | None, name: str) -> None:
             if database or number >= FEATURE_MIGRATIONS["direct_uploads"]:
                 launcher = Path(folder) / "launcher.py"
                 launcher.write_text(LAUNCHER)
-            cluster.start_gateway(launcher)
-            for node in ("node1", "node2"):
-                cluster.start_node(node)
+            has_office = number >= FEATURE_MIGRATIONS["office"]
+            if has_office:
+                # Later releases can't create a kept item with several versions, but they still have those from before.
+                cluster.use_release(check_out(RELEASE_0_10_0, Path(folder) / "0.10.0"))
+                _start(cluster, launcher)
+                office.replace_with_backup_key(office.enroll(cluster, office.KIM), "index")
+                _stop(cluster)
+                cluster.use_release(checkout)
+            _start(cluster, launcher)
             expected = fill(cluster, number)
+            if has_office:
+                expected["office"] = office.fill(cluster)
             expected |= back_up_and_revoke(cluster, number, provider)
-            # The gateway stops first, because it sends the end of its change log to the nodes.
-            for program in cluster.programs.values():
-                program.stop()
+            if has_office:
+                office.add_later_changes(cluster, expected["office"])
+            _stop(cluster)
         except BaseException:
             print(cluster.tail())
             raise
@@ -158,6 +175,18 @@ def make_archive(checkout: Path, database: Database | None, name: str) -> None:
         truth = {"step": step, "made_at_s": time.time(), **expected}
         _pack(path, Path(folder), truth, dump_database(database) if database else b"")
         print(f"{path.name}: {path.stat().st_size >> 10} KiB", flush=True)
+
+
+def _start(cluster: OldCluster, launcher: Path | None) -> None:
+    cluster.start_gateway(launcher)
+    for node in ("node1", "node2"):
+        cluster.start_node(node)
+
+
+def _stop(cluster: OldCluster) -> None:
+    # The gateway stops first, because it sends the end of its change log to the nodes.
+    for program in cluster.programs.values():
+        program.stop()
 
 
 def back_up_and_revoke(cluster: OldCluster, step: int, provider: OidcProvider) -> dict[str, Any]:

@@ -220,4 +220,4 @@ def invitation_limit(scene):
     url = scene.owner.link(scene.owner.mkdir("Class"), access="join_write").url
     folder = scene.member.join(url)
     yield url
-    scene.owner.unshare(file_id=folder, email=scene.member.email, bar_rejoining=True)
+    scene.owner.unshare(file_id=folder, email=scene.member.email)

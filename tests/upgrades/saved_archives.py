@@ -16,8 +16,9 @@ if TYPE_CHECKING:
 
 HERE = Path(__file__).resolve().parent
 ENGINES = ("sqlite", "postgres")
-# The schema of the last release, which also names its archives.
-LAST_RELEASE = "0034_s3"
+# The schemas of 0.10.0 and of the last release, which also name their archives.
+SCHEMA_0_10_0 = "0034_s3"
+LAST_RELEASE = "0048_teams"
 BACKUP_FILE = "metadata.backup"
 
 

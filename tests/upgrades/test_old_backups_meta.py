@@ -16,7 +16,7 @@ from cloudgrpc.gateway.meta.backups import journal, restoring
 from cloudgrpc.gateway.meta.backups.models import Revocation
 from cloudgrpc.gateway.meta.export import snapshot
 from cloudgrpc.gateway.meta.links.models import Link
-from upgrades.saved_archives import BACKUP_FILE, LAST_RELEASE, archive_path
+from upgrades.saved_archives import BACKUP_FILE, LAST_RELEASE, SCHEMA_0_10_0, archive_path
 
 pytestmark = [pytest.mark.quick, pytest.mark.lengthy]
 
@@ -59,7 +59,7 @@ def test_link_deleted_in_later_segment_stays_deleted_whatever_its_schema(segment
 
 
 def test_old_segment_without_its_backup_keeps_every_revocation():
-    segment = make_segment(LAST_RELEASE, TableRows(REVOCATION, [["passkey", "a", 1], ["unheard_of", "b", 2]]))
+    segment = make_segment(SCHEMA_0_10_0, TableRows(REVOCATION, [["passkey", "a", 1], ["unheard_of", "b", 2]]))
     kinds = {row["kind"] for row in read_records(segment).rows[Revocation].values()}
     assert kinds == {"passkey", "session", "oidc_link", "unheard_of"}
 

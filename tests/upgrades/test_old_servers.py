@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import time
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 
 import pytest
 
@@ -12,12 +12,14 @@ from support.clients.admin_cli import admin, admin_json
 from support.clients.grpc_user import rejected
 from support.clusters.exports import export, tree
 from support.clusters.settings import IDLE
+from support.processes.program import free_port
+from upgrades import office
 from upgrades.revocations import list_live
-from upgrades.saved_archives import BACKUP_FILE, LAST_RELEASE, list_periods, unpack
+from upgrades.saved_archives import BACKUP_FILE, LAST_RELEASE, SCHEMA_0_10_0, list_periods, unpack
 
 pytestmark = pytest.mark.slow
 
-ARCHIVES = [*(f"0.{minor}.0" for minor in range(1, 10)), LAST_RELEASE]
+ARCHIVES = [*(f"0.{minor}.0" for minor in range(1, 10)), SCHEMA_0_10_0, LAST_RELEASE]
 # CI takes the last release, and one for each earlier kind of file: a backup, a journal and an unlisted schema.
 SHORT_RUN = {"0.2.0", "0.5.0", "0.9.0", LAST_RELEASE}
 SETTINGS = {
@@ -44,7 +46,7 @@ def unpack_server(make_cluster):
     """Return a function that unpacks an archive, and returns its stopped cluster and its expected data."""
 
     def unpack_server(name, *, database=None, is_database_lost=False):
-        cluster = make_cluster(start=False, nodes=0, movable=True, database=database, **SETTINGS)
+        cluster = make_cluster(start=False, nodes=0, movable=True, database=database, web_port=free_port(), **SETTINGS)
         if is_database_lost:
             expected = unpack(name, "sqlite", cluster.folder)
             for path in cluster.data.glob("metadata.sqlite3*"):
@@ -73,7 +75,7 @@ def reopen(cluster):
     admin(cluster, "reconcile", "--open", "--force", "--yes")
 
 
-def check_server(cluster, expected, *, has_later_changes=True):
+def check_server(cluster, expected, *, has_later_changes=True, has_change_log=True):
     alice = cluster.login(expected["people"][0])
     for path, digest in expected["files"].items():
         assert hashlib.sha256(alice.download(alice.resolve(path).file.file_id)).hexdigest() == digest, path
@@ -84,6 +86,9 @@ def check_server(cluster, expected, *, has_later_changes=True):
     if url := expected["revoked"].get("invitation_limit"):
         with rejected("NOT_FOUND", "removed_from_folder"):
             member.join(url)
+    if "office" in expected:
+        now = datetime.fromtimestamp(expected["made_at_s"] + 60, UTC)
+        office.check(cluster, expected["office"], now, has_change_log=has_change_log)
     assert alice.download(alice.upload("new.txt", b"today").file_id) == b"today"
     admin(cluster, "check")
 
@@ -95,8 +100,9 @@ def test_upgrade_keeps_plans_and_revocations(name, unpack_server):
     check_server(cluster, expected)
 
 
-def test_upgrade_keeps_plans_and_revocations_on_postgres(unpack_server, postgres_database):
-    cluster, expected = unpack_server(LAST_RELEASE, database=postgres_database)
+@pytest.mark.parametrize("name", select_archives(SCHEMA_0_10_0))
+def test_upgrade_keeps_plans_and_revocations_on_postgres(name, unpack_server, postgres_database):
+    cluster, expected = unpack_server(name, database=postgres_database)
     start(cluster)
     check_server(cluster, expected)
 
@@ -110,7 +116,7 @@ def test_old_backup_file_restores_on_postgres_with_later_payments_and_revocation
     admin(cluster, "restore", cluster.folder / BACKUP_FILE, "--yes")
     reopen(cluster)
     # Before 0.4.0, the nodes had no record of later changes.
-    check_server(cluster, expected, has_later_changes=expected["step"] >= "0018")
+    check_server(cluster, expected, has_later_changes=expected["step"] >= "0018", has_change_log=False)
 
 
 @pytest.mark.parametrize("name", select_archives("0.3.0"))
@@ -130,3 +136,5 @@ def test_old_disks_are_exported(name, unpack_server, tmp_path):
     export(cluster, tmp_path / "export", *disks)
     files = tree(tmp_path / "export" / expected["people"][0])
     assert {f"/{path}": hashlib.sha256(content).hexdigest() for path, content in files.items()} == expected["files"]
+    if "office" in expected:
+        office.check_export(tree(tmp_path / "export"), expected["office"])

@@ -13,7 +13,7 @@ from support.clients.admin_cli import admin
 from support.clients.grpc_user import CALL_S, rejected
 from support.clusters.settings import IDLE
 from support.releases.earlier_releases import ARCHIVED_STEPS, STEPS
-from upgrades.saved_archives import ENGINES, HERE, LAST_RELEASE, archive_path, unpack
+from upgrades.saved_archives import ENGINES, HERE, LAST_RELEASE, SCHEMA_0_10_0, archive_path, unpack
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -38,8 +38,10 @@ ARCHIVES = [
 ]
 
 
-def test_every_schema_up_to_last_release_has_archive_for_both_engines() -> None:
-    missing = [archive_path(step, engine).name for step in STEPS if step <= LAST_RELEASE for engine in ENGINES]
+def test_every_released_schema_has_archive_for_both_engines() -> None:
+    # The schemas between later releases never shipped.
+    released = [step for step in STEPS if step <= SCHEMA_0_10_0 or step == LAST_RELEASE]
+    missing = [archive_path(step, engine).name for step in released for engine in ENGINES]
     missing = [name for name in missing if not (HERE / name).exists()]
     assert not missing, f"make them by tests/upgrades/make.py: {missing}"
 

@@ -71,12 +71,12 @@ class GrpcUser:
         request = pb.StorageInfoRequest(session_token=self.token)
         return self.cluster.storage.GetStorageInfo(request, timeout=CALL_S).allocated_bytes
 
-    def download(self, file_id: str) -> bytes:
-        return b"".join(piece.chunk_data for piece in self.pieces(file_id))
+    def download(self, file_id: str, version: int = 0) -> bytes:
+        return b"".join(piece.chunk_data for piece in self.pieces(file_id, version))
 
-    def pieces(self, file_id: str) -> Iterator[pb.DownloadFileResponse]:
+    def pieces(self, file_id: str, version: int = 0) -> Iterator[pb.DownloadFileResponse]:
         """Yield the messages of a download. The first one describes the file."""
-        request = pb.DownloadFileRequest(session_token=self.token, file_id=file_id)
+        request = pb.DownloadFileRequest(session_token=self.token, file_id=file_id, version=version)
         return iter(self.cluster.files.DownloadFile(request, timeout=CALL_S))
 
     def ls(self, folder: str = "", *, include_deleted: bool = False) -> pb.ListFilesResponse:

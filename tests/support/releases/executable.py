@@ -32,6 +32,7 @@ RELEASE_0_5_0 = "ab349c22"
 RELEASE_0_6_0 = "0e1ede37"
 RELEASE_0_9_0 = "048d977e"
 RELEASE_0_10_0 = "1f656d580"
+RELEASE_0_11_0 = "f0f694021"
 # The cache of earlier release archives, with one folder per commit.
 RELEASED_ARCHIVES = Path("/var/tmp/cloudgrpc-released")
 NODES = 2
