@@ -32,9 +32,7 @@ class PaymentClient:
 
     def pages(self, wanted: int = 0) -> Iterator[list[pb.PaymentRecord]]:
         """Yield pages of payments, newest first, up to `wanted` payments in total (0 for all)."""
-        request = pb.GetPaymentHistoryRequest(
-            session_token=self._session.token, limit=min(wanted or PAGE, PAGE), shows_currency=True
-        )
+        request = pb.GetPaymentHistoryRequest(session_token=self._session.token, limit=min(wanted or PAGE, PAGE))
         return paging.limit_items(
             (page.payments for page in paging.iter_pages(self._session, self._service.GetPaymentHistory, request)),
             wanted,
@@ -72,9 +70,7 @@ class PaymentClient:
 
     def check(self, payment_id: str) -> pb.CheckPaymentStatusResponse:
         """Return the current status of a payment. Raises: PaymentUnknown, and other gateway errors."""
-        request = pb.CheckPaymentStatusRequest(
-            session_token=self._session.token, payment_id=payment_id, shows_currency=True
-        )
+        request = pb.CheckPaymentStatusRequest(session_token=self._session.token, payment_id=payment_id)
         return self._session.call(self._service.CheckPaymentStatus, request)
 
     def cancel(self, payment_id: str) -> pb.PaymentRecord:
@@ -95,7 +91,7 @@ class PaymentClient:
     def forecast(self, tier_id: str, quantity: int) -> pb.OrderForecast:
         """Return what an order for time-limited storage would provide. Raises: TierUnknown, NotSelling."""
         request = pb.GetStorageTiersRequest(
-            session_token=self._session.token, forecast_tier_id=tier_id, forecast_quantity=quantity, shows_currency=True
+            session_token=self._session.token, forecast_tier_id=tier_id, forecast_quantity=quantity
         )
         return self._session.call(self._service.GetStorageTiers, request).forecast
 
@@ -111,13 +107,13 @@ class PaymentClient:
 
     def redeem(self, code: str) -> pb.PaymentRecord:
         """Redeem a voucher, and return its payment. Raises: VoucherUnknown, VoucherUsed, TooManyTries, SoldOut."""
-        request = pb.RedeemVoucherRequest(session_token=self._session.token, code=code, shows_currency=True)
+        request = pb.RedeemVoucherRequest(session_token=self._session.token, code=code)
         return self._session.call(self._service.RedeemVoucher, request).payment
 
 
 def tiers(gateway: Gateway, token: str, timeout_s: float = CALL_TIMEOUT_S) -> pb.GetStorageTiersResponse:
     """Return the tiers on sale. `token` is the user's session token, or "" for public data only."""
-    request = pb.GetStorageTiersRequest(session_token=token, shows_currency=True)
+    request = pb.GetStorageTiersRequest(session_token=token)
     return gateway.call(gateway.payments.GetStorageTiers, request, timeout_s)
 
 

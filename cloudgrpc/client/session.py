@@ -29,7 +29,6 @@ from cloudgrpc.core.accounts.clients import format_shell_name
 from cloudgrpc.errors import (
     CallTooSlow,
     GatewayUnreachable,
-    InvalidField,
     LocalFile,
     Missing,
     NotOffered,
@@ -177,7 +176,7 @@ class Gateway:
         """
         # A change must not reach an outdated gateway, but a read can bring the version back with its response.
         if self._needs_version_check(request) and not rpc_rules.is_read_only(request):
-            self._check_version("", timeout_s)
+            self._read_version(timeout_s)
         try:
             reply, call = method.with_call(request, timeout=timeout_s, metadata=self._introduction)
         except grpc.RpcError as failure:
@@ -185,31 +184,17 @@ class Gateway:
         self._record_response()
         if self._needs_version_check(request):
             trailers = {key: str(value) for key, value in call.trailing_metadata() or ()}
-            self._check_version(trailers.get(rpc.VERSION_KEY, ""), timeout_s)
+            version_check.check_gateway(trailers.get(rpc.VERSION_KEY, ""), self.address)
+            self._is_version_checked = True
         return reply
 
     def _needs_version_check(self, request: object) -> bool:
         method = None if self._is_version_checked else rpc_rules.find_method(request)
         return method is not None and method.name not in version_check.UPGRADE_RPCS
 
-    def _check_version(self, version: str, timeout_s: float) -> None:
-        """Reject an outdated gateway. `version` is "" if the gateway hasn't named it. Raises: same as `call`."""
-        is_outdated = version_check.is_outdated(version) if version else self._lacks_minimum_rpc(timeout_s)
-        if is_outdated:
-            raise version_check.build_gateway_error(self.address)
-        self._is_version_checked = True
-
-    def _lacks_minimum_rpc(self, timeout_s: float) -> bool:
-        # The message is invalid, so that the gateway rejects it without counting a wrong admin key.
-        probe: grpc.UnaryUnaryMultiCallable[bytes, bytes] = self._channel.unary_unary(version_check.MINIMUM_GATEWAY_RPC)
-        try:
-            probe(b"\xff", timeout=timeout_s)
-        except grpc.RpcError as failure:
-            error = self.error_of(failure)
-            if not isinstance(error, InvalidField | NotOffered):
-                raise error from failure
-            return isinstance(error, NotOffered)
-        return False
+    def _read_version(self, timeout_s: float) -> None:
+        """Check the gateway's version with a read that needs no credentials. Raises: same as `call`."""
+        self.call(self.auth.GetTerms, pb.GetTermsRequest(), timeout_s)
 
     def begin(self, method: grpc.UnaryUnaryMultiCallable[Request, Reply], request: Request) -> Callable[[], Reply]:
         """Start a read-only request and return a function that waits for the response.

@@ -1,20 +1,19 @@
 """The oldest release whose programs this one works with, and what happens to older ones.
 
     an older shell or library   is rejected by the gateway, with a message that says to upgrade it
-    an older gateway            is rejected by the shell and the library, because it would ignore fields it doesn't know
     an older node               keeps serving its chunks and can fetch its upgrade, and the admin gets a warning
+
+The shell and the library reject any gateway older than themselves, because it would ignore fields it doesn't know.
 
 No other code knows what an older program sends or lacks. A third-party program names no version, and isn't checked.
 """
 
 import re
 
+from cloudgrpc import __version__
 from cloudgrpc.errors import ClientOutdated, NotOffered
 
-MINIMUM = "0.10.0"
-
-# The first gateway to have this RPC was `MINIMUM`, which doesn't yet put its version in its responses.
-MINIMUM_GATEWAY_RPC = "/cloudstorage.AdminService/GetRetention"
+MINIMUM = "0.11.0"
 
 # `upgrade` calls these on a gateway of any release, to check on it and back it up.
 UPGRADE_RPCS = frozenset({"GetSystemStatus", "ListAllNodes", "ListNodeBackups", "BackupMetadata", "ReconcileCluster"})
@@ -32,8 +31,11 @@ def check_client(version: str, rpc_name: str) -> None:
         raise ClientOutdated(version=version, minimum=MINIMUM)
 
 
-def build_gateway_error(address: str) -> NotOffered:
-    return NotOffered.with_message(f"The gateway at {address} is too old. It needs CloudGrpc {MINIMUM} or later.")
+def check_gateway(version: str, address: str) -> None:
+    """Reject a gateway that's older than this program, or too old to name its version. Raises: NotOffered."""
+    if _parse(version) < _parse(__version__):
+        message = f"The gateway at {address} is too old. It needs CloudGrpc {__version__} or later."
+        raise NotOffered.with_message(message)
 
 
 def _parse(version: str) -> tuple[int, ...]:

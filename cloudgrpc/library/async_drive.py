@@ -71,13 +71,10 @@ class AsyncDrive:
         ca_file: StrPath | None = None,
         tls: bool = False,
         limit_bytes_s: int | None = None,
-        flush: bool = False,
         retry_s: float | None = None,
     ) -> None:
         """Set up the connection, with the same arguments as Drive."""
-        self._drive = Drive(
-            gateway, key=key, ca_file=ca_file, tls=tls, limit_bytes_s=limit_bytes_s, flush=flush, retry_s=retry_s
-        )
+        self._drive = Drive(gateway, key=key, ca_file=ca_file, tls=tls, limit_bytes_s=limit_bytes_s, retry_s=retry_s)
         self._threads = ThreadPoolExecutor(THREADS, "cloudgrpc")
         self._is_team = False
 

@@ -79,7 +79,6 @@ class Drive:
         ca_file: StrPath | None = None,
         tls: bool = False,
         limit_bytes_s: int | None = None,
-        flush: bool = False,  # noqa: ARG002 - every download is flushed
         retry_s: float | None = None,
     ) -> None:
         """Set up the connection, which is opened by the first call.

@@ -132,13 +132,12 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
         ca_file: StrPath | None = None,
         tls: bool = False,
         limit_bytes_s: int | None = None,
-        flush: bool = False,
         retry_s: float | None = None,
         **options: Any,
     ) -> None:
         super().__init__(**options)
         self.drive = BatchDrive(
-            gateway, key=key, ca_file=ca_file, tls=tls, limit_bytes_s=limit_bytes_s, flush=flush, retry_s=retry_s
+            gateway, key=key, ca_file=ca_file, tls=tls, limit_bytes_s=limit_bytes_s, retry_s=retry_s
         )
 
     @classmethod

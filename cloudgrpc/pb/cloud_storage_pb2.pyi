@@ -4030,7 +4030,6 @@ class SearchFilesResponse(_message.Message):
     SUCCESS_FIELD_NUMBER: _builtins.int
     FOUND_FIELD_NUMBER: _builtins.int
     NEXT_PAGE_TOKEN_FIELD_NUMBER: _builtins.int
-    SUPPORTS_WORDS_FIELD_NUMBER: _builtins.int
     SUPPORTS_CONTENTS_FIELD_NUMBER: _builtins.int
     UNREAD_COUNT_FIELD_NUMBER: _builtins.int
     HIDDEN_COUNT_FIELD_NUMBER: _builtins.int
@@ -4039,8 +4038,6 @@ class SearchFilesResponse(_message.Message):
     PARTLY_READ_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     next_page_token: _builtins.str
-    supports_words: _builtins.bool
-    """always true"""
     supports_contents: _builtins.bool
     """false if content search is turned off"""
     unread_count: _builtins.int
@@ -4065,7 +4062,6 @@ class SearchFilesResponse(_message.Message):
         success: _builtins.bool = ...,
         found: _abc.Iterable[Global___FoundEntry] | None = ...,
         next_page_token: _builtins.str = ...,
-        supports_words: _builtins.bool = ...,
         supports_contents: _builtins.bool = ...,
         unread_count: _builtins.int = ...,
         hidden_count: _builtins.int = ...,
@@ -4075,7 +4071,7 @@ class SearchFilesResponse(_message.Message):
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["found", b"found", "hidden_count", b"hidden_count", "is_waiting_for_admin", b"is_waiting_for_admin", "next_page_token", b"next_page_token", "partly_read", b"partly_read", "partly_read_count", b"partly_read_count", "success", b"success", "supports_contents", b"supports_contents", "supports_words", b"supports_words", "unread_count", b"unread_count"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["found", b"found", "hidden_count", b"hidden_count", "is_waiting_for_admin", b"is_waiting_for_admin", "next_page_token", b"next_page_token", "partly_read", b"partly_read", "partly_read_count", b"partly_read_count", "success", b"success", "supports_contents", b"supports_contents", "unread_count", b"unread_count"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -7153,7 +7149,6 @@ class UnshareFileRequest(_message.Message):
     SHARED_WITH_EMAIL_FIELD_NUMBER: _builtins.int
     SCOPE_FIELD_NUMBER: _builtins.int
     PREVIEW_FIELD_NUMBER: _builtins.int
-    BAR_REJOINING_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     share_token: _builtins.str
     file_id: _builtins.str
@@ -7167,8 +7162,6 @@ class UnshareFileRequest(_message.Message):
     """
     preview: _builtins.bool
     """for the owner: return the response without removing anything"""
-    bar_rejoining: _builtins.bool
-    """ignored, because a removed person is always barred"""
     def __init__(
         self,
         *,
@@ -7178,11 +7171,10 @@ class UnshareFileRequest(_message.Message):
         shared_with_email: _builtins.str = ...,
         scope: _builtins.str = ...,
         preview: _builtins.bool = ...,
-        bar_rejoining: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["bar_rejoining", b"bar_rejoining", "file_id", b"file_id", "preview", b"preview", "scope", b"scope", "session_token", b"session_token", "share_token", b"share_token", "shared_with_email", b"shared_with_email"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_id", b"file_id", "preview", b"preview", "scope", b"scope", "session_token", b"session_token", "share_token", b"share_token", "shared_with_email", b"shared_with_email"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -7197,14 +7189,10 @@ class UnshareFileResponse(_message.Message):
     REMOVED_FIELD_NUMBER: _builtins.int
     REMOVED_COUNT_FIELD_NUMBER: _builtins.int
     KEPT_ABOVE_FIELD_NUMBER: _builtins.int
-    KEPT_INSIDE_FIELD_NUMBER: _builtins.int
-    KEPT_INSIDE_COUNT_FIELD_NUMBER: _builtins.int
     LINKS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     message: _builtins.str
     removed_count: _builtins.int
-    kept_inside_count: _builtins.int
-    """always 0"""
     @_builtins.property
     def removed(self) -> _containers.RepeatedCompositeFieldContainer[Global___ShareEntry]:
         """up to 50"""
@@ -7212,10 +7200,6 @@ class UnshareFileResponse(_message.Message):
     @_builtins.property
     def kept_above(self) -> _containers.RepeatedCompositeFieldContainer[Global___ShareEntry]:
         """the person's shares of folders above the item, through which they keep access"""
-
-    @_builtins.property
-    def kept_inside(self) -> _containers.RepeatedCompositeFieldContainer[Global___ShareEntry]:
-        """always empty"""
 
     @_builtins.property
     def links(self) -> Global___Audience:
@@ -7231,13 +7215,11 @@ class UnshareFileResponse(_message.Message):
         removed: _abc.Iterable[Global___ShareEntry] | None = ...,
         removed_count: _builtins.int = ...,
         kept_above: _abc.Iterable[Global___ShareEntry] | None = ...,
-        kept_inside: _abc.Iterable[Global___ShareEntry] | None = ...,
-        kept_inside_count: _builtins.int = ...,
         links: Global___Audience | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["links", b"links"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["kept_above", b"kept_above", "kept_inside", b"kept_inside", "kept_inside_count", b"kept_inside_count", "links", b"links", "message", b"message", "removed", b"removed", "removed_count", b"removed_count", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["kept_above", b"kept_above", "links", b"links", "message", b"message", "removed", b"removed", "removed_count", b"removed_count", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -10882,15 +10864,12 @@ class GetStorageTiersRequest(_message.Message):
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
     WAITING_BYTES_FIELD_NUMBER: _builtins.int
-    SHOWS_CURRENCY_FIELD_NUMBER: _builtins.int
     FORECAST_TIER_ID_FIELD_NUMBER: _builtins.int
     FORECAST_QUANTITY_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     """optional; without it, the response has no data about the caller"""
     waiting_bytes: _builtins.int
     """size of the files that the caller wants to add; counted in needed_bytes"""
-    shows_currency: _builtins.bool
-    """set by the shell, because some supported gateways require it; other clients can omit it"""
     forecast_tier_id: _builtins.str
     """with a session: also forecast an order for this tier"""
     forecast_quantity: _builtins.int
@@ -10900,13 +10879,12 @@ class GetStorageTiersRequest(_message.Message):
         *,
         session_token: _builtins.str = ...,
         waiting_bytes: _builtins.int = ...,
-        shows_currency: _builtins.bool = ...,
         forecast_tier_id: _builtins.str = ...,
         forecast_quantity: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["forecast_quantity", b"forecast_quantity", "forecast_tier_id", b"forecast_tier_id", "session_token", b"session_token", "shows_currency", b"shows_currency", "waiting_bytes", b"waiting_bytes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["forecast_quantity", b"forecast_quantity", "forecast_tier_id", b"forecast_tier_id", "session_token", b"session_token", "waiting_bytes", b"waiting_bytes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -11345,21 +11323,17 @@ class RedeemVoucherRequest(_message.Message):
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
     CODE_FIELD_NUMBER: _builtins.int
-    SHOWS_CURRENCY_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     code: _builtins.str
-    shows_currency: _builtins.bool
-    """set by the shell, because some supported gateways require it; other clients can omit it"""
     def __init__(
         self,
         *,
         session_token: _builtins.str = ...,
         code: _builtins.str = ...,
-        shows_currency: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["code", b"code", "session_token", b"session_token", "shows_currency", b"shows_currency"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["code", b"code", "session_token", b"session_token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -12001,21 +11975,17 @@ class CheckPaymentStatusRequest(_message.Message):
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
     PAYMENT_ID_FIELD_NUMBER: _builtins.int
-    SHOWS_CURRENCY_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     payment_id: _builtins.str
-    shows_currency: _builtins.bool
-    """set by the shell, because some supported gateways require it; other clients can omit it"""
     def __init__(
         self,
         *,
         session_token: _builtins.str = ...,
         payment_id: _builtins.str = ...,
-        shows_currency: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["payment_id", b"payment_id", "session_token", b"session_token", "shows_currency", b"shows_currency"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["payment_id", b"payment_id", "session_token", b"session_token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -12068,24 +12038,20 @@ class GetPaymentHistoryRequest(_message.Message):
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
     LIMIT_FIELD_NUMBER: _builtins.int
     PAGE_TOKEN_FIELD_NUMBER: _builtins.int
-    SHOWS_CURRENCY_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     limit: _builtins.int
     """payments per page; 0 means as many as fit in a response"""
     page_token: _builtins.str
-    shows_currency: _builtins.bool
-    """set by the shell, because some supported gateways require it; other clients can omit it"""
     def __init__(
         self,
         *,
         session_token: _builtins.str = ...,
         limit: _builtins.int = ...,
         page_token: _builtins.str = ...,
-        shows_currency: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["limit", b"limit", "page_token", b"page_token", "session_token", b"session_token", "shows_currency", b"shows_currency"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["limit", b"limit", "page_token", b"page_token", "session_token", b"session_token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -55,13 +55,6 @@ def test_removal_erases_account_after_thirty_days_unless_it_is_enabled(database,
     assert erase_due_after(database, 365) == []
 
 
-def test_removal_of_file_test_account_is_immediate(database, alice):
-    email = "check-1@upgrade.invalid"
-    database.run(account_admin.rename, alice.email, "", email, "boss", visitor())
-    assert database.run(account_admin.remove, email, email, "boss", visitor()) is None
-    assert not database.rows("SELECT 1 FROM account WHERE root_id <> ''")
-
-
 def test_disabling_pauses_owners_erasure_and_enabling_restarts_it(database, alice):
     close(database, alice)
     disable(database, alice)

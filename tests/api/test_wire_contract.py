@@ -25,8 +25,8 @@ OUR_PROTO = (ROOT / "proto" / "cloudgrpc" / "pb" / "cloud_storage.proto").read_t
 BUF = str(Path(sys.executable).with_name("buf"))
 BUF_CONFIG = '{"version": "v2", "breaking": {"use": ["FILE"]}}'
 FIRST_FREE_NUMBER = 16
-# The declarations that were removed with an upgrade step in the changelog.
-WITHDRAWN = r"rpc MatchStatement .*|message MatchStatementRequest \{[^}]*\}"
+# The fields that were removed with an upgrade step in the changelog.
+WITHDRAWN = r"(?m)^  [\w ]+ (shows_currency|supports_words|bar_rejoining|kept_inside|kept_inside_count) = \d+;"
 READ_BY_CLIENTS = {("InitiatePaymentResponse", "charged_xaf", 6)}  # existing clients already use this reserved number
 
 

@@ -360,8 +360,7 @@ class RemoteStore:
         try:
             response = await self._channel.calls.stub.ShareMemory(invitation, metadata=self._get_metadata())
         except grpc.aio.AioRpcError as failure:
-            # An outdated node doesn't have this method.
-            return False if failure.code() is grpc.StatusCode.UNIMPLEMENTED else None
+            return None if failure.code() is grpc.StatusCode.UNAVAILABLE else False
         return bool(response.connected)
 
     def _get_metadata(self) -> Metadata:

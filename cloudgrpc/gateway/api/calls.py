@@ -224,7 +224,7 @@ class RequestRunner:
         CURRENT_PEER.set(peer)
         # Nodes are still needed for the final changes, and health checks tell clients to use another gateway.
         if self._is_draining() and method.startswith(PREFIX) and not method.startswith(NODE_SERVICE):
-            # This is the one error that every client, including older ones, retries even for a change.
+            # This is the one error that every client retries even for a change.
             raise Overloaded(seconds=STOPPING_RETRY_AFTER_S)
         if peer.host and not method.startswith(NODE_SERVICE):
             await self._limiter.take(peer)

@@ -146,8 +146,7 @@ def check_files(
         urls = [f"http://{host}:{port}/dav/{host}" for host in config.gateway.hosts]
         return all(_check_gateway(config, url, (email, key), should_retry) for url in urls)
     finally:
-        # The gateway erases a test account immediately. Earlier releases, which also run this, reject --permanent.
-        run_admin("user", "remove", email, "--yes")
+        run_admin("user", "remove", email, "--permanent", "--yes")
 
 
 def _check_gateway(config: Config, url: str, credentials: tuple[str, str], should_retry: Callable[[], bool]) -> bool:

@@ -9,7 +9,7 @@ import sys
 from contextlib import redirect_stderr, redirect_stdout
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc import cli
+from cloudgrpc import __version__, cli
 from cloudgrpc.errors import Exit
 from support.clients.shell_user import ShellTerminal
 
@@ -30,7 +30,7 @@ def admin_args(cluster: LocalCluster, *words: object) -> list[str]:
 
 def _run(cluster: LocalCluster, *words: object) -> int:
     # This checkout's `admin` rejects the gateway of an earlier release, so that release runs its own.
-    if (cluster.checkout / "cloudgrpc" / "core" / "version_check.py").exists():
+    if f'__version__ = "{__version__}"' in (cluster.checkout / "cloudgrpc/__init__.py").read_text(encoding="utf-8"):
         return cli.run(admin_args(cluster, *words))
     command = [sys.executable, "-m", "cloudgrpc", *admin_args(cluster, *words)]
     result = subprocess.run(

@@ -11,12 +11,12 @@ from typing import TYPE_CHECKING
 import grpc
 from blake3 import blake3
 
+from cloudgrpc import __version__
 from cloudgrpc.client.progress import Unwatched
 from cloudgrpc.client.session import Gateway, Session
 from cloudgrpc.common.network import rpc
-from cloudgrpc.core import version_check
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
-from cloudgrpc.errors import InvalidField, PartSizeWrong, UploadDiffers, UploadEnded
+from cloudgrpc.errors import PartSizeWrong, UploadDiffers, UploadEnded
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
 
@@ -264,16 +264,26 @@ class RecordingProgressMeter(Unwatched):
         return sum(self.steps)
 
 
+class VersionInterceptor(grpc.ServerInterceptor):
+    """Name this version in the response to every unary request, as a gateway does."""
+
+    def intercept_service(self, continuation, handler_call_details):
+        handler = continuation(handler_call_details)
+        if handler is None or handler.unary_unary is None:
+            return handler
+
+        def respond(request, context):
+            context.set_trailing_metadata(((rpc.VERSION_KEY, __version__),))
+            return handler.unary_unary(request, context)
+
+        return handler._replace(unary_unary=respond)
+
+
 def build_server(threads: int) -> grpc.Server:
     """Return a server that passes the client's version check, for fake services to be added to."""
-
-    def reject_message(_request: bytes, context: grpc.ServicerContext) -> None:
-        reject(context, InvalidField(field="message", reason="couldn't be parsed"))
-
-    _, service, method = version_check.MINIMUM_GATEWAY_RPC.split("/")
-    methods = {method: grpc.unary_unary_rpc_method_handler(reject_message)}
-    handlers = [grpc.method_handlers_generic_handler(service, methods)]
-    return grpc.server(ThreadPoolExecutor(threads), handlers, options=rpc.SERVER_OPTIONS)
+    methods = {"GetTerms": grpc.unary_unary_rpc_method_handler(lambda _request, _context: b"")}
+    handlers = [grpc.method_handlers_generic_handler("cloudstorage.AuthService", methods)]
+    return grpc.server(ThreadPoolExecutor(threads), handlers, [VersionInterceptor()], options=rpc.SERVER_OPTIONS)
 
 
 @contextmanager

@@ -287,8 +287,6 @@ def _remove(client: AdminClient, args: argparse.Namespace) -> None:
     terminal.check_can_ask(args)
     details = client.user(args.who)
     user = details.user
-    if not args.permanent and not details.removal_at:
-        raise UsageWrong(reason="this gateway can only delete an account immediately; upgrade it, or add --permanent")
     summary = f"{format_user(user)}: {_format_usage(user)}, {render.count(user.file_count, 'file')}"
     common.print_warnings(account_status.describe_unmanaged_teams(client, details))
     if args.yes:

@@ -48,11 +48,6 @@ def _add_common_options(parser: CommandParser) -> CommandParser:
     return parser
 
 
-def _add_flush(parser: CommandParser) -> None:
-    # Every download is flushed, so this asks for nothing more.
-    parser.add_argument("--flush", action="store_true", help=argparse.SUPPRESS)
-
-
 def _build_common_options(args: argparse.Namespace) -> TransferOptions:
     from cloudgrpc.client.shell.transfers.options import TransferOptions
 
@@ -165,7 +160,6 @@ def _build_download_parser() -> CommandParser:
     ):
         existing.add_argument(flag, dest="existing", action="store_const", const=flag, help=help_text)
     parser.add_argument("--no-backup", action="store_true", help="replace local files without keeping a backup")
-    _add_flush(parser)
     return _add_common_options(parser)
 
 
@@ -221,7 +215,6 @@ def _build_sync_parser() -> CommandParser:
     backups.add_argument("--no-backup", action="store_true", help="replace and delete local files permanently")
     parser.add_argument("--yes", action="store_true", help="allow --delete even if SOURCE is empty")
     parser.add_argument("--json", action="store_true", help="print the differences and the result as JSON")
-    _add_flush(parser)
     return _add_common_options(parser)
 
 

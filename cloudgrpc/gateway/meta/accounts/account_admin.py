@@ -154,8 +154,7 @@ def remove(
     ):
         raise PaymentOpen(user=account.email)
     cause = _make_audit_fields(operator, peer)
-    # The file test can't ask for a permanent removal, because `upgrade` also runs it with another release's `admin`.
-    if is_permanent or is_smoke_test_address(account.email):
+    if is_permanent:
         closed_accounts.erase(account, **cause)
         notifications.add(account.email, AccountRemovedNotification(email=account.email))
         return None

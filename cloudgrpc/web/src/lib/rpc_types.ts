@@ -656,7 +656,6 @@ export interface SearchFilesResponse {
   success?: boolean;
   found?: FoundEntry[];
   nextPageToken?: string;
-  supportsWords?: boolean;
   supportsContents?: boolean;
   unreadCount?: number;
   hiddenCount?: number;
@@ -1393,7 +1392,6 @@ export interface UnshareFileRequest {
   sharedWithEmail?: string;
   scope?: string;
   preview?: boolean;
-  barRejoining?: boolean;
 }
 
 export interface UnshareFileResponse {
@@ -1402,8 +1400,6 @@ export interface UnshareFileResponse {
   removed?: ShareEntry[];
   removedCount?: number;
   keptAbove?: ShareEntry[];
-  keptInside?: ShareEntry[];
-  keptInsideCount?: number;
   links?: Audience;
 }
 
@@ -1888,7 +1884,6 @@ export interface TrashDuplicateResponse {
 
 export interface GetStorageTiersRequest {
   waitingBytes?: string;
-  showsCurrency?: boolean;
   forecastTierId?: string;
   forecastQuantity?: number;
 }
@@ -2064,7 +2059,6 @@ export interface PaymentRecord {
 
 export interface CheckPaymentStatusRequest {
   paymentId?: string;
-  showsCurrency?: boolean;
 }
 
 export interface CheckPaymentStatusResponse {
@@ -2080,7 +2074,6 @@ export interface CheckPaymentStatusResponse {
 export interface GetPaymentHistoryRequest {
   limit?: number;
   pageToken?: string;
-  showsCurrency?: boolean;
 }
 
 export interface GetPaymentHistoryResponse {
@@ -2137,7 +2130,6 @@ export interface PreviewVoucherResponse {
 
 export interface RedeemVoucherRequest {
   code?: string;
-  showsCurrency?: boolean;
 }
 
 export interface RedeemVoucherResponse {

@@ -291,7 +291,6 @@ class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
             success=True,
             found=map(serializers.serialize_found_entry, page.hits),
             next_page_token=token,
-            supports_words=True,
             supports_contents=await self._searching.can_search_contents(),
             unread_count=page.unread_count,
             hidden_count=page.hidden_count,
