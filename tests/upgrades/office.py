@@ -134,7 +134,7 @@ def check_export(files: dict[str, bytes], expected: dict[str, Any]) -> None:
     """`files` is the content of an export of all drives, by path."""
     team_email = expected["team"][1]
     newest = {"Design/plan.txt": 1, "Design/late.txt": 1, "Design/offer.txt": 2, "Managers only/salaries.txt": 2}
-    assert {path: content for path, content in files.items() if path.startswith(team_email)} == {
+    assert {path: content for path, content in files.items() if path.startswith(f"{team_email}/")} == {
         f"{team_email}/{path}": make_content(path.partition("/")[2], number) for path, number in newest.items()
     }
 
