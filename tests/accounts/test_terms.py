@@ -106,6 +106,7 @@ def test_existing_client_keeps_file_access_and_each_terms_version_is_due(anna):
     assert "2" < old["accepted_at"] <= new["accepted_at"]
 
 
+@pytest.mark.release
 def test_shell_prompts_for_terms_on_enrol_and_change_but_not_in_scripts(drive, tmp_path):
     shell, email = ShellUser(drive, tmp_path), "shell@example.org"
     shell.environment["LANGUAGE"] = "fr_CM"

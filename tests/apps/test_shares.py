@@ -84,6 +84,7 @@ def test_unsynced_work_survives_stopped_share_until_guest_removes_it(
     assert f"{team.top}/team/b" not in team.here.files()
 
 
+@pytest.mark.sample
 @each_app
 def test_unsynced_work_reaches_owner_when_share_resumes(user: GrpcUser, tmp_path: Path, app: str) -> None:
     team = SyncedShareScenario(user, tmp_path, app)

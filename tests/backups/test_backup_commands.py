@@ -221,6 +221,7 @@ def is_rejected(action: Callable[[], object]) -> bool:
 # Restore
 
 
+@pytest.mark.release
 def test_sqlite_backup_can_be_restored_to_postgres(tmp_path: Path, postgres_database: Database) -> None:
     cluster = LocalCluster(tmp_path, nodes=2, capacity_gb=20)
     try:

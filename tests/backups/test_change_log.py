@@ -73,6 +73,7 @@ def test_all_kinds_of_change_survive_server_loss_with_production_defaults(produc
     assert production.login("bob@example.org").names() == []
 
 
+@pytest.mark.release
 def test_each_upload_adds_one_small_segment_and_reads_or_idling_add_none(make_backed_up_cluster):
     cluster, alice = make_backed_up_cluster(movable=True, upkeep_backup_s=0.5)
     key = alice.add_key("phone").key
@@ -90,6 +91,7 @@ def test_each_upload_adds_one_small_segment_and_reads_or_idling_add_none(make_ba
     assert cluster.rows("SELECT 1 FROM event WHERE kind = 'backup.tried'")
 
 
+@pytest.mark.release
 def test_change_log_records_and_sends_nothing_when_backups_are_off(make_backed_up_cluster):
     cluster, alice = make_backed_up_cluster(nodes=1, upkeep_backup_s=0)
     upload_and_log(alice, "a")
@@ -112,6 +114,7 @@ def test_merging_keeps_latest_state_and_hourly_restore_points(make_backed_up_clu
     assert recover_and_list(cluster, hour["name"]) == ["evening", "night"]
 
 
+@pytest.mark.release
 def test_listed_restore_point_stays_restorable_after_log_grows(make_backed_up_cluster):
     cluster, alice = make_backed_up_cluster(nodes=1)
     upload_and_log(alice, "listed")
@@ -120,6 +123,7 @@ def test_listed_restore_point_stays_restorable_after_log_grows(make_backed_up_cl
     assert recover_and_list(cluster, name) == ["listed"]
 
 
+@pytest.mark.release
 def test_recovery_ignores_node_that_withholds_swaps_or_alters_segments(make_backed_up_cluster):
     cluster, alice = make_backed_up_cluster()
     upload_and_log(alice, "a", "b", "c", "d")
@@ -148,6 +152,7 @@ def test_log_gap_is_reported_and_only_money_and_revocations_apply_after_it(make_
     cluster.wait(lambda: admin(cluster, "reconcile") and cluster.rows("SELECT 1 FROM voucher"), what="the voucher")
 
 
+@pytest.mark.release
 def test_running_server_repairs_log_gap_with_new_backup(make_backed_up_cluster):
     cluster, alice = make_backed_up_cluster(nodes=1)
     upload_and_log(alice, "lost")
@@ -158,6 +163,7 @@ def test_running_server_repairs_log_gap_with_new_backup(make_backed_up_cluster):
     assert recover_and_list(cluster) == ["after", "lost"]
 
 
+@pytest.mark.release
 def test_offline_nodes_raise_warning_and_catch_up_on_reconnect(make_backed_up_cluster):
     cluster, alice = make_backed_up_cluster(movable=True)
     cluster.kill("node1", "node2")
@@ -243,6 +249,7 @@ def test_log_works_on_0_5_0_nodes_and_0_5_0_restores_its_own_backup(make_cluster
     assert cluster.login(alice.email).mkdir("after going back")
 
 
+@pytest.mark.release
 def test_unconfirmed_upgrade_sends_no_changes_on_shutdown(make_cluster):
     cluster = make_cluster(nodes=1, production=True)
     admin(cluster, "backups", "--now")
@@ -269,6 +276,7 @@ def test_recovery_uses_earlier_backup_and_log_if_later_piece_is_damaged(make_bac
     assert recover_and_list(cluster) == ["after", "before"]
 
 
+@pytest.mark.release
 def test_stopping_node_waits_for_changes_that_gateway_has_not_sent(make_backed_up_cluster):
     cluster, alice = make_backed_up_cluster(nodes=1)
     alice.upload("last", b"just before the shutdown")

@@ -100,6 +100,7 @@ def test_segment_from_dead_gateway_that_lost_race_is_superseded(make_cluster):
     assert cluster.rows("SELECT full_name FROM account") == [("Test Person",)]
 
 
+@pytest.mark.release
 def test_recovery_sheet_works_after_old_master_key_is_removed_immediately(make_cluster):
     cluster = make_cluster(nodes=1, **SETTINGS)
     alice = enroll_and_back_up(cluster)
@@ -169,6 +170,7 @@ def test_shutdown_during_requests_sends_all_confirmed_changes_through_tunnel(tmp
         assert not confirmed - set(cluster.rows("SELECT entry_id FROM entry"))
 
 
+@pytest.mark.release
 def test_node_too_full_for_files_still_accepts_log(make_cluster):
     cluster = make_cluster(nodes=1, capacity_gb=12.3 / 1024, drive_new_account_mb=20, drive_overcommit=100, **SETTINGS)
     alice = enroll_and_back_up(cluster)

@@ -76,6 +76,7 @@ def flip_bit(cluster, table, position=20):
     cluster.change(f"UPDATE {table} SET wrapped_key = '{flipped}' WHERE wrapped_key = '{key}'")
 
 
+@pytest.mark.release
 def test_torn_page_stops_full_backups_and_raises_a_warning_until_recovery(make_cluster, tmp_path):
     cluster = make_cluster(nodes=1, **SETTINGS)
     store_files_and_lose_a_write(cluster)
@@ -141,6 +142,7 @@ def test_no_chunk_is_deleted_until_the_damaged_database_is_repaired(make_cluster
     assert not cluster.holders(chunk_id)
 
 
+@pytest.mark.release
 def test_first_error_from_a_damaged_page_sends_an_alert(make_cluster, httpserver):
     httpserver.expect_request("/alerts").respond_with_data("")
     alerts = {"alerts_webhook_url": httpserver.url_for("/alerts"), "alerts_delay_s": 0.5}
@@ -241,6 +243,7 @@ def test_doctor_finds_a_damaged_key_and_the_gateway_repairs_it(make_cluster, req
     assert "backup.failed" not in warning_codes(cluster)
 
 
+@pytest.mark.release
 def test_damaged_key_is_repaired_as_soon_as_the_node_with_a_good_copy_returns(make_cluster):
     cluster = make_cluster(nodes=1, movable=True, **SETTINGS)
     file_id = enroll_and_back_up(cluster).upload("photo", b"photo").file_id

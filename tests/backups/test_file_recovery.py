@@ -76,6 +76,7 @@ def hiding(paths):
         path.write_bytes(data)
 
 
+@pytest.mark.release
 def test_snapshot_that_took_an_upload_keeps_files_from_both_branches(launch_cluster, tmp_path):
     cluster, alice, take_snapshot = launch_cluster(nodes=2, cluster_write_quorum=1)
     snapshot = take_snapshot()
@@ -276,6 +277,7 @@ def test_recovered_object_keeps_its_s3_metadata(launch_cluster, tmp_path):
     assert (recovered["ETag"], recovered["Metadata"]) == (etag, {"wrapped-key": "secret"})
 
 
+@pytest.mark.release
 def test_open_straight_after_use_nodes_waits_for_the_checks(launch_cluster, tmp_path):
     cluster, alice, take_snapshot = launch_cluster()
     snapshot = take_snapshot()
@@ -290,6 +292,7 @@ def test_open_straight_after_use_nodes_waits_for_the_checks(launch_cluster, tmp_
     assert prompt.wait_for_exit() == Exit.OK
 
 
+@pytest.mark.release
 def test_use_nodes_needs_lost_flag_for_offline_node_and_keeps_access_keys(launch_cluster):
     cluster, alice, take_snapshot = launch_cluster(nodes=2)
     alice.add_key("phone")
@@ -302,6 +305,7 @@ def test_use_nodes_needs_lost_flag_for_offline_node_and_keeps_access_keys(launch
     assert cluster.rows("SELECT name FROM access_key") == [("phone",)]
 
 
+@pytest.mark.release
 def test_use_nodes_warns_that_gap_revokes_keys_and_later_files_can_be_recovered(launch_cluster):
     cluster, alice, take_snapshot = launch_cluster()
     snapshot = take_snapshot()
@@ -320,6 +324,7 @@ def test_use_nodes_warns_that_gap_revokes_keys_and_later_files_can_be_recovered(
     assert sorted(read_drive(cluster.login(alice.email))) == ["Recovered/after the gap", "a", "b", "old"]
 
 
+@pytest.mark.release
 def test_recovery_on_full_node_loses_nothing_and_finishes_with_another_node(launch_cluster):
     cluster, alice, take_snapshot = launch_cluster(capacity_gb=0.01, drive_overcommit=1000, cluster_write_quorum=1)
     snapshot = take_snapshot()
@@ -366,6 +371,7 @@ def test_recovery_of_unreadable_file_leaves_no_folder_or_notification(launch_clu
     assert count_recovery_notifications(cluster) == 1
 
 
+@pytest.mark.release
 def test_files_that_cannot_be_copied_keep_their_chunks_and_key_until_given_up(launch_cluster):
     cluster, alice, take_snapshot = launch_cluster(movable=True)
     snapshot = take_snapshot()

@@ -43,6 +43,7 @@ def disks(make_shared_cluster, tmp_path_factory):
     return ours, stale, foreign
 
 
+@pytest.mark.release
 def test_export_from_a_stale_disk_names_the_disk_that_may_have_later_changes(disks, tmp_path):
     ours, stale, _ = disks
     process = ours.run(*export_args(ours, tmp_path / "out"), "--from", str(stale))

@@ -23,6 +23,7 @@ from support.processes.program import HOST, ROOT, free_port
 pytestmark = pytest.mark.slow
 
 
+@pytest.mark.both_databases
 @pytest.mark.sample
 @pytest.mark.parametrize("engine", ["sqlite", "postgres"])
 def test_lost_database_is_recovered_from_running_nodes(make_cluster, request, engine):
@@ -54,6 +55,7 @@ def test_lost_database_is_recovered_from_running_nodes(make_cluster, request, en
     admin(cluster, "check")
 
 
+@pytest.mark.release
 def test_possibly_outdated_backup_must_be_named_and_restores_no_keys(make_cluster):
     cluster = make_cluster(nodes=2, **SETTINGS)
     alice = cluster.enroll("alice@example.org")
@@ -222,6 +224,7 @@ def test_backup_list_shows_which_have_all_chunks_even_after_database_loss(make_c
     assert whole() == [True, False]
 
 
+@pytest.mark.release
 def test_undecryptable_payment_log_blocks_reopening_unless_forced(make_cluster):
     cluster = make_cluster(nodes=1, **SETTINGS)
     cluster.enroll("alice@example.org")
@@ -240,6 +243,7 @@ def test_undecryptable_payment_log_blocks_reopening_unless_forced(make_cluster):
     admin(cluster, "reconcile", "--open", "--force", "--yes")
 
 
+@pytest.mark.release
 def test_customer_removed_after_newest_backup_stays_removed_in_older_restore(make_cluster):
     cluster = make_cluster(nodes=1, **SETTINGS)
     (voucher,) = admin_json(cluster, "voucher", "add", "starter", "--yes")

@@ -44,6 +44,7 @@ def kill_during_restore_test(cluster, trial):
     assert (leftover / "metadata.sqlite3").exists()
 
 
+@pytest.mark.release
 def test_restore_test_removes_database_left_by_killed_test(cluster, restore_test_args):
     kill_during_restore_test(cluster, restore_test_args)
     assert cluster.run(*restore_test_args).returncode == 0

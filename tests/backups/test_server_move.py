@@ -183,6 +183,7 @@ def test_payment_completed_during_move_is_credited_only_by_new_server(make_clust
     assert new.rows("SELECT COUNT(*) FROM storage_grant") == [(1,)]
 
 
+@pytest.mark.release
 def test_cancelled_move_allows_writes_again_and_blocks_takeover(make_cluster, stack):
     servers = ServerMoveScenario(make_cluster, stack)
     old, new = servers.old, servers.new

@@ -135,6 +135,7 @@ def abandoned_points(cluster):
     return [point for point in admin_json(cluster, "backups")["backups"] if point["is_abandoned"]]
 
 
+@pytest.mark.both_databases
 @pytest.mark.parametrize("engine", ["sqlite", "postgres"])
 def test_older_database_is_read_only_until_admin_returns_to_state_on_nodes(launch_cluster, engine):
     cluster, alice, take_snapshot = launch_cluster(engine)
@@ -247,6 +248,7 @@ def test_restart_one_segment_behind_continues_without_admin(launch_cluster):
     assert not wait_for_offered_state(cluster)
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("is_kit_newer", [True, False])
 def test_restart_one_segment_behind_is_read_only_if_disks_have_newer_kit(launch_cluster, tmp_path, is_kit_newer):
     cluster, alice, take_snapshot = launch_cluster()
@@ -270,6 +272,7 @@ def test_restart_one_segment_behind_is_read_only_if_disks_have_newer_kit(launch_
     assert (BEHIND_WARNING in warning_codes(cluster)) == is_kit_newer
 
 
+@pytest.mark.release
 def test_snapshot_from_before_key_rotation_is_read_only_despite_unreadable_log(launch_cluster, tmp_path):
     cluster, alice, take_snapshot = launch_cluster()
     snapshot = take_snapshot()
@@ -285,6 +288,7 @@ def test_snapshot_from_before_key_rotation_is_read_only_despite_unreadable_log(l
     assert "newer recovery kit" in admin(cluster, "reconcile", "--open", "--yes", exit_code=BackupUnreadable.exit_code)
 
 
+@pytest.mark.release
 def test_snapshot_from_before_a_recovery_can_return_to_state_on_nodes(launch_cluster):
     cluster, alice, take_snapshot = launch_cluster()
     snapshot = take_snapshot()
@@ -299,6 +303,7 @@ def test_snapshot_from_before_a_recovery_can_return_to_state_on_nodes(launch_clu
     assert sorted(cluster.login(alice.email).names()) == ["new", "old"]
 
 
+@pytest.mark.release
 def test_restart_continues_without_offline_node_and_compares_it_when_it_returns(launch_cluster):
     cluster, alice, take_snapshot = launch_cluster(nodes=2)
     snapshot = take_snapshot()
@@ -362,6 +367,7 @@ def test_revived_server_sends_nothing_to_marked_nodes_and_never_wins_recovery(la
     assert not wait_for_offered_state(cluster)
 
 
+@pytest.mark.release
 def test_late_node_restores_payments_and_revocations_after_forced_reopening(launch_cluster):
     cluster, alice, _ = launch_cluster(nodes=2)
     bob = cluster.enroll("bob@example.org")
@@ -420,6 +426,7 @@ def test_files_after_a_chosen_restore_point_are_not_copied_and_expire_at_time_in
     assert recover_and_list(cluster) == ["old"]
 
 
+@pytest.mark.release
 def test_log_stays_usable_after_upgrade_from_0_6_0_downgrade_and_second_upgrade(make_cluster, tmp_path):
     released = check_out(RELEASE_0_6_0, tmp_path / "released")
     cluster = make_cluster(nodes=0, start=False, **ROUNDS_BY_THEMSELVES)
@@ -470,6 +477,7 @@ def test_log_stays_usable_after_upgrade_from_0_6_0_downgrade_and_second_upgrade(
     assert not warning_codes(cluster) & {BEHIND_WARNING, ABANDONED_WARNING}
 
 
+@pytest.mark.release
 def test_late_node_that_fills_gap_restores_its_payment_and_later_files(launch_cluster):
     cluster, alice, _ = launch_cluster(nodes=2)
     (code,) = add_vouchers(cluster, 1)
@@ -497,6 +505,7 @@ def test_late_node_that_fills_gap_restores_its_payment_and_later_files(launch_cl
     assert sorted(cluster.login(alice.email).names()) == ["after the gap", "old"]
 
 
+@pytest.mark.release
 def test_restore_applies_later_revocations_and_payments_if_newest_backup_is_damaged(launch_cluster):
     cluster, alice, _ = launch_cluster()
     link = alice.link(alice.mkdir("public"))
@@ -516,6 +525,7 @@ def test_restore_applies_later_revocations_and_payments_if_newest_backup_is_dama
     cluster.wait(lambda: cluster.run_round("timelines") or alice.quota() == paid_quota, what="the voucher's storage")
 
 
+@pytest.mark.release
 def test_restore_replays_log_and_needs_force_if_final_backup_of_move_is_unreadable(launch_cluster):
     cluster, alice, _ = launch_cluster()
     link = alice.link(alice.mkdir("public"))
@@ -539,6 +549,7 @@ def test_restore_replays_log_and_needs_force_if_final_backup_of_move_is_unreadab
     assert cluster.login(alice.email).quota() == paid_quota
 
 
+@pytest.mark.release
 def test_abandoned_timeline_stays_restorable_after_retention_drops_its_backup(launch_cluster):
     cluster, alice, take_snapshot = launch_cluster()
     ((first_backup,),) = cluster.rows("SELECT name FROM node_backup")

@@ -52,6 +52,7 @@ def test_only_search_cost_grows_and_only_with_own_files(database: Meta) -> None:
     assert find_increases(small, large) == {}
 
 
+@pytest.mark.release
 def test_plans_made_for_small_database_stay_efficient_as_it_grows(
     postgres: Postgres, tmp_path_factory: pytest.TempPathFactory
 ) -> None:
@@ -67,6 +68,7 @@ def test_plans_made_for_small_database_stay_efficient_as_it_grows(
     assert [name for name, work in small.items() if large[name] > work + FEW] == []
 
 
+@pytest.mark.release
 @pytest.mark.lengthy
 @pytest.mark.parametrize("database", ["postgres"], indirect=True)
 def test_poll_avoids_quadratic_join_when_one_user_has_far_more_shares(database: Meta) -> None:

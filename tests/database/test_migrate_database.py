@@ -110,6 +110,7 @@ def test_cluster_keeps_working_after_migration_to_postgres(
     assert "copy of this server's database (accounts: 1," in run_admin(cluster.data, *args, exit_code=Exit.NOT_NOW)
 
 
+@pytest.mark.release
 def test_killed_migration_resumes_where_it_stopped(make_cluster: ClusterFactory, postgres_database: Database) -> None:
     cluster = make_cluster(start=False, nodes=0, **IDLE)
     unpack(ARCHIVED_STEPS[-1], "sqlite", cluster.folder)

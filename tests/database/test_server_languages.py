@@ -16,7 +16,7 @@ from support.processes.program import PATIENCE_S
 from support.servers.pgbouncer import pooled
 from support.servers.postgres import Postgres
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.release
 
 # Servers on Windows send messages in their code page, which isn't valid UTF-8.
 WRONG_PASSWORD_MESSAGES = {"fr_FR.UTF-8": "échouée", "fr_FR.CP1252": "échouée", "de_DE.UTF-8": "fehlgeschlagen"}
@@ -64,7 +64,6 @@ def get_startup_error(make_cluster, database):
     return result.stderr
 
 
-@pytest.mark.release
 def test_wrong_password_error_gives_cause_on_every_python_version(server, make_cluster):
     cluster = make_cluster(start=False)
     cluster.database = replace(server.fresh_database(), user="anna", password="wrong")

@@ -19,8 +19,8 @@ from support.processes.program import ROOT
 
 SOAK_STEPS = 100_000
 
-# CI only has time for these histories, but each takes steps from every topic. The others run before a release.
-CI_TOPICS = {"accounts", "backup_keys", "backups", "files", "links", "payments", "rewind", "sharing", "teams", "trash"}
+# CI only has time for these histories and one on PostgreSQL, but each takes steps from every topic.
+CI_TOPICS = {"backup_keys", "files", "links", "payments", "rewind", "sharing", "teams", "trash"}
 
 # The steps that a history on a topic must take.
 REQUIRED_STEPS = {

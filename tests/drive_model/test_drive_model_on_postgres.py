@@ -13,8 +13,6 @@ from support.processes.program import ROOT
 if TYPE_CHECKING:
     from pathlib import Path
 
-pytestmark = pytest.mark.release
-
 
 def test_server_recovery_keeps_invariants_on_postgres(tmp_path: Path, postgres) -> None:
     runner = ModelTestRunner(tmp_path, ROOT, postgres)
@@ -22,6 +20,7 @@ def test_server_recovery_keeps_invariants_on_postgres(tmp_path: Path, postgres) 
     assert runner.taken["lose_server"]
 
 
+@pytest.mark.release
 def test_damaged_backup_pieces_keep_invariants_on_postgres(tmp_path: Path, postgres) -> None:
     runner = ModelTestRunner(tmp_path, ROOT, postgres)
     runner.run(first_seed=sorted(runner.topics).index("backup_corruption"), step_count=1)
@@ -29,6 +28,7 @@ def test_damaged_backup_pieces_keep_invariants_on_postgres(tmp_path: Path, postg
     assert runner.taken["lose_server_with_damaged_pieces"]
 
 
+@pytest.mark.release
 @pytest.mark.timeout(1800)  # several recoveries can exceed the usual timeout on a busy machine
 def test_forked_timelines_keep_invariants_on_postgres(tmp_path: Path, postgres) -> None:
     runner = ModelTestRunner(tmp_path, ROOT, postgres)
@@ -36,6 +36,7 @@ def test_forked_timelines_keep_invariants_on_postgres(tmp_path: Path, postgres) 
     assert runner.taken["fork_timeline"] >= len(timelines.SCENARIOS)
 
 
+@pytest.mark.release
 @pytest.mark.timeout(1800)  # a recovery and several restarts can exceed the usual timeout on a busy machine
 def test_folder_transfers_keep_invariants_on_postgres(tmp_path: Path, postgres) -> None:
     runner = ModelTestRunner(tmp_path, ROOT, postgres)
@@ -43,6 +44,7 @@ def test_folder_transfers_keep_invariants_on_postgres(tmp_path: Path, postgres) 
     assert set(folder_transfers.SCENARIOS) <= set(runner.taken)
 
 
+@pytest.mark.release
 def test_sms_delivery_to_two_gateways_keeps_invariants(tmp_path: Path, postgres) -> None:
     runner = ModelTestRunner(tmp_path, ROOT, postgres)
     runner.required_steps = [forwarded_sms.deliver_to_two_gateways, forwarded_sms.lose_server_between_deliveries]

@@ -233,6 +233,7 @@ def test_old_events_expire_without_followers_missing_any(make_cluster: Callable[
         assert event.event_id > last, "a number is never given again"
 
 
+@pytest.mark.release
 def test_two_gateways_on_postgres_stream_each_others_events_once_in_order(tmp_path: Path, postgres: Postgres) -> None:
     database = postgres.fresh_database()
     clusters = [

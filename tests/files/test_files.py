@@ -43,6 +43,7 @@ def test_download_matches_upload_byte_for_byte(user: GrpcUser, size: int) -> Non
     check_round_trip(user, size)
 
 
+@pytest.mark.both_databases
 def test_multi_chunk_download_matches_upload_byte_for_byte(anna: GrpcUser) -> None:
     check_round_trip(anna, 9 * MIB)
 

@@ -65,6 +65,7 @@ def test_names_are_unique_within_folder(user: GrpcUser) -> None:
         user.mkdir("cafe\u0301")
 
 
+@pytest.mark.both_databases
 def test_concurrent_mkdir_with_same_name_creates_one_folder(anna: GrpcUser) -> None:
     def make(_: int) -> str:
         with suppress(grpc.RpcError):
@@ -106,6 +107,7 @@ def test_out_of_range_page_size_is_rejected(zoe: GrpcUser, page_size: int) -> No
     assert str(errors[0]).startswith("page_size:")
 
 
+@pytest.mark.release
 def test_listing_too_long_for_one_response_requires_paging(user: GrpcUser) -> None:
     names = [f"{number:0255}" for number in range(11_500)]
     folders = [(f"{user.user_id[:16]}{number:016x}", name, name) for number, name in enumerate(names)]

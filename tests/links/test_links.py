@@ -105,6 +105,7 @@ def test_folder_link_supports_browsing_zip_and_single_file_downloads(owner, fold
     assert archive.read("photos/a.bin") == DATA
 
 
+@pytest.mark.release
 def test_large_folder_listing_is_paginated(idle_cluster):
     owner = new_user(idle_cluster)
     folder = owner.mkdir("many")
@@ -116,6 +117,7 @@ def test_large_folder_listing_is_paginated(idle_cluster):
     assert re.findall(r'"stem">f(\d+)', first + second) == [f"{number:03}" for number in range(201)]
 
 
+@pytest.mark.release
 def test_folder_does_not_look_empty_if_its_first_page_has_only_system_files(idle_cluster):
     owner = new_user(idle_cluster)
     folder = owner.mkdir("from a Mac")

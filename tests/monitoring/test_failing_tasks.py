@@ -17,6 +17,7 @@ def task_errors(cluster):
     return {record["task"]: record for record in admin_json(cluster, "--status")["task_errors"]}
 
 
+@pytest.mark.release
 def test_failing_tasks_reach_status_and_alert_survive_restart_and_clear(make_production, httpserver):
     httpserver.expect_request("/topic").respond_with_data("")
     cluster = make_production(nodes=2, alerts_webhook_url=httpserver.url_for("/topic"))

@@ -177,6 +177,7 @@ def test_scrub_finds_corrupt_missing_and_unreadable_copies(cluster: LocalCluster
     check_files(alice)
 
 
+@pytest.mark.release
 def test_repair_now_does_not_wait_for_offline_node(cluster: LocalCluster, alice: GrpcUser) -> None:
     wait_until_idle(cluster)
     *stay, away = cluster.online()
@@ -204,6 +205,7 @@ def test_repair_now_does_not_wait_for_offline_node(cluster: LocalCluster, alice:
     check_files(alice)
 
 
+@pytest.mark.release
 def test_rebalancing_fills_new_node_and_then_stops(cluster: LocalCluster, alice: GrpcUser) -> None:
     wait_until_idle(cluster)
     cluster.start_node("node5")

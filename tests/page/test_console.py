@@ -50,6 +50,7 @@ def two_nodes(tmp_path):
         cluster.close()
 
 
+@pytest.mark.sample
 def test_bulk_invite_sends_valid_entries_and_keeps_ambiguous_one_for_correction(shop, console):
     tab = console(shop, "/people", "phone")
     dialog = tab.page.get_by_role("dialog")

@@ -219,6 +219,7 @@ def test_node_id_takeover_waits_until_old_node_is_offline_then_repairs_chunks(
     cluster.wait(lambda: try_call(lambda: alice.download(file_id)) == data, what="the file from the newcomer")
 
 
+@pytest.mark.release
 def test_setup_disk_test_does_not_pause_cleanup_on_empty_node(make_cluster) -> None:
     cluster = make_cluster(nodes=1, **SETTINGS)
     (cluster.node_folder("node1") / DISK_TEST_ID[:2] / DISK_TEST_ID).write_bytes(b"disk test")

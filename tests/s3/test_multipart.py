@@ -151,6 +151,7 @@ def test_upload_survives_a_killed_gateway(own_s3):
     assert (own_s3.read("a"), own_s3.head_object(Key="a")["ContentType"]) == (FIRST + LAST, "video/odd")
 
 
+@pytest.mark.release
 def test_completion_keeps_the_connection_alive_and_continues_after_the_client_leaves(own_s3):
     cluster = own_s3.user.cluster
     completion = own_s3.send_parts("a", {2: LAST, 1: FIRST})

@@ -32,6 +32,7 @@ def find_file(s3, key):
     return s3.user.resolve(f"/data/{key}").file
 
 
+@pytest.mark.both_databases
 def test_object_keeps_content_and_metadata(s3):
     content = hashlib.shake_128().digest(5 << 20)
     headers = {"ContentType": "text/x-odd", "ContentEncoding": "gzip", "Metadata": {"mtime": "1700000000.5", "a": ""}}

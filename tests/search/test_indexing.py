@@ -101,6 +101,7 @@ def test_thousands_of_copies_are_indexed_and_dropped_within_row_limit(user):
     assert list_indexed_names(cluster, user.email) == ["lease.txt"]
 
 
+@pytest.mark.release
 def test_existing_files_on_remote_nodes_wait_for_admin(make_cluster):
     cluster = make_cluster(nodes=1, cluster_replication_factor=1, cluster_write_quorum=1, **IDLE)
     user = new_user(cluster)

@@ -28,6 +28,8 @@ from support.clusters.tls_cluster import TlsCluster
 from support.processes.program import ClusterProcess, free_port, free_ports
 from support.servers import caddy
 
+pytestmark = pytest.mark.slow
+
 CALL_S = 90
 PHONES = 12  # enough IP addresses for each gateway to get some
 
@@ -204,6 +206,7 @@ def test_disconnected_event_streams_free_their_slots(proxied_cluster):
             events.cancel()
 
 
+@pytest.mark.sample
 def test_interrupted_download_does_not_leak_secret_url_into_caddy_log(proxied_cluster):
     cluster, proxy = proxied_cluster
     user = cluster.enroll("sharer@example.org")

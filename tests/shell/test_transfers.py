@@ -75,6 +75,7 @@ def interrupt(process: subprocess.Popen[str], proxy: TcpProxy) -> str:
     return err
 
 
+@pytest.mark.sample
 def test_ctrl_c_during_upload_shows_saved_progress_and_working_resume_command(
     alice: ShellUser, user: GrpcUser, proxy: TcpProxy
 ) -> None:

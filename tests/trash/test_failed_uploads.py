@@ -162,6 +162,7 @@ def send_s3(s3, method, target, agent="duckdb/v1.5.1(linux_amd64) cli", body=b""
     return s3.send(method, f"/data/{target}", signed | {"User-Agent": agent}, body).status_code
 
 
+@pytest.mark.release
 def test_duckdb_cannot_delete_object_after_rejected_upload_even_after_a_restart(movable_cluster):
     user = new_user(movable_cluster)
     s3 = S3Client(user, "data")

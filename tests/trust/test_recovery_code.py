@@ -84,6 +84,7 @@ def test_recovery_code_opens_current_secrets_on_nodes_until_replaced(make_cluste
         assert path.is_dir() or newer.encode() not in path.read_bytes()
 
 
+@pytest.mark.release
 def test_gateway_with_outdated_secrets_does_not_overwrite_newer_kit(make_cluster, tmp_path):
     cluster = make_cluster(nodes=1, movable=True)
     cluster.enroll("anna@example.org").upload("photo", b"photo" * 9999)
@@ -108,6 +109,7 @@ def test_gateway_with_outdated_secrets_does_not_overwrite_newer_kit(make_cluster
         assert read_node_kit(cluster, "node1", code).get("secrets/master.key") == keys, kit
 
 
+@pytest.mark.release
 def test_older_data_folder_does_not_bring_replaced_code_back(make_cluster, tmp_path):
     cluster = make_cluster(nodes=1, movable=True)
     secrets = cluster.data / "secrets"
@@ -254,6 +256,7 @@ def test_one_command_confirms_code_unless_its_sheet_is_in_the_data_folder(tmp_pa
     run_secrets(data, "confirm", typed=code)
 
 
+@pytest.mark.release
 def test_first_code_opens_a_disk_as_soon_as_it_is_confirmed(make_cluster):
     cluster = make_cluster(nodes=1)
     keys = SealingKeys(cluster.data / "secrets")

@@ -46,7 +46,7 @@ def test_every_released_schema_has_archive_for_both_engines() -> None:
     assert not missing, f"make them by tests/upgrades/make.py: {missing}"
 
 
-@pytest.mark.sample
+@pytest.mark.both_databases
 @pytest.mark.parametrize(("step", "engine"), ARCHIVES)
 def test_upgrade_preserves_all_data_from_earlier_version(
     step: str, engine: str, make_cluster: Callable[..., LocalCluster], request: pytest.FixtureRequest

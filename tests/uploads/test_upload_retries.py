@@ -7,6 +7,7 @@ from contextlib import closing, suppress
 from typing import TYPE_CHECKING
 
 import grpc
+import pytest
 
 from cloudgrpc.common.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -26,6 +27,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 
+@pytest.mark.both_databases
 def test_retry_with_same_request_id_returns_original_response(anna: GrpcUser) -> None:
     first = anna.upload("notes", b"12345", request_id="once")
     assert anna.upload("notes", b"12345", request_id="once") == first

@@ -33,6 +33,7 @@ def files_in(folder: Path) -> dict[Path, tuple[bytes, int]]:
     return {path.relative_to(folder): (path.read_bytes(), int(path.stat().st_mtime)) for path in paths}
 
 
+@pytest.mark.sample
 def test_litmus_passes_without_a_warning(any_db_cluster: LocalCluster, tmp_path: Path) -> None:
     dav = DavClient(new_user(any_db_cluster))
     output = run(tmp_path, "litmus", "--keep-going", f"{dav.address}/", "ada", dav.key)

@@ -84,6 +84,7 @@ def ask_who(user, cookies):
         return session.post(url, json={}, cookies=cookies, headers={"Origin": origin}, timeout=CALL_S).status_code
 
 
+@pytest.mark.sample
 @pytest.mark.parametrize("refused", ["folder", "subfolder", "file"])
 def test_removed_member_loses_cached_pages_but_not_unsaved_files(phone, user, owner, folder, connection, refused):
     path = {"folder": f"/shared/{folder}", "subfolder": f"/shared/{folder}/Staff", "file": phone.page.url}[refused]
@@ -123,6 +124,7 @@ def test_everyday_deletions_keep_cached_pictures(phone, user, owner, folder):
     assert all(phone.page.evaluate(IS_CACHED, url) for url in phone.cached_urls)
 
 
+@pytest.mark.sample
 def test_phone_signed_out_remotely_loses_cached_pages_but_not_unsaved_files(phone, user, folder):
     scan_page(phone)
     phone.page.goto(f"/shared/{folder}/Staff")
@@ -135,6 +137,7 @@ def test_phone_signed_out_remotely_loses_cached_pages_but_not_unsaved_files(phon
     assert phone.page.evaluate(KEPT_PATHS) == ["page.jpg"]
 
 
+@pytest.mark.sample
 @pytest.mark.parametrize("is_closed", [False, True])
 def test_signing_out_offline_clears_phone_and_ends_session_at_next_connection(
     phone, user, connection, tmp_path, is_closed

@@ -144,6 +144,7 @@ def test_sign_in_link_ignores_embedded_path(visit, site, server, create_account,
     assert tab.page.url == f"{tab.address}/"
 
 
+@pytest.mark.sample
 def test_sign_in_link_of_another_user_does_not_switch_account(visit, site, server, create_account, email):
     for address in (email, f"stranger-{email}"):
         create_account(address)

@@ -58,6 +58,7 @@ def enter_folder(tab, name):
     expect(tab.page.locator(".chooser h3").first).to_have_text(name)
 
 
+@pytest.mark.sample
 def test_pupils_cannot_read_each_others_homework_unless_teacher_chooses_that(visit, idle_cluster, review, how):
     teacher = new_person(idle_cluster, "Mme Ngo")
     maths = teacher.mkdir("Maths")
@@ -224,6 +225,7 @@ def test_copy_for_client_and_private_caption_stay_out_of_shared_folders(visit, i
     assert not details.caption.text
 
 
+@pytest.mark.sample
 def test_moving_copying_and_restoring_ask_before_changing_who_has_access(visit, idle_cluster, review, how):
     anna = new_person(idle_cluster, "Anna Mbarga")
     office = anna.mkdir("Office")

@@ -207,6 +207,7 @@ def test_large_original_waits_for_consent_if_preview_fails(visit, user):
     expect(tab.page.locator(".mark.offline")).to_be_visible()
 
 
+@pytest.mark.sample
 @pytest.mark.parametrize("ending", ["revoked", "other account", "sign out"])
 def test_offline_copies_end_with_session(visit, user, ending):
     user.upload("a.txt", b"private")

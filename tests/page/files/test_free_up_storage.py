@@ -25,6 +25,7 @@ def yesterday() -> str:
     return (datetime.now(UTC) - timedelta(days=1)).strftime("%Y-%m-%dT%H:%M")
 
 
+@pytest.mark.sample
 @ON_PHONE_AND_DESKTOP
 def test_rewind_shows_preview_and_can_be_undone(visit, user, look):
     upload_and_trash(user, "a.txt", 1)
@@ -224,6 +225,7 @@ def test_rewind_includes_photos_and_private_files_only_if_ticked(visit, user, lo
     assert (user.names(), user.names(trip)) == ([], ["passport.pdf"])
 
 
+@pytest.mark.sample
 def test_restoring_version_never_shown_by_link_asks_for_confirmation(visit, user):
     file_id = save(user, "plan.txt", 1, 2)
     user.link(file_id)
@@ -310,6 +312,7 @@ def test_mass_deletion_by_device_is_restored_after_asking_about_its_link(visit, 
     assert (len(user.names(folder)), trash_paths(user)) == (12, ["/by hand.txt"])
 
 
+@pytest.mark.sample
 @ON_PHONE_AND_DESKTOP
 def test_full_drive_shows_what_uses_storage_and_offers_to_free_it(visit, user, tmp_path, look):
     upload_and_trash(user, "old.txt", 500)

@@ -109,6 +109,7 @@ def test_photo_taken_before_account_has_loaded_is_uploaded_on_next_visit(phone, 
     wait_for_kept(phone)
 
 
+@pytest.mark.sample
 def test_unsaved_files_are_kept_for_their_owner_and_hidden_from_another_account(phone, user, folder, connection, bill):
     other = new_user(user.cluster)
     user.share(folder, other.email, "write")

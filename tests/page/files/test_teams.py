@@ -60,6 +60,7 @@ def open_managed(tab, row):
     tab.touch(tab.page.locator("main .entry").get_by_text(tab.say(row), exact=True))
 
 
+@pytest.mark.sample
 def test_new_team_invites_a_member_and_buys_its_own_storage(shop, awa, open_phone, review):
     ben, own_quota = new_person(shop, "Ben Etoa"), awa.quota()
     tab = open_phone(awa, "/shared")

@@ -123,6 +123,7 @@ def pay_with_gateway_crash(tab, phone):
 SHORT_RUN = {(1, pay_with_gateway_crash), (20, pay_with_lost_request)}
 
 
+@pytest.mark.sample
 @pytest.mark.parametrize(
     ("number", "line"),
     [
@@ -172,6 +173,7 @@ def test_gateway_crash_during_payment_charges_at_most_once(
     assert (count_collect_requests(campay), customer.quota()) == (asked, QUOTA + asked * STARTER)
 
 
+@pytest.mark.sample
 def test_upload_over_quota_leads_to_purchase_and_receipt_then_resumes(visit, shop, campay, customer, tmp_path):
     shop.change(f"UPDATE account SET quota_bytes = {MIB} WHERE account_id = '{customer.user_id}'")
     (tmp_path / "film").write_bytes(content(2 * MIB))
@@ -278,6 +280,7 @@ def test_order_that_joined_another_devices_payment_is_found_after_lost_response(
     assert count_collect_requests(campay) == 1
 
 
+@pytest.mark.sample
 def test_stale_order_or_changed_price_is_not_charged(visit, shop, campay, customer):
     tab = visit(customer, "/buy/starter")
     tab.page.route(INITIATE_ROUTE, lambda route: route.abort())

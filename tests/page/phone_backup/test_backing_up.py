@@ -248,6 +248,7 @@ def test_service_worker_handles_only_web_app_routes(phone, user):
     assert [path for path in paths if phone.page.goto(path).from_service_worker] == ["/", "/trash"]
 
 
+@pytest.mark.sample
 @pytest.mark.parametrize("how", ["sign-out", "another account"])
 def test_sign_out_or_account_switch_clears_account_data_from_browser(phone, user, connection, camera, how):
     user.upload("secret.txt", b"secret")

@@ -25,9 +25,9 @@ APP_FILE_PREFIXES = (".sync_", "._sync_", ".nextcloudsync", ".owncloudsync")  # 
 
 
 def each_app(test: Callable[..., None]) -> Callable[..., None]:
-    """Parametrise a test over `app`: the installed version, and the current one from scripts/sync_app.sh."""
+    """Parametrise a test over `app`: the current version from scripts/sync_app.sh, and the installed one."""
     current = os.environ.get("TEST_SYNC_APP", "/var/tmp/cloudgrpc-sync-app") + "/nextcloudcmd"
-    return pytest.mark.parametrize("app", ["nextcloudcmd", current], ids=["installed", "current"])(test)
+    return pytest.mark.parametrize("app", [current, "nextcloudcmd"], ids=["current", "installed"])(test)
 
 
 class SyncFolder:

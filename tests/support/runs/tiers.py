@@ -28,7 +28,8 @@ class SuiteTier:
 # The model test, whose histories are the longest tests in CI.
 MODEL_TEST_PATH = "tests/drive_model/"
 
-# A bug in these areas can cost users their files, privacy or money, so CI runs their slow tests too.
+# A bug in these areas can cost users their files, privacy or money, so CI runs their slow tests too. Browser
+# tests cost ten times as much, so only their main cases run, which are marked `sample`.
 CRITICAL_PATHS = (
     # Access control
     "tests/access/",
@@ -36,32 +37,16 @@ CRITICAL_PATHS = (
     "tests/api/test_console_calls.py",
     "tests/api/test_session_cookie.py",
     "tests/nodes/test_joining.py",
-    "tests/page/files/test_audience_scenario.py",
-    "tests/page/files/test_available_offline.py::test_offline_copy_stays_until_replaced_or_unshared",
-    "tests/page/files/test_scanning_and_share_sheet.py::test_scan_keeps_its_name_and_private_folder",
     "tests/serve/test_sudo.py::test_sudo_acts_as",
     "tests/sharing/test_grantees.py",
-    # Shared and lost phones
-    "tests/page/accounts/test_lost_phones.py",
-    "tests/page/accounts/test_signing_in.py::test_sign_in_link_of_another_user",
-    "tests/page/files/test_available_offline.py::test_offline_copies_end_with_session",
-    "tests/page/files/test_editing.py::test_draft_is_kept_for_its_author",
-    "tests/page/files/test_round_trips.py::test_cached_page_does_not_hide_sign_out",
-    "tests/page/files/test_scanning_and_share_sheet.py::test_file_shared_after_session_ended",
-    "tests/page/files/test_scanning_and_share_sheet.py::test_unsaved_files_are_kept_for_their_owner",
-    "tests/page/phone_backup/test_backing_up.py::test_sign_out_or_account_switch",
-    "tests/page/photos/test_thumbnails.py::test_sign_out_clears",
     # Payments
     "tests/payments/",
-    "tests/page/payments/test_buying.py",
     # Deletion
     "tests/trash/",
     "tests/accounts/test_accounts.py",
     "tests/accounts/test_email_change.py",
     "tests/client/test_disk_names.py",
     "tests/client/test_round_trip.py::test_folder_download_keeps_local_ignore_file",
-    "tests/page/files/test_free_up_storage.py",
-    "tests/page/phone_backup/test_safe_to_delete.py",
     "tests/replication/test_garbage_collection.py",
     "tests/servers/test_wrong_clock.py",
     "tests/uploads/test_damaged_files.py::test_sending_again",
