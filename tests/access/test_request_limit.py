@@ -85,6 +85,7 @@ def test_address_limit_only_delays_where_someone_is_signed_in():
     assert count_outcomes(limiter.take(visitor) for _ in range(17)) == (BURST_S, 0, 7)
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("setting", ["limits_calls_per_second", "limits_peer_calls_per_second"])
 def test_rclone_over_request_limit_uploads_every_file(make_cluster, tmp_path, setting):
     cluster = make_cluster(nodes=2, capacity_gb=200, web_port=free_port(), **{**IDLE, setting: 8})

@@ -116,6 +116,7 @@ def email_cluster(make_cluster, tmp_path):
         yield make_cluster(nodes=1, web_port=free_port(), **IDLE | DEFAULTS, **server.variables()), server
 
 
+@pytest.mark.release
 def test_abuser_wasting_emails_does_not_lock_out_customers_on_same_ip(email_cluster):
     cluster, server = email_cluster
     email = "alice@example.org"

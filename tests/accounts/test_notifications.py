@@ -67,6 +67,7 @@ def set_preferences(user, **fields):
     user.cluster.history.SetNoticeChoices(pb.SetNoticeChoicesRequest(session_token=user.token, **fields))
 
 
+@pytest.mark.release
 def test_plan_expiry_is_sent_on_all_channels_in_user_language_and_time_zone(drive, httpserver):
     cluster, server, user = drive
     httpserver.expect_request("/sms", "POST", headers={"Authorization": "Bearer key"}).respond_with_data("")
@@ -122,6 +123,7 @@ def test_plan_expiry_is_sent_on_all_channels_in_user_language_and_time_zone(driv
     assert len(httpserver.log) == 1  # the daily SMS budget is used up
 
 
+@pytest.mark.release
 def test_non_user_unsubscribes_from_shares_and_admin_is_warned_of_backlog(drive):
     cluster, server, user = drive
 

@@ -57,6 +57,7 @@ def test_64_bit_integers_are_encoded_as_strings(alice: WebClient) -> None:
     assert alice.call("StorageService/GetStorageInfo")["allocatedBytes"] == str(1 << 30)
 
 
+@pytest.mark.release
 def test_long_listing_is_complete_and_compressed(cluster: LocalCluster, alice: WebClient) -> None:
     user = cluster.login(ALICE)
     parent = user.mkdir("many")

@@ -115,6 +115,7 @@ def test_client_that_never_finishes_headers_is_disconnected(monkeypatch: pytest.
         assert requests.get(f"http://{HOST}:{port}", timeout=CALL_S).text == "a response"
 
 
+@pytest.mark.release
 def test_web_port_in_use_is_fatal_unless_it_is_the_default_of_a_plain_gateway(tmp_path: Path) -> None:
     cluster = LocalCluster(tmp_path, nodes=0, **IDLE)
     try:

@@ -85,6 +85,7 @@ def test_proto_is_backward_compatible_with_earlier_versions(earlier: Path, tmp_p
     assert find_violations(OUR_PROTO, earlier, tmp_path) == set()
 
 
+@pytest.mark.release
 @pytest.mark.lengthy
 @pytest.mark.parametrize(
     ("pattern", "replacement", "rule"),

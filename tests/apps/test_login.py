@@ -151,6 +151,7 @@ def test_app_cannot_revoke_manually_entered_key(idle_cluster: LocalCluster) -> N
     app("PROPFIND", "/", 207, Depth="0")
 
 
+@pytest.mark.release
 def test_login_flow_survives_gateway_crash_and_disabling_apps_keeps_webdav(
     make_cluster: Callable[..., LocalCluster],
 ) -> None:

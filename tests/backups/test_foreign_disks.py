@@ -70,6 +70,7 @@ def test_export_ignores_another_installations_disk_with_a_note(disks, tmp_path):
     assert result["nodes_missing"] == ["node1"]
 
 
+@pytest.mark.release
 def test_empty_gateway_prefers_own_disks_to_foreign_disk_that_connects_first(disks, make_cluster):
     _, _, foreign = disks
     cluster = make_cluster(nodes=0, **SETTINGS)

@@ -62,6 +62,7 @@ def read_files(folder):
     return {path.name: path.read_bytes() for path in folder.iterdir()}
 
 
+@pytest.mark.release
 def test_restic_recipe_backs_up_and_restores_through_s3(user, tmp_path):
     installed("restic")
     s3 = S3Client(user, folder="/restic", for_backups=True)

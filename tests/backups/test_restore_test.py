@@ -51,6 +51,7 @@ def test_restore_test_removes_database_left_by_killed_test(cluster, restore_test
     assert not list_scratch_folders(cluster)
 
 
+@pytest.mark.release
 def test_gateway_startup_removes_database_left_by_killed_restore_test(cluster, restore_test_args):
     kill_during_restore_test(cluster, restore_test_args)
     cluster.kill_gateway()

@@ -97,6 +97,7 @@ def test_sync_apps_get_no_listing_until_remote_node_has_been_checked(make_cluste
     assert read_fingerprint(app) != known_fingerprint
 
 
+@pytest.mark.release
 def test_sync_apps_wait_minutes_for_dead_remote_node_and_never_for_dead_own_disk(make_cluster):
     cluster, _, app = start_server(make_cluster, movable=True)
     known_fingerprint = read_fingerprint(app)

@@ -236,6 +236,7 @@ def test_brief_failover_continues_and_keeps_lost_segments_through_merges(launch_
     assert recover_and_list(cluster, abandoned["name"]) == ["lost", "old"]
 
 
+@pytest.mark.release
 def test_restart_one_segment_behind_continues_without_admin(launch_cluster):
     cluster, alice, take_snapshot = launch_cluster()
     snapshot = take_snapshot()

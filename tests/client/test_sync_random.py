@@ -20,6 +20,8 @@ from support.clients.local_folders import after_planning, read_files, write_file
 if TYPE_CHECKING:
     from support.clients.grpc_user import GrpcUser
 
+pytestmark = pytest.mark.slow
+
 ROUNDS = 25
 NAMES = ("a", "b", "c", "skip")
 
@@ -120,6 +122,7 @@ def is_excluded(path: str, patterns: list[str]) -> bool:
     return not set(patterns).isdisjoint(PurePosixPath(path).parts)
 
 
+@pytest.mark.sample
 @pytest.mark.parametrize("seed", range(2))
 def test_sync_loses_nothing_and_success_means_everything_arrived(
     user: GrpcUser, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, seed: int

@@ -166,6 +166,7 @@ def test_download_aborts_on_missing_chunk(make_cluster: Callable[..., LocalClust
     assert browser.get(path(file), headers={"Range": f"bytes=0-{CHUNK - 1}"}).content == data[:CHUNK]
 
 
+@pytest.mark.release
 @pytest.mark.linux
 def test_stalled_readers_block_no_other_download_use_little_memory_and_time_out(
     make_cluster: Callable[..., LocalCluster],

@@ -20,7 +20,7 @@ from support.processes.program import ROOT
 SOAK_STEPS = 100_000
 
 # CI only has time for these histories and one on PostgreSQL, but each takes steps from every topic.
-CI_TOPICS = {"backup_keys", "files", "links", "payments", "rewind", "sharing", "teams", "trash"}
+CI_TOPICS = {"backup_keys", "links", "payments", "rewind", "sharing", "teams", "trash"}
 
 # The steps that a history on a topic must take.
 REQUIRED_STEPS = {

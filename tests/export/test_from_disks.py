@@ -92,6 +92,7 @@ def test_export_keeps_earlier_copy_when_new_version_is_on_offline_nodes(mirrored
     assert "--from" in export(mirrored, out, exit_code=Exit.NOT_NOW)
 
 
+@pytest.mark.release
 def test_killed_export_resumes_mid_file_and_detects_corrupt_part_file(mirrored, tmp_path):
     mirrored.close()
     disk = mirrored.node_folder("node1")
@@ -119,6 +120,7 @@ def test_killed_export_resumes_mid_file_and_detects_corrupt_part_file(mirrored, 
     assert not list(out.rglob("*.part"))
 
 
+@pytest.mark.release
 def test_export_of_unencrypted_server_requires_its_own_recovery_kit(make_cluster, idle_cluster, tmp_path):
     cluster = make_cluster(nodes=1, encryption_at_rest=False)
     cluster.enroll(EMAIL).upload("film", FILM)

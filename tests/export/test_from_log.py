@@ -46,6 +46,7 @@ def find_on_disk(disk, drive, prefix, index):
     return next(disk.rglob(list(stored_pieces(drive, prefix))[index]))
 
 
+@pytest.mark.release
 def test_export_from_remote_node_matches_via_tunnel_and_from_folder(drive, tmp_path):
     export(drive, tmp_path / "tunnel")
     assert not export(drive, tmp_path / "folder", "--from", drive.data)["warnings"]

@@ -67,6 +67,7 @@ def test_changes_follow_a_rewind_with_a_key_limited_to_the_folder(user, drive):
         assert describe(limited.changes("/", cursor)) == ["added /three.txt", "changed /a/one.txt"]
 
 
+@pytest.mark.release
 def test_changes_follow_a_restore_that_reuses_version_numbers(cluster):
     user = new_user(cluster)
     user.upload("a.txt", b"one")

@@ -114,6 +114,7 @@ def test_aborted_download_counts_towards_traffic(owner):
     assert MB <= wait_for_traffic(owner, MB)[0] < 30 * MB
 
 
+@pytest.mark.release
 def test_exceeding_allowance_pauses_links_until_quota_increase_or_next_day(server, owner):
     file_id = owner.upload("film", content(21 * MB)).file_id
     link, drop = owner.link(file_id), owner.link(owner.mkdir("in"), access="drop")

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 
+import pytest
+
 from cloudgrpc.core.clock import DAY_US, ClockReading
 from cloudgrpc.gateway.meta.clock import uptime
 from cloudgrpc.gateway.meta.db import now
@@ -13,6 +15,7 @@ from support.clients.admin_cli import admin, admin_json
 MOTHER = "mother@example.org"
 
 
+@pytest.mark.release
 def test_notifications_and_status_distinguish_stopped_node_from_failed_disk(make_cluster, tmp_path):
     alerts = {"alerts_emails": json.dumps([MOTHER]), "alerts_delay_s": 0.3}
     cluster = make_cluster(nodes=1, cluster_accepted_copies=2, **alerts)
@@ -50,6 +53,7 @@ def test_idle_node_detects_unreadable_disk(make_cluster):
     cluster.wait(lambda: "its disk can't be read" in str(admin_json(cluster, "--status")["warnings"]), what="a warning")
 
 
+@pytest.mark.release
 def test_long_power_cut_causes_no_proof_or_email_warnings(make_production):
     cluster = make_production(nodes=2, mail_print_codes=False)
     # This leaves the email for the last link waiting in the queue.

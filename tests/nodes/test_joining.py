@@ -366,6 +366,7 @@ def test_node_can_renew_own_certificate_until_revoked(machine: JoiningMachine) -
         cluster.admin.RevokeNode(pb.RevokeNodeRequest(admin_key=key, node_id="node5"), timeout=CALL_S)
 
 
+@pytest.mark.release
 def test_removed_node_exits_with_reason_and_id_is_reusable_with_new_code(machine: JoiningMachine) -> None:
     cluster, data = machine.cluster, machine.certs.parent
     machine.join(cluster.invite("node9"), "node9")

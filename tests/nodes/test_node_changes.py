@@ -6,6 +6,8 @@ import os
 import shutil
 from contextlib import closing
 
+import pytest
+
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_streams
 from support.clients.every_rpc import admin_key
@@ -13,6 +15,7 @@ from support.clusters.cluster import LocalCluster
 from support.processes.program import free_port
 
 
+@pytest.mark.release
 def test_node_changes_are_checked_and_reported(tmp_path):
     with closing(LocalCluster(tmp_path / "cluster", nodes=2, upkeep_inventory_s=3600)) as cluster:
         cluster.start()

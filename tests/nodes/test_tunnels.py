@@ -87,7 +87,6 @@ def test_connection_mode_is_reported_to_node_and_admin(homes: TlsCluster) -> Non
     ]
 
 
-@pytest.mark.sample
 def test_drain_repair_scrub_and_check_work_through_tunnels(homes: TlsCluster) -> None:
     truth = AcknowledgedFiles(homes.enroll("anna@example.org"))
     truth.fill(seeded_rng(), 8, 20_000)

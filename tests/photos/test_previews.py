@@ -18,6 +18,8 @@ from support.files import media_files
 from support.files.media_files import encode_image, heic, is_upright, jpeg, scene, video
 from support.processes.installed_programs import installed
 
+pytestmark = pytest.mark.slow
+
 
 def get_previews(user, file_id):
     responses = [CookieClient(user).get(f"/{size}/{file_id}") for size in ("thumbnails", "previews")]
@@ -36,6 +38,7 @@ def image_size(picture):
         return image.size
 
 
+@pytest.mark.sample
 def test_camera_photo_gets_small_upright_encrypted_previews_without_using_quota(anna):
     photo = jpeg(size=(3000, 4000), grain=media_files.CAMERA_GRAIN, orientation=6, position=media_files.DOUALA)
     assert len(photo) > 2_500_000

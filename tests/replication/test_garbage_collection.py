@@ -193,6 +193,7 @@ def test_invalid_chunk_id_is_rejected_before_reaching_filesystem(
     assert set(list_paths(cluster.data)) == before
 
 
+@pytest.mark.release
 def test_node_id_takeover_waits_until_old_node_is_offline_then_repairs_chunks(
     make_cluster: Callable[..., LocalCluster],
 ) -> None:

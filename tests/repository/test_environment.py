@@ -129,7 +129,6 @@ def test_environment_is_replaced_when_lock_file_changes(checkout: ProjectCheckou
     assert checkout.installed_packages() == {"parser-2.0"}
 
 
-@pytest.mark.sample
 @pytest.mark.parametrize(
     "change", ["pip uninstall parser", "pip install --no-index ../index/parser-2.0-py3-none-any.whl", "venv --clear"]
 )

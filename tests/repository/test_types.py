@@ -7,6 +7,8 @@ import subprocess
 import sys
 from typing import TYPE_CHECKING
 
+import pytest
+
 from support.processes.program import ROOT
 
 if TYPE_CHECKING:
@@ -56,6 +58,7 @@ CASES = [
 ]
 
 
+@pytest.mark.release
 def test_mypy_reports_each_mistake_and_accepts_correct_lines(tmp_path: Path) -> None:
     lines = IMPORTS.splitlines()
     expected = {}

@@ -143,6 +143,7 @@ def test_heartbeat_and_save_run_before_queued_large_upload_starts(database: Meta
     asyncio.run(work())
 
 
+@pytest.mark.release
 def test_overload_rejects_file_calls_but_not_sign_in_or_payments_and_clients_wait(
     make_cluster: Callable[..., LocalCluster],
 ) -> None:

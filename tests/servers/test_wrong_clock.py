@@ -24,7 +24,6 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.slow
 
 
-@pytest.mark.both_databases
 @pytest.mark.parametrize("engine", ["sqlite", "postgres"])
 def test_clock_temporarily_ahead_deletes_nothing_and_blocks_nothing(
     make_cluster: Callable[..., LocalCluster],

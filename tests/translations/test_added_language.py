@@ -38,6 +38,7 @@ def get_terms(drive, language):
     return drive.auth.GetTerms(pb.GetTermsRequest(language=language))
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("accepted", ["pt-BR", "pt-PT, fr", "xx, fr;q=0.5, pt;q=0.9"])
 def test_link_page_escapes_translation_and_falls_back_to_english(drive, accepted):
     owner = new_user(drive)

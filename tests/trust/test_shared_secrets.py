@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+import pytest
+
 from cloudgrpc.errors import Exit
 from support.clusters.cluster import LocalCluster
 from support.processes.program import HOST, free_port
@@ -15,6 +17,7 @@ if TYPE_CHECKING:
     from support.servers.postgres import Database
 
 
+@pytest.mark.release
 def test_second_gateway_starts_only_with_master_key_of_first(tmp_path: Path, postgres_database: Database) -> None:
     cluster, data = LocalCluster(tmp_path, nodes=0, database=postgres_database), tmp_path / "second"
     try:

@@ -75,6 +75,7 @@ def test_different_content_of_same_size_does_not_erase_damaged_version_on_full_q
     anna.delete(file_id, permanent=True)
 
 
+@pytest.mark.release
 def test_sending_again_stores_files_whose_only_node_is_offline(make_cluster, tmp_path):
     cluster = make_cluster(nodes=1, web_port=free_port(), cluster_replication_factor=1, cluster_write_quorum=1)
     anna = new_user(cluster)

@@ -229,6 +229,7 @@ def test_shell_signs_in_with_pairing_code_and_no_email(make_cluster, provider, t
             call(cluster.auth, "MakePairingCode", session_token=token)
 
 
+@pytest.mark.release
 def test_each_step_can_use_a_different_gateway(make_cluster, postgres_database, provider):
     cluster = make_cluster(nodes=1, database=postgres_database, **IDLE, **provider.settings(), oidc_trust_emails=True)
     second_gateway = cluster.start_second_gateway()

@@ -137,7 +137,6 @@ def test_phone_signed_out_remotely_loses_cached_pages_but_not_unsaved_files(phon
     assert phone.page.evaluate(KEPT_PATHS) == ["page.jpg"]
 
 
-@pytest.mark.sample
 @pytest.mark.parametrize("is_closed", [False, True])
 def test_signing_out_offline_clears_phone_and_ends_session_at_next_connection(
     phone, user, connection, tmp_path, is_closed

@@ -312,7 +312,6 @@ def test_mass_deletion_by_device_is_restored_after_asking_about_its_link(visit, 
     assert (len(user.names(folder)), trash_paths(user)) == (12, ["/by hand.txt"])
 
 
-@pytest.mark.sample
 @ON_PHONE_AND_DESKTOP
 def test_full_drive_shows_what_uses_storage_and_offers_to_free_it(visit, user, tmp_path, look):
     upload_and_trash(user, "old.txt", 500)

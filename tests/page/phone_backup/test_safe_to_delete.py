@@ -165,7 +165,6 @@ def test_nothing_is_safe_to_delete_when_file_list_is_stale_or_over_quota(owner):
     owner.tab.sees("You're over your storage limit. The admin may delete files that don't fit within the limit.")
 
 
-@pytest.mark.sample
 def test_lost_photo_is_not_safe_to_delete_until_next_backup_repairs_it(owner):
     first, second = owner.phone.photos
     lose_files(owner.user, f"/Photos/{first}")

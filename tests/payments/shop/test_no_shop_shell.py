@@ -57,6 +57,7 @@ def test_quota_error_refers_to_admin_in_every_protocol(drive, tmp_path):
     )
 
 
+@pytest.mark.release
 def test_shared_quotas_block_selling_and_warn_if_enabled_in_settings(make_cluster):
     cluster = make_cluster(nodes=0, site_sells="false", cluster_accepted_copies=1, drive_overcommit=1000, **IDLE)
     assert "setup --sells yes" in admin(cluster, "site", "set", "--sells", "yes", "--yes", exit_code=Exit.NOT_NOW)

@@ -51,6 +51,7 @@ def test_commands_show_paid_storage_before_they_take_it_away(shop):
     assert "Month: 100.0 MB until" in admin(shop, "user", "remove", ann.email, "--permanent", "--yes")
 
 
+@pytest.mark.release
 def test_admin_is_warned_when_customers_cannot_pay_or_storage_is_sold_out(shop):
     def count_countdowns():
         shop.pass_time(120 * 3600)
