@@ -17,7 +17,8 @@ from support.metadata.meta_database import HOUR, KEEP, LIMITS, upload_request
 
 pytestmark = pytest.mark.quick
 
-PER_VERSION_COLUMNS = {"version_id", "entry", "number", "created_at", "is_extra"}  # set separately for each new version
+# Set separately for each new version.
+PER_VERSION_COLUMNS = {"version_id", "entry", "number", "created_at", "is_extra", "replaced_at"}
 COPIED_FIELDS = [field for field in get_fields(Version) if field.name not in PER_VERSION_COLUMNS]
 
 

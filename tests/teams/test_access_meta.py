@@ -150,7 +150,7 @@ def test_rewinding_team_folder_does_not_restore_what_was_deleted_in_managers_onl
     assert [path for path in team.list_paths() if path != "/Managers only/Payroll"] == ["/Design/plan"]
 
 
-def test_undoing_a_rewind_only_takes_its_own_changes_out_of_managers_only(database, team, alice):
+def test_undoing_a_rewind_takes_nothing_out_of_managers_only(database, team, alice):
     payroll_id = database.mkdir(alice, "Payroll", team.folder_id)
     news_id = database.mkdir(alice, "News", team.managers_folder_id)
     before = database.run(now)
@@ -159,7 +159,7 @@ def test_undoing_a_rewind_only_takes_its_own_changes_out_of_managers_only(databa
     assert team.list_paths() == ["/Design/Payroll", "/Managers only/News"]
     team.move(payroll_id, team.managers_folder_id)
     team.rewind(None)
-    assert team.list_paths() == ["/Design/News", "/Managers only/Payroll"]
+    assert team.list_paths() == ["/Managers only/News", "/Managers only/Payroll"]
 
 
 def test_moving_leavers_trash_does_not_bring_back_its_shares_and_links(database, team):
@@ -232,7 +232,7 @@ def test_folder_moved_to_managers_only_can_itself_be_rewound(database, team, ali
     assert team.list_paths() == ["/Managers only/Payroll", "/Managers only/Payroll/may"]
 
 
-def test_undoing_a_whole_team_rewind_takes_its_own_changes_out_of_managers_only(database, team, alice):
+def test_undo_restores_the_contents_of_a_folder_that_stays_in_managers_only(database, team, alice):
     news_id = database.mkdir(alice, "News", team.managers_folder_id)
     database.put(alice, "old", 1, parent_id=news_id)
     before = database.run(now)
@@ -241,7 +241,7 @@ def test_undoing_a_whole_team_rewind_takes_its_own_changes_out_of_managers_only(
     team.rewind(before, "")
     assert team.list_paths() == ["/Managers only/News", "/Managers only/News/old"]
     team.rewind(None, "")
-    assert team.list_paths() == ["/Design/News", "/Design/News/new", "/Design/News/old"]
+    assert team.list_paths() == ["/Managers only/News", "/Managers only/News/new", "/Managers only/News/old"]
 
 
 def test_rewind_does_not_follow_a_files_former_folder_out_of_managers_only(database, team, alice):
@@ -289,7 +289,7 @@ def test_rewinding_a_published_folder_does_not_restore_what_only_managers_saw(da
     team.rewind(before, news_id)
     assert team.list_paths() == ["/Design/News", "/Design/News/logo", "/Design/News/offer"]
     assert team.get_size(offer_id) == 2
-    assert {change.entry_id for change in preview if change.action == "lost"} == {pay_id, offer_id}
+    assert {change.entry_id for change in preview if change.action == "confidential"} == {pay_id, offer_id}
 
 
 @pytest.mark.parametrize("is_trashed_first", [True, False])
@@ -349,7 +349,7 @@ def test_whole_team_rewind_restores_a_file_to_managers_only_if_its_folder_is_gon
 
 
 @pytest.mark.parametrize("folder_id", [None, ""], ids=["team folder", "team"])
-def test_resumed_rewind_finishes_a_folder_that_it_moved_back_to_managers_only(database, team, alice, folder_id):
+def test_folder_goes_back_to_managers_only_after_the_contents_that_stay_behind(database, team, alice, folder_id):
     news_id = database.mkdir(alice, "News", team.managers_folder_id)
     logo_id = database.put(alice, "logo", 1, parent_id=database.mkdir(alice, "Art", team.folder_id))
     before = database.run(now)
@@ -357,7 +357,7 @@ def test_resumed_rewind_finishes_a_folder_that_it_moved_back_to_managers_only(da
     team.move(logo_id, news_id)
     plan = team.plan_rewind(before, folder_id)
     database.run(rewinding.apply_steps, plan, plan.steps[:1], LIMITS)
-    assert "/Managers only/News/logo" in team.list_paths()
+    assert "/Design/Art/logo" in team.list_paths()
     team.rewind(before, folder_id)
     assert team.list_paths() == ["/Design/Art", "/Design/Art/logo", "/Managers only/News"]
 
@@ -385,7 +385,7 @@ def test_rewind_finishes_if_a_folder_entered_managers_only_while_the_clock_was_a
     assert team.get_size(file_id) == 1
 
 
-def test_rewind_does_not_restore_a_folder_with_a_photo_that_was_added_in_managers_only(database, team, alice):
+def test_rewind_does_not_publish_a_folder_with_a_photo_that_was_added_in_managers_only(database, team, alice):
     trip_id = database.mkdir(alice, "Trip", team.folder_id)
     news_id = database.mkdir(alice, "News", team.managers_folder_id)
     before = database.run(now)
@@ -394,7 +394,7 @@ def test_rewind_does_not_restore_a_folder_with_a_photo_that_was_added_in_manager
     database.run(changes.trash, alice, trip_id)
     team.move(news_id, team.folder_id)
     team.rewind(before)
-    assert team.list_paths() == ["/Managers only/News"]
+    assert team.list_paths() == [f"/Managers only/News{path}" for path in ("", "/Trip", "/Trip/passport.jpg")]
 
 
 def test_undo_does_not_publish_a_file_that_the_rewind_put_in_a_folder_in_managers_only(database, team, alice):
@@ -410,7 +410,7 @@ def test_undo_does_not_publish_a_file_that_the_rewind_put_in_a_folder_in_manager
     assert team.list_paths() == ["/Managers only/News", "/Managers only/News/pay"]
 
 
-def test_undo_publishes_a_folder_again_without_the_drafts_that_the_rewind_restored(database, team, alice):
+def test_undo_removes_restored_drafts_from_a_folder_that_stays_in_managers_only(database, team, alice):
     news_id = database.mkdir(alice, "News", team.managers_folder_id)
     pay_id, offer_id = (database.put(alice, name, 1, parent_id=news_id) for name in ("pay", "offer"))
     before = database.run(now)
@@ -420,4 +420,4 @@ def test_undo_publishes_a_folder_again_without_the_drafts_that_the_rewind_restor
     team.rewind(before, "")
     assert team.list_paths() == ["/Managers only/News", "/Managers only/News/offer", "/Managers only/News/pay"]
     team.rewind(None, "")
-    assert (team.list_paths(), team.get_size(offer_id)) == (["/Design/News", "/Design/News/offer"], 2)
+    assert (team.list_paths(), team.get_size(offer_id)) == (["/Managers only/News", "/Managers only/News/offer"], 2)

@@ -15,7 +15,6 @@ from cloudgrpc.core.files.retention import (
     KEPT_WEEKS,
     MONDAY_US,
     StoredVersion,
-    find_first_current_since,
     plan_pruning,
 )
 
@@ -58,11 +57,6 @@ def test_daily_saves_are_thinned_to_seven_days_and_four_weeks() -> None:
 def test_version_limit_of_one_keeps_no_history() -> None:
     assert simulate_saves([0, 1, 2], keep=1) == {2: False}
     assert simulate_saves([0, 1, 2], keep=2) == {2: False, 1: False, 0: True}
-
-
-@pytest.mark.parametrize(("moment", "first_number"), [(10, 1), (20, 3), (40, 4)])
-def test_first_since_does_not_assume_version_before_gap_was_current(moment: int, first_number: int) -> None:
-    assert find_first_current_since([(1, 10), (2, 20), (4, 40)], moment) == first_number
 
 
 def test_owners_newest_version_is_kept_and_not_marked_extra() -> None:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.core.files.link_policy import LinkPolicy
+from cloudgrpc.core.files.rewind_planner import RewindOptions
 from cloudgrpc.errors import PlaceGone
 from cloudgrpc.gateway.meta.db import now
 from cloudgrpc.gateway.meta.files import changes, rewinding, trash, versions
@@ -123,7 +124,7 @@ def test_undo_hides_revealed_draft_from_member_again(database: Meta, alice: Call
     rewind(database, alice, "", restore_point)
     assert visible_sizes(database, bob, file_id) == [2]
     rewind(database, alice, "", restore_point, reveals=True)
-    assert visible_sizes(database, bob, file_id) == [1]
+    assert visible_sizes(database, bob, file_id) == [1, 2]
     rewind(database, alice, "", None)
     assert visible_sizes(database, bob, file_id) == [2]
 
@@ -155,7 +156,7 @@ def test_rewind_steps_never_expose_private_file_temporarily(database: Meta, alic
     database.run(changes.move, alice, inner, changes.MoveTarget(""), LIMITS)
     database.run(changes.move, alice, passport, changes.MoveTarget(inner), LIMITS)
     database.mkdir(alice, "secret name", inner)
-    job = database.read(rewinding.prepare_job, alice, "", restore_point)
+    job = database.read(rewinding.prepare_job, alice, "", restore_point, RewindOptions(reveals=True))
     plan = database.read(rewinding.plan, job)
     for step in plan.steps:
         database.run(rewinding.apply_steps, plan, [step], LIMITS)
@@ -209,7 +210,7 @@ def check_random_rewind(database: Meta, rng: random.Random) -> None:
     check_preview(before, listed, read_tree(database, ada.root_id))
 
 
-def test_link_created_during_rewind_invalidates_plan(database: Meta, alice: Caller) -> None:
+def test_link_created_during_rewind_stops_steps_that_would_reveal(database: Meta, alice: Caller) -> None:
     trip, restore_point = make_tidied_folder(database, alice)
     plan = database.read(rewinding.plan, database.read(rewinding.prepare_job, alice, "", restore_point))
     publish(database, alice, trip)

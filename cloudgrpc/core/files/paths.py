@@ -99,6 +99,12 @@ def make_numbered_name(name: str, number: int) -> str:
     return stem + tail
 
 
+def is_same_or_numbered(name: str, plain_name: str) -> bool:
+    """Return whether a name is `plain_name`, with or without a number from `make_numbered_name`."""
+    numbers = re.findall(r"\(([0-9]+)\)", name)
+    return name == plain_name or any(name == make_numbered_name(plain_name, int(number)) for number in numbers)
+
+
 def _find_name_error(name: str) -> field_errors.FieldError | None:
     """Return the reason why a file or folder name is invalid, or None if it's valid."""
     if name in {"", ".", ".."}:

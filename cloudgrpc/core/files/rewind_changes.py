@@ -11,10 +11,13 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.files.rewind_planner import RewindSimulation
 
-Action = Literal["reverted", "restored", "moved", "trashed", "lost", "withheld", "kept", "backup"]
+Action = Literal["reverted", "restored", "moved", "trashed", "lost", "withheld", "confidential", "kept", "backup"]
 
 # The other actions leave the entry unchanged.
 CHANGING_ACTIONS = frozenset({"reverted", "restored", "moved", "trashed"})
+
+# The entry stays as it is, because going back would show it to new people.
+HELD_BACK = frozenset({"withheld", "confidential"})
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,8 +100,7 @@ def _iter_effects(simulation: RewindSimulation, entry_id: str) -> Iterator[tuple
     """Yield each effect on an entry, with the ID that the preview lists it under: its own or an ancestor's.
 
     `before` and `after` are the drive before and after the rewind. `left_out` explains why an entry doesn't return to
-    its earlier state: it no longer exists ("lost"), a link or share would expose it for the first time ("withheld"), or
-    it's a new photo ("kept"). An entry is live if it isn't in the trash.
+    its earlier state. An entry is live if it isn't in the trash.
     """
     before = simulation.before
     after = simulation.after
@@ -117,8 +119,8 @@ def _iter_effects(simulation: RewindSimulation, entry_id: str) -> Iterator[tuple
         yield "reverted", entry_id
 
     upwards = after.get_id_path(entry_id)[::-1]
-    if withheld_id := next((path_id for path_id in upwards if simulation.left_out.get(path_id) == "withheld"), None):
-        yield "withheld", withheld_id
+    if held_id := next((each for each in upwards if simulation.left_out.get(each) in HELD_BACK), None):
+        yield simulation.left_out[held_id], held_id
     if moved_id := next(
         (path_id for path_id in upwards if after.states[path_id].place != before.states[path_id].place), None
     ):
@@ -136,7 +138,7 @@ def _build_change(simulation: RewindSimulation, action: Action, entry_id: str, a
     This is its earlier path if it can't be restored, its current path if it's going to the trash, and otherwise its
     path after the rewind.
     """
-    if action in {"lost", "withheld"}:
+    if action == "lost" or action in HELD_BACK:
         tree = simulation.target
     elif action == "trashed":
         tree = simulation.before

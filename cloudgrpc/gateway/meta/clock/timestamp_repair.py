@@ -12,9 +12,9 @@ a limit, because a future value has only the following effect:
     Chunk.created_at            counts as older than all backups if it is after the chunk's last use
     Event.at, TeamDownload.at   are shown as written, and the row is kept for `event_days` from then
     Version.created_at          takes up one hourly, daily or weekly slot among the extra versions
-    Entry.entered_at, Share.versions_since_at hide a file's earlier versions from members
     FreedName.vacated_at        makes a save create a new file, or continue the old one once the clock reaches it
     FormerState.ended_at, FormerState.created_at, Rewind.target_at make a rewind undo more, as its preview shows
+    FormerState.deleted_at      is only as wrong as FormerState.ended_at
     Link.reopened_at, AlbumMember.added_at make a rewind withhold more, as its preview also shows
     RewindHold.held_at          protects nothing until its hold ends
     DisplacedEntry.trashed_at, DisplacedEntry.restored_at let a restored entry follow its folder for longer
@@ -68,7 +68,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
-from peewee import SQL, Cast, Field, Select, fn
+from peewee import SQL, Case, Cast, Field, Select, fn
 
 from cloudgrpc.core import jobs
 from cloudgrpc.core.accounts import otp, sessions, sign_in_links
@@ -91,7 +91,7 @@ from cloudgrpc.gateway.meta.accounts.models import (
 )
 from cloudgrpc.gateway.meta.backups.models import AbandonedTimeline, Backup, ChangeLog, NodeBackup
 from cloudgrpc.gateway.meta.files import folder_copies
-from cloudgrpc.gateway.meta.files.models import Entry, Rewind, RewindHold
+from cloudgrpc.gateway.meta.files.models import Arrival, Entry, Rewind, RewindHold, Version
 from cloudgrpc.gateway.meta.jobs import queue
 from cloudgrpc.gateway.meta.jobs.models import Job
 from cloudgrpc.gateway.meta.links.models import Link, LinkDownload
@@ -197,7 +197,13 @@ class TimestampRepair:
 
         A share, link or key with a creation time in the future is moved to start now and keeps its duration:
         Share.created_at, Share.until_at, Link.created_at, Link.until_at, AccessKey.created_at, AccessKey.until_at.
+
+        A future Arrival.arrived_at would hide versions that members have seen. A future Version.replaced_at would show
+        a version to people who get access later, so it goes back to the last time that's known to be safe.
         """
+        Arrival.update(arrived_at=now).where(Arrival.arrived_at > now + SLACK_US).execute()
+        last_safe_at = Case(None, [(Version.created_at < now, Version.created_at)], 0)
+        Version.update(replaced_at=last_safe_at).where(Version.replaced_at > now + SLACK_US).execute()
         self._closing.enforce(now)
         for table in (Share, Link, AccessKey):
             is_in_future = table.created_at > now + SLACK_US

@@ -221,7 +221,7 @@ def transfer_memberships(file: AccessibleEntry, kept: AccessibleEntry) -> bool:
     memberships = memberships.where(~Album.is_selection)
     done_ids = {album_id for album_id, _, _ in rows(memberships.where(AlbumMember.entry.in_(kept.path_ids)))}
     showing = memberships.where(AlbumMember.entry.in_(file.path_ids)).order_by(AlbumMember.entry != file.entry_id)
-    linked_ids = audiences.find_albums_linked_since(kept.owner_id, 0)
+    linked_ids = audiences.find_linked_albums(kept.owner_id)
     has_skipped = False
     for album_id, entry_id, number in rows(showing):
         if album_id in done_ids:

@@ -46,10 +46,6 @@ class Share(Table):
     # recipient directly.
     link_id = TextField(default="")
 
-    # When a rewind last hid the shared file's previous versions. Versions replaced before then are hidden. See
-    # `shared_versions.hide_previous`.
-    versions_since_at = BigIntegerField(default=0)
-
     # The address that the owner typed, if the recipient changed theirs before accepting. See `typed_addresses`.
     typed_email = TextField(null=True)
 

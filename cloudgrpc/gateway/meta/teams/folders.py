@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.accounts.teams import MANAGERS_FOLDER_NAME, shorten_address
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.sharing.consent import ACCEPTED
+from cloudgrpc.core.sharing.exposure import Consent
 from cloudgrpc.errors import InvalidField
 from cloudgrpc.gateway.meta.accounts.models import AccessKey, Account
 from cloudgrpc.gateway.meta.files import actors, changes, entry_updates, tree
@@ -42,7 +43,7 @@ def ensure(team: Account) -> Team:
     managers_folder = _add_folder(owner, root, MANAGERS_FOLDER_NAME)
     for entry_id in stray_ids:
         stray = tree.resolve_entry(owner, entry_id)
-        entry_updates.apply([MoveEntry(owner, stray, managers_folder, stray.name)])
+        entry_updates.apply([MoveEntry(owner, stray, managers_folder, stray.name, Consent.FULL)])
     team_folder = _add_folder(owner, root, team.full_name.replace("/", "-"))
     folders: Team = Team.create(
         account=team.account_id, folder_id=team_folder.entry_id, managers_folder_id=managers_folder.entry_id
@@ -56,7 +57,7 @@ def rename(team: Account, name: str) -> None:
     owner = actors.from_account(team)
     folder = tree.resolve_folder(owner, ensure(team).folder_id)
     if folder.name != name:
-        entry_updates.apply([MoveEntry(owner, folder, tree.resolve_folder(owner, ""), name)])
+        entry_updates.apply([MoveEntry(owner, folder, tree.resolve_folder(owner, ""), name, Consent.FULL)])
 
 
 def is_replaceable(folder: AccessibleEntry) -> bool:
