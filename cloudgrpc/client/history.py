@@ -110,7 +110,7 @@ def preview_rewind(
 ) -> pb.PreviewRewindResponse:
     """Return the changes a rewind would make. With no folder or timestamp, preview undoing the last rewind.
 
-    `reveal`: also restore items that a link or share would then expose for the first time, instead of withholding them.
+    `reveal`: also rewind items that a link or share would then show to new people, instead of withholding them.
     `trash_photos`: also move photos and videos added since then to the trash, instead of keeping them.
     """
     if folder and (folder.is_shared_list or not folder.is_folder):

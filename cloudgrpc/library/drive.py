@@ -537,8 +537,8 @@ class Drive:
     ) -> Rewind:
         """Rewind a folder to a point in time within the last 30 days, and return the changes.
 
-        `dry_run`: only preview the changes. `reveal`: also restore items that a link or share would then expose for the
-        first time. `trash_photos`: also move photos and videos added since that time to the trash.
+        `dry_run`: only preview the changes. `reveal`: also rewind the "withheld" items, which a link or share would
+        show to new people. `trash_photos`: also move photos and videos added since that time to the trash.
         """
         folder = self._paths.find(path)
         preview = history.preview_rewind(

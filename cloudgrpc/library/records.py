@@ -181,8 +181,8 @@ class TrashItem:
 class Rewind:
     """The changes in a rewind, by action.
 
-    These are "reverted", "restored", "moved", "trashed" and "lost", or "withheld", "kept" and "backup" for skipped
-    items.
+    These are "reverted", "restored", "moved", "trashed" and "lost". A skipped item is "withheld" (it needs `reveal`),
+    "confidential" (a team would see something from Managers only), "kept" (a new photo) or "backup" (a backup key's).
     """
 
     counts: dict[str, int]

@@ -75,9 +75,10 @@ def _build_rewind_parser() -> CommandParser:
         """
         Rewind a folder's contents, names and locations to a point in the last 30 days.
         Anything added since then is moved to the trash, except photos and videos. Nothing
-        is permanently deleted. Links and shares won't reveal anything they haven't shown
-        before. A backup key's changes are skipped, unless you rewind that key's own folder.
-        If an item can't be restored, the command finishes the rest and then exits with an error.
+        is permanently deleted. Links and shares won't show anything to new people, and what
+        was moved out of them stays out. A backup key's changes are skipped, unless you rewind
+        that key's own folder. If an item can't be restored, or needs --reveal, the command
+        finishes the rest and then exits with an error.
         """,
         """
         rewind / --to 2h                   rewind your whole drive by two hours
@@ -96,7 +97,7 @@ def _build_rewind_parser() -> CommandParser:
     parser.add_argument(
         "--reveal",
         action="store_true",
-        help="also restore items that would become visible through a link or share for the first time",
+        help="also rewind items that a link or share would then show to new people",
     )
     parser.add_argument(
         "--trash-photos",

@@ -9,7 +9,7 @@ from cloudgrpc.client.shell.files.confirmation import require_terminal
 from cloudgrpc.client.terminal import render, terminal
 from cloudgrpc.client.terminal.team_option import for_team
 from cloudgrpc.core.units import format_size
-from cloudgrpc.errors import PreconditionFailed, RewindIncomplete
+from cloudgrpc.errors import PreconditionFailed, RewindIncomplete, WouldReveal
 
 if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
@@ -23,7 +23,8 @@ CHANGE_HEADINGS = {
 }
 SKIPPED_HEADINGS = {
     "kept": "New photos and videos (kept unless you add --trash-photos)",
-    "withheld": "Skipped because a link or share would expose them for the first time (add --reveal to rewind them)",
+    "withheld": "Skipped because a link or share would show them to new people (add --reveal to rewind them)",
+    "confidential": "Skipped because the team would see something from Managers only (a manager can move it out)",
     "backup": "Skipped because undoing a backup app's changes could break its backups",
     "lost": "Can't be restored",
 }
@@ -34,7 +35,8 @@ def rewind(session: Session, preview: pb.PreviewRewindResponse, *, is_dry_run: b
 
     Without `is_confirmed`, the user is asked first, and again if the preview has become outdated.
 
-    Raises: RewindIncomplete after doing the rest, if something couldn't be restored. Skipped items don't count.
+    Raises, after doing the rest: RewindIncomplete if something couldn't be restored, or WouldReveal if `--reveal` would
+    have restored more.
     """
     while True:
         try:
@@ -56,7 +58,10 @@ def _rewind_once(session: Session, preview: pb.PreviewRewindResponse, *, is_dry_
 
     moment = render.local_time(preview.moment)
     if not any(change.action in CHANGE_HEADINGS for change in preview.changes):
-        print(f"There's nothing {'else ' if preview.changes else ''}to undo since {moment}.")
+        if preview.counts.get("withheld") or preview.counts.get("confidential"):
+            print(f"Every change since {moment} would be skipped.")
+        else:
+            print(f"There's nothing {'else ' if preview.changes else ''}to undo since {moment}.")
         if not is_dry_run:
             _check_complete(preview, failed_count=0)
         return
@@ -92,6 +97,10 @@ def _print_preview(preview: pb.PreviewRewindResponse) -> None:
 def _check_complete(preview: pb.PreviewRewindResponse, failed_count: int) -> None:
     if count := preview.counts.get("lost", 0) + failed_count:
         raise RewindIncomplete(count=count)
+    if count := preview.counts.get("withheld", 0):
+        raise WouldReveal.with_message(
+            f"Skipped {render.count(count, 'item')} that a link or share would make visible to new people."
+        )
 
 
 def _print_changes(preview: pb.PreviewRewindResponse, action: str, heading: str) -> None:

@@ -35,7 +35,8 @@ const HEADINGS = {
   moved: msg("Will be renamed or moved back: {what}"),
   lost: msg("Can't be restored: {what}"),
   kept: msg("New photos and videos will be kept: {what}"),
-  withheld: msg("Will be skipped for privacy: {what}"),
+  withheld: msg("Will be skipped, because a link or share would show them to new people: {what}"),
+  confidential: msg("Will be skipped, because the team would see something from “Managers only”: {what}"),
   backup: msg("Changes made by backup apps won't be undone: {what}"),
 } as const;
 
@@ -122,6 +123,7 @@ function Rewind({ folderId, name, suggestedMs, team, close }: Props): JSX.Elemen
           <p class="hint">{t("People who have access through a link or share will see some of these changes.")}</p>
         )}
         {list("lost")}
+        {list("confidential")}
         {list("backup")}
         {list("kept")}
         {(trashPhotos || preview?.counts?.kept) && (
@@ -139,7 +141,7 @@ function Rewind({ folderId, name, suggestedMs, team, close }: Props): JSX.Elemen
         {(reveal || preview?.counts?.withheld) && (
           <ConsentCheckbox
             text={t("Also rewind private files")}
-            danger={t("People who have access through a link or share will see these files for the first time.")}
+            danger={t("People who have access through a link or share will be able to see these files.")}
             isChecked={reveal}
             isDisabled={work.isBusy}
             change={setReveal}

@@ -6,9 +6,11 @@ type Counts = Responses["HistoryService/PreviewRewind"]["counts"];
 
 /** `counts` has the preview's number of files and folders per action. `failed` is the number of rejected changes. */
 export function resultText(counts: Counts, failed: number): string {
-  const { withheld = 0, lost = 0, kept = 0, backup = 0 } = counts ?? {};
-  const sentences = [withheld || lost || failed ? t("Rewind partly completed.") : t("Rewind complete.")];
+  const { withheld = 0, confidential = 0, lost = 0, kept = 0, backup = 0 } = counts ?? {};
+  const isPartial = withheld || confidential || lost || failed;
+  const sentences = [isPartial ? t("Rewind partly completed.") : t("Rewind complete.")];
   if (withheld) sentences.push(t("Items skipped to keep them private: {n}.", { n: withheld }));
+  if (confidential) sentences.push(t("Items skipped to protect “Managers only”: {n}.", { n: confidential }));
   if (lost) sentences.push(t("Items that couldn't be restored: {n}.", { n: lost }));
   if (failed) sentences.push(t("Changes that failed: {n}.", { n: failed }));
   if (kept) sentences.push(t("New photos and videos were kept."));
