@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 263fa7accca67b279ecc7f72884d4617720ab88022edaca049ac7c1730c8cec8
+# sha256 of the proto: 5cd973fe466f30792d9ae99499304ef516cf10fc132fc251076166e7e63410cc

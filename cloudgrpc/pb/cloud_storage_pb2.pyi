@@ -5634,8 +5634,8 @@ class RewindOptions(_message.Message):
     REVEAL_FIELD_NUMBER: _builtins.int
     TRASH_PHOTOS_FIELD_NUMBER: _builtins.int
     reveal: _builtins.bool
-    """Also restore content that would become visible through a link or share for the first time. If false, that content
-    is reported as "withheld".
+    """Also rewind items that a link or share would then show to new people, including those that were moved out of one.
+    If false, they are reported as "withheld".
     """
     trash_photos: _builtins.bool
     """Also move photos and videos added after the restore point to the trash. If false, they are reported as "kept"."""
@@ -5836,9 +5836,10 @@ class RewindChange(_message.Message):
     SOURCE_FIELD_NUMBER: _builtins.int
     action: _builtins.str
     """One of "reverted" (to its earlier content), "restored" (from the trash), "moved" (back to where it was), "trashed"
-    or "lost" (the item or its earlier content was permanently deleted). Items reported as "withheld" or "kept" are
-    left unchanged. See RewindOptions. "backup" is an item in the rewound folder that has a backup key's changes in it,
-    which aren't undone.
+    or "lost" (the item or its earlier content was permanently deleted). For "withheld" and "kept", see
+    RewindOptions. "confidential" is skipped with any options, because a team would see something from Managers only.
+    An item that can't return to its folder for either reason may also be reverted or renamed where it is. "backup" is
+    an item in the rewound folder that has a backup key's changes in it, which aren't undone.
     """
     path: _builtins.str
     is_folder: _builtins.bool

@@ -50,6 +50,7 @@ class TeamFile:
     file_id: str
     content: bytes
     is_private: bool
+    is_deleted: bool = False
 
 
 @dataclass
@@ -74,6 +75,24 @@ class TeamModel:
     files: list[TeamFile] = field(default_factory=list)
     links: list[TeamGrant] = field(default_factory=list)
     keys: list[TeamGrant] = field(default_factory=list)
+    # Every content that the team's files have had, by its size, which is unique.
+    contents: dict[int, bytes] = field(default_factory=dict)
+    # The contents that have been in the team folder.
+    shown: set[bytes] = field(default_factory=set)
+    # Whether previous versions and the trash may be using storage too.
+    has_history: bool = False
+
+    def list_live_files(self) -> list[TeamFile]:
+        return [file for file in self.files if not file.is_deleted]
+
+    def record_contents(self) -> None:
+        self.contents |= {len(file.content): file.content for file in self.files}
+        self.shown |= {file.content for file in self.list_live_files() if not file.is_private}
+
+    def check_next(self, file: TeamFile) -> None:
+        """Include a file in the next check, which only reads the last few."""
+        self.files.remove(file)
+        self.files.append(file)
 
     def list_people(self, *roles: str) -> list[str]:
         """Return those with one of these roles who can sign in."""
@@ -127,10 +146,11 @@ class TeamHistory:
     def check(self) -> None:
         """Check that exactly the right people, links and keys have access, then finish the step."""
         model = self.model
+        model.record_contents()
         names = model.list_people("none", "viewer", "editor", "manager")
         for name, file in itertools.product(names, model.files[-4:]):
             role = model.people[name].role
-            may_read = role == "manager" or (role != "none" and not file.is_private)
+            may_read = not file.is_deleted and (role == "manager" or (role != "none" and not file.is_private))
             route = self._history.pick(routes.MEMBER_ROUTES)
             content = route(self._drive, self.sign_in(name), Entry(file.file_id, "", "", ""), 0)
             require(content == (file.content if may_read else None), 2, f"the {role} {name} gets {content} of {file}")
@@ -144,7 +164,9 @@ class TeamHistory:
             works = self._is_accepted(replace(self._history.invariants.prober, token=key.secret), "ListFiles")
             require(works == model.works(key), 2, f"{key} works: {works}")
         used_bytes = self._drive.call_as_admin("GetTeam", team=model.short_name).team.used_bytes
-        require(used_bytes == sum(len(file.content) for file in model.files), 3, f"the team uses {used_bytes} bytes")
+        live_bytes = sum(len(file.content) for file in model.list_live_files())
+        max_bytes = sum(model.contents) if model.has_history else live_bytes
+        require(live_bytes <= used_bytes <= max_bytes, 3, f"the team uses {used_bytes} bytes")
         self._history.check(is_giving=False)
 
     def _is_accepted(self, user: GrpcUser, method: str) -> bool:

@@ -42,6 +42,9 @@ def rewind_and_undo(history: ModelHistory) -> None:
         return
     history.say(f"{owner} undoes the rewind")
     undo = history.call(owner, "PreviewRewind")
+    if undo.counts.get("withheld"):
+        history.append_to_log(", and chooses to put back what it took out of shares and links")
+        undo.options.reveal = True
     _rewind(history, owner, {"folder_id": undo.folder_id, "moment": undo.moment, "options": undo.options})
     _require_tree(history, owner, before, "after the undo")
 

@@ -1,14 +1,19 @@
-"""Steps in which a team's people come and go, add files, links and keys, and the server is recovered."""
+"""Steps in which a team's people come and go, change files, add links and keys, rewind, and recover the server."""
 
 from __future__ import annotations
 
 import copy
+import time
+from contextlib import suppress
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from grpc import StatusCode
 
-from drive_model.drive import NODE_IDS
-from drive_model.history import step
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from drive_model import trees
+from drive_model.drive import NODE_IDS, timestamp
+from drive_model.history import StepNotApplicable, step
 from drive_model.invariants import require
 from drive_model.steps import backups
 from drive_model.team_model import PEOPLE, TeamFile, TeamGrant, TeamHistory
@@ -116,6 +121,122 @@ def upload_to_team(history: ModelHistory) -> None:
     team.check()
 
 
+@step(0, focused=6)
+def move_team_file(history: ModelHistory) -> None:
+    team = _get_team(history)
+    name, file = _pick_writer_and_file(history)
+    is_private = team.model.people[name].role == "manager" and history.pick([False, True])
+    history.say(f"{name} moves {file} to {'Managers only' if is_private else 'the team folder'}")
+    folder_id = history.pick([team.model.top_ids[is_private], team.model.inner_ids[is_private]])
+    team.sign_in(name).move(file.file_id, folder_id, f"{history.serial()}.txt")
+    file.is_private = is_private
+    team.check()
+
+
+@step(0, focused=5)
+def overwrite_team_file(history: ModelHistory) -> None:
+    team = _get_team(history)
+    name, file = _pick_writer_and_file(history)
+    history.say(f"{name} overwrites {file}")
+    item = _list_tree(history)[file.file_id]
+    file.content = history.new_content()
+    team.sign_in(name).upload(item.name, file.content, folder=item.parent_id)
+    team.model.has_history = True
+    team.check()
+
+
+@step(0, focused=2)
+def delete_team_file(history: ModelHistory) -> None:
+    team = _get_team(history)
+    name, file = _pick_writer_and_file(history)
+    history.say(f"{name} deletes {file}")
+    team.sign_in(name).delete(file.file_id)
+    file.is_deleted = team.model.has_history = True
+    team.check()
+
+
+def _pick_writer_and_file(history: ModelHistory) -> tuple[str, TeamFile]:
+    model = _get_team(history).model
+    # Only a manager can list all the files.
+    history.skip_unless(model.list_people("manager"))
+    name = history.pick(model.list_people("editor", "manager"))
+    is_manager = model.people[name].role == "manager"
+    file = history.pick([file for file in model.list_live_files() if is_manager or not file.is_private])
+    model.check_next(file)
+    return name, file
+
+
+@step(0, focused=3)
+def rewind_team_and_undo(history: ModelHistory) -> None:
+    """Rewind one of the team's folders and undo that, while other people go on working."""
+    team = _get_team(history)
+    model = team.model
+    history.skip_unless(model.list_people("manager") and model.list_live_files())
+    # The protocol rounds times down to milliseconds.
+    time.sleep(0.001)
+    restore_point = timestamp(history.drive.now_s)
+    before = {file.file_id: file.content for file in model.list_live_files() if not file.is_private}
+    folder_id = model.top_ids[history.pick([False, False, True])]
+    were_private = _work_as_others(history, 5)
+
+    actions = _rewind_team(history, folder_id=folder_id, moment=restore_point, reveal=True)
+    for file in model.files if folder_id == model.top_ids[False] and "lost" not in actions else ():
+        if file.file_id in before.keys() - were_private:
+            is_back = (file.content, file.is_private, file.is_deleted) == (before[file.file_id], False, False)
+            require(is_back, 4, f"the rewind didn't repair {file}")
+    _work_as_others(history, 2)
+    # A rewind with nothing to do isn't stored, so there's nothing to undo.
+    if not actions.isdisjoint(trees.ACTIONS):
+        _rewind_team(history, reveal=history.pick([False, True]))
+
+
+def _work_as_others(history: ModelHistory, step_count: int) -> set[str]:
+    """Take a few steps that keep a manager, and return the files that were in Managers only at any time."""
+    model = _get_team(history).model
+    private_ids: set[str] = set()
+    for _ in range(step_count):
+        with suppress(StepNotApplicable):
+            history.pick([move_team_file, move_team_file, overwrite_team_file, delete_team_file]).take(history)
+        private_ids |= {file.file_id for file in model.files if file.is_private}
+    return private_ids
+
+
+def _rewind_team(history: ModelHistory, *, reveal: bool, **target: str) -> set[str]:
+    """Run a rewind, or an undo if there's no target, and return the preview's actions.
+
+    Adopt the result, and check that the team sees nothing new.
+    """
+    team = _get_team(history)
+    model = team.model
+    name = history.pick(model.list_people("manager"))
+    as_team = team.open_as_team(name)
+    options = pb.RewindOptions(reveal=reveal)
+    history.say(f"{name} {'rewinds' if target else 'undoes the last rewind of'} a team's folder, with {reveal=}")
+    preview = history.drive.call(as_team, "PreviewRewind", **target, options=options)
+    request = {"folder_id": preview.folder_id, "moment": preview.moment, "options": options}
+    response = history.drive.call(as_team, "Rewind", **request)
+    require(response.is_finished and not response.left, 4, f"the rewind has {response.left} changes left")
+
+    tree = _list_tree(history)
+    for file in list(model.files):
+        was = replace(file)
+        file.is_deleted = file.file_id not in tree
+        if item := tree.get(file.file_id):
+            file.content = model.contents[item.size_bytes]
+            file.is_private = item.path.startswith(f"{tree[model.top_ids[True]].path}/")
+            is_safe = file.is_private or (file.content in model.shown and not was.is_private)
+            require(is_safe, 2, f"the rewind has turned {was} into {file}")
+        if file != was:
+            model.check_next(file)
+    team.check()
+    return set(preview.counts)
+
+
+def _list_tree(history: ModelHistory) -> trees.Tree:
+    team = _get_team(history)
+    return trees.from_gateway(history.drive, team.open_as_team(team.model.list_people("manager")[0]))
+
+
 @step(0, focused=4)
 def move_folder_to_team(history: ModelHistory) -> None:
     team = _get_team(history)
@@ -195,4 +316,4 @@ def restore_backup_from_before_role_changes(history: ModelHistory) -> None:
     team.check()
 
 
-REQUIRED_STEPS = (link_team_folder, add_team_key, restore_backup_from_before_role_changes)
+REQUIRED_STEPS = (rewind_team_and_undo, link_team_folder, add_team_key, restore_backup_from_before_role_changes)
