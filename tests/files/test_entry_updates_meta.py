@@ -115,6 +115,17 @@ def test_moving_file_onto_another_outside_linked_folder_revokes_link_access(
     assert link_revocations(database) == [(link_id, source_id)]
 
 
+def test_save_hides_the_version_that_was_deleted_before_the_folder_was_shared(
+    database: Meta, alice: Caller, mount: Caller, bob: Caller
+) -> None:
+    folder_id = database.mkdir(alice, "Team")
+    file_id = database.put(alice, "report.txt", 1, parent_id=folder_id)
+    database.run(saves.delete, mount, file_id, changes.NO_CONDITIONS, LIMITS, is_retry=True)
+    database.run(sharing.share, alice, folder_id, bob.email, sharing.Terms("read", None))
+    assert database.put(mount, "report.txt", 2, parent_id=folder_id) == file_id
+    assert visible_sizes(database, bob, file_id) == [2]
+
+
 def test_save_that_returns_file_to_share_hides_versions_written_elsewhere(
     database: Meta, alice: Caller, mount: Caller, bob: Caller
 ) -> None:

@@ -109,6 +109,20 @@ def test_rewind_of_deletions_and_its_undo_need_few_queries_per_file(database, al
     database.check_consistency(alice)
 
 
+def test_rewind_of_overwrites_in_a_share_is_checked_with_one_load(database, alice, bob, caplog):
+    folder_id = database.mkdir(alice, "shared")
+    database.run(sharing.share, alice, folder_id, bob.email, sharing.Terms("read", None))
+    for name in "abcde":
+        database.put(alice, name, 1, parent_id=folder_id)
+    restore_point = database.run(now)
+    for name in "abcde":
+        database.put(alice, name, 2, parent_id=folder_id)
+    plan = database.read(rewinding.plan, database.read(rewinding.prepare_job, alice, "", restore_point))
+    with caplog.at_level(logging.DEBUG, "peewee"):
+        assert database.run(rewinding.apply_steps, plan, plan.steps, LIMITS).taken_count == 5
+    assert sum('FROM "arrival"' in str(record.msg) for record in caplog.records) == 1
+
+
 def test_rewind_trashes_files_of_neighbouring_folders_with_their_own_paths(database, alice):
     folder_ids = [database.mkdir(alice, name) for name in "ab"]
     restore_point = database.run(now)

@@ -482,7 +482,7 @@ def test_rewind_into_share_hides_versions_written_outside_it(
     database.put(alice, "a", 2, parent_id="" if moved == "file" else folder_id)
     if is_deleted:
         database.run(changes.trash, alice, moved_id)
-    rewind(database, alice, "", restore_point)
+    rewind(database, alice, "", restore_point, reveals=True)
     assert [item.size_bytes for item in database.read(versions.list_page, bob, file_id, None, 9)[0]] == [1]
 
 
