@@ -72,6 +72,13 @@ def add_key(session: Session, options: pb.AccessKeyOptions) -> pb.AddAccessKeyRe
     return added
 
 
+def resume_key(session: Session, name_or_id: str) -> pb.AccessKeyInfo:
+    request = pb.ResumeAccessKeyRequest(session_token=session.token, key_id=name_or_id)
+    key = session.call(session.gateway.auth.ResumeAccessKey, request).info
+    key.folder = session.to_seen_path(key.folder)
+    return key
+
+
 def revoke_key(session: Session, name_or_id: str, *, with_links: bool = False, keep_links: bool = False) -> int:
     """Revoke an access key, and return how many of its links were suspended."""
     request = pb.EndAccessKeyRequest(

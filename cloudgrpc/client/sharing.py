@@ -133,7 +133,7 @@ def describe_remaining_access(removal: pb.UnshareFileResponse) -> list[str]:
         f"{who} can join {link.filename} if they have its invitation link (ID {link.link_id})."
         for link in removal.links.grants
     ]
-    if removal.links.public_links:
+    if removal.links.public_links > removal.links.suspended_links:
         sentences.append("Your public links to these files still work for anyone who has them.")
     return sentences
 

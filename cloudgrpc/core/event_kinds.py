@@ -113,6 +113,11 @@ class AccessKeyRevoked(AccountEvent):
     words = "the access key {name} was revoked"
     name: str
     key_id: str
+class AccessKeyResumed(AccountEvent):
+    code = "access_key.resumed"
+    words = "the access key {name} was turned back on"
+    name: str
+    key_id: str
 class ImportStarted(AccountEvent):
     code = "account.import_begun"
     words = "an admin accessed the account to import the folder {name}"

@@ -104,6 +104,21 @@ class AccessKeyCreatorGone(NotAllowed):
     name: str
 
 
+class AccessKeySuspended(NotAllowed):
+    code = "access_key_suspended"
+    words = "The access key {name} is suspended, because its folder was moved to “Managers only”."
+    hint = "Ask one of the team's managers to turn it back on."
+    shown_in = Shown.IN_ENGLISH
+    name: str
+
+
+class TeamRewindTooWide(NotAllowed):
+    code = "team_rewind_too_wide"
+    words = "A team's two folders can only be rewound one at a time."
+    hint = "Choose the team folder or “Managers only”, such as shared:design/Design."
+    customer_words = "Choose either the team folder or “Managers only” to rewind."
+
+
 class NoDownloadLog(NotAllowed):
     code = "no_download_log"
     words = "Only a team's files have a download log, and only its managers can see it."

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 5cd973fe466f30792d9ae99499304ef516cf10fc132fc251076166e7e63410cc
+# sha256 of the proto: 484ce00f3ded91c659646d78d1b45967ce4fe0b0f5403d287da04dc01c044c55

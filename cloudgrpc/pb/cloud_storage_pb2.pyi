@@ -1252,7 +1252,9 @@ class AccessKeyInfo(_message.Message):
     read_only: _builtins.bool
     until: _builtins.str
     state: _builtins.str
-    """"active", "expired", "folder_gone", "blocked" if its account is closed or disabled, or "creator_gone" for a team's key"""
+    """"active", "expired", "folder_gone", "blocked" if its account is closed or disabled, or, for a team's key,
+    "creator_gone" or "suspended" (its folder was moved to Managers only; see ResumeAccessKey)
+    """
     created_at: _builtins.str
     last_used_at: _builtins.str
     """may be up to an hour out of date; "" if never used"""
@@ -1529,6 +1531,52 @@ class EndAccessKeyResponse(_message.Message):
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___EndAccessKeyResponse: _TypeAlias = EndAccessKeyResponse  # noqa: Y015
+
+@_typing.final
+class ResumeAccessKeyRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    KEY_ID_FIELD_NUMBER: _builtins.int
+    session_token: _builtins.str
+    key_id: _builtins.str
+    """the key's ID or name; nothing changes unless it's suspended"""
+    def __init__(
+        self,
+        *,
+        session_token: _builtins.str = ...,
+        key_id: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["key_id", b"key_id", "session_token", b"session_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ResumeAccessKeyRequest: _TypeAlias = ResumeAccessKeyRequest  # noqa: Y015
+
+@_typing.final
+class ResumeAccessKeyResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    INFO_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    @_builtins.property
+    def info(self) -> Global___AccessKeyInfo: ...
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        info: Global___AccessKeyInfo | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["info", b"info"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["info", b"info", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ResumeAccessKeyResponse: _TypeAlias = ResumeAccessKeyResponse  # noqa: Y015
 
 @_typing.final
 class AllowDeviceRequest(_message.Message):
@@ -7116,7 +7164,7 @@ class ShareEntry(_message.Message):
     until: _builtins.str
     """expiry time; "" if the share never expires"""
     is_suspended: _builtins.bool
-    """true if an admin suspended it after a restore; call ShareFile to resume it"""
+    """true after a restore, or a move to Managers only; call ShareFile to resume it"""
     name: _builtins.str
     """the item's name, even if it's in the trash"""
     is_manager: _builtins.bool
@@ -7629,6 +7677,8 @@ class LinkInfo(_message.Message):
     CREATOR_EMAIL_FIELD_NUMBER: _builtins.int
     IS_CREATOR_GONE_FIELD_NUMBER: _builtins.int
     ENDS_WITH_CREATOR_FIELD_NUMBER: _builtins.int
+    IS_SUSPENDED_BY_MOVE_FIELD_NUMBER: _builtins.int
+    RESUMED_BY_EMAIL_FIELD_NUMBER: _builtins.int
     link_id: _builtins.str
     """an identifier only; doesn't grant access"""
     url: _builtins.str
@@ -7640,9 +7690,9 @@ class LinkInfo(_message.Message):
     is_folder: _builtins.bool
     owner_email: _builtins.str
     state: _builtins.str
-    """One of "active", "expired", "used_up", "trashed", "blocked" (the account is closed or disabled) or "suspended" (by
-    an admin after a restore, until ChangeLink resumes it). After an abuse report, it can also be "taken_down", or
-    "all_suspended" if all the account's links are suspended.
+    """One of "active", "expired", "used_up", "trashed", "blocked" (the account is closed or disabled) or "suspended" (until
+    ChangeLink resumes it, which for a team's link takes a request without options). After an abuse report, it can also
+    be "taken_down", or "all_suspended" if all the account's links are suspended.
     """
     access: _builtins.str
     label: _builtins.str
@@ -7663,11 +7713,15 @@ class LinkInfo(_message.Message):
     sent_bytes: _builtins.int
     """total bytes sent for pages, images and files"""
     creator_email: _builtins.str
-    """for a team's link: the member who created it, or the manager who kept it"""
+    """for a team's link: the member who created it"""
     is_creator_gone: _builtins.bool
-    """True if `state` is "suspended" because a team's link gives more access than its creator now has. ChangeLink keeps it."""
+    """True if `state` is "suspended" because a team's link gives more access than its creator now has."""
     ends_with_creator: _builtins.bool
     """true if removing its creator from the team would suspend it"""
+    is_suspended_by_move: _builtins.bool
+    """true if `state` is "suspended" because its item was moved to Managers only"""
+    resumed_by_email: _builtins.str
+    """The manager who turned it back on after its creator had lost access. It then depends on their role instead."""
     def __init__(
         self,
         *,
@@ -7698,10 +7752,12 @@ class LinkInfo(_message.Message):
         creator_email: _builtins.str = ...,
         is_creator_gone: _builtins.bool = ...,
         ends_with_creator: _builtins.bool = ...,
+        is_suspended_by_move: _builtins.bool = ...,
+        resumed_by_email: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["access", b"access", "album_id", b"album_id", "created_at", b"created_at", "creator_email", b"creator_email", "downloads", b"downloads", "ends_with_creator", b"ends_with_creator", "file_id", b"file_id", "has_password", b"has_password", "hide_position", b"hide_position", "is_creator_gone", b"is_creator_gone", "is_folder", b"is_folder", "label", b"label", "last_used_at", b"last_used_at", "link_id", b"link_id", "max_downloads", b"max_downloads", "max_upload_bytes", b"max_upload_bytes", "name", b"name", "notify", b"notify", "owner_email", b"owner_email", "path", b"path", "sent_bytes", b"sent_bytes", "state", b"state", "until", b"until", "uploaded_bytes", b"uploaded_bytes", "uploads", b"uploads", "url", b"url", "visits", b"visits"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["access", b"access", "album_id", b"album_id", "created_at", b"created_at", "creator_email", b"creator_email", "downloads", b"downloads", "ends_with_creator", b"ends_with_creator", "file_id", b"file_id", "has_password", b"has_password", "hide_position", b"hide_position", "is_creator_gone", b"is_creator_gone", "is_folder", b"is_folder", "is_suspended_by_move", b"is_suspended_by_move", "label", b"label", "last_used_at", b"last_used_at", "link_id", b"link_id", "max_downloads", b"max_downloads", "max_upload_bytes", b"max_upload_bytes", "name", b"name", "notify", b"notify", "owner_email", b"owner_email", "path", b"path", "resumed_by_email", b"resumed_by_email", "sent_bytes", b"sent_bytes", "state", b"state", "until", b"until", "uploaded_bytes", b"uploaded_bytes", "uploads", b"uploads", "url", b"url", "visits", b"visits"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -7949,11 +8005,14 @@ class Audience(_message.Message):
     PUBLIC_LINKS_FIELD_NUMBER: _builtins.int
     INVITATION_LINKS_FIELD_NUMBER: _builtins.int
     GRANTS_FIELD_NUMBER: _builtins.int
+    SUSPENDED_LINKS_FIELD_NUMBER: _builtins.int
     people: _builtins.int
     """includes the owner and pending invitations"""
     public_links: _builtins.int
     """includes album links, but not file requests"""
     invitation_links: _builtins.int
+    suspended_links: _builtins.int
+    """how many of `public_links` are suspended; the item is only public if there are others"""
     @_builtins.property
     def grants(self) -> _containers.RepeatedCompositeFieldContainer[Global___AccessGrant]:
         """for someone else's files, only the owner is listed"""
@@ -7965,10 +8024,11 @@ class Audience(_message.Message):
         public_links: _builtins.int = ...,
         invitation_links: _builtins.int = ...,
         grants: _abc.Iterable[Global___AccessGrant] | None = ...,
+        suspended_links: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["grants", b"grants", "invitation_links", b"invitation_links", "people", b"people", "public_links", b"public_links"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["grants", b"grants", "invitation_links", b"invitation_links", "people", b"people", "public_links", b"public_links", "suspended_links", b"suspended_links"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -17937,7 +17997,8 @@ class ReviewRestoredAccessResponse(_message.Message):
         "takedown", "account", "link", "share", "album_member", "access_key", "passkey", "certificate" and "invitation". In
         addition, "linked_file" counts links that were suspended because a removed file has reappeared in them, and
         "shared_file" counts removed files and folders that have reappeared in a share. The owners of those shared items
-        are notified. "sign_up_rule" is set if a stricter sign-up rule was kept.
+        are notified. "sign_up_rule" is set if a stricter sign-up rule was kept, and "managers_only" counts the items that
+        were moved back to a team's Managers only folder.
         """
 
     def __init__(

@@ -186,6 +186,11 @@ class AuthServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndAccessKeyRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndAccessKeyResponse.FromString,
                 _registered_method=True)
+        self.ResumeAccessKey = channel.unary_unary(
+                '/cloudstorage.AuthService/ResumeAccessKey',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ResumeAccessKeyRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ResumeAccessKeyResponse.FromString,
+                _registered_method=True)
         self.GetDeviceRequest = channel.unary_unary(
                 '/cloudstorage.AuthService/GetDeviceRequest',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetDeviceRequestRequest.SerializeToString,
@@ -430,6 +435,13 @@ class AuthServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def ResumeAccessKey(self, request, context):
+        """Added: turn a team's access key back on, after its folder was moved to Managers only.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def GetDeviceRequest(self, request, context):
         """Added: get details of the sync app that is requesting access through a link.
         """
@@ -596,6 +608,11 @@ def add_AuthServiceServicer_to_server(servicer, server):
                     servicer.EndAccessKey,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndAccessKeyRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndAccessKeyResponse.SerializeToString,
+            ),
+            'ResumeAccessKey': grpc.unary_unary_rpc_method_handler(
+                    servicer.ResumeAccessKey,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ResumeAccessKeyRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ResumeAccessKeyResponse.SerializeToString,
             ),
             'GetDeviceRequest': grpc.unary_unary_rpc_method_handler(
                     servicer.GetDeviceRequest,
@@ -1420,6 +1437,33 @@ class AuthService:
             '/cloudstorage.AuthService/EndAccessKey',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndAccessKeyRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndAccessKeyResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ResumeAccessKey(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AuthService/ResumeAccessKey',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ResumeAccessKeyRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ResumeAccessKeyResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -135,6 +135,8 @@ class AuthServiceStub:
     """Added: list the caller's access keys, newest first."""
     EndAccessKey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndAccessKeyRequest, _cloud_storage_pb2.EndAccessKeyResponse]
     """Added: revoke an access key, stop any transfers that are using it and suspend the links that it created."""
+    ResumeAccessKey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ResumeAccessKeyRequest, _cloud_storage_pb2.ResumeAccessKeyResponse]
+    """Added: turn a team's access key back on, after its folder was moved to Managers only."""
     GetDeviceRequest: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetDeviceRequestRequest, _cloud_storage_pb2.GetDeviceRequestResponse]
     """Added: get details of the sync app that is requesting access through a link."""
     AllowDevice: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AllowDeviceRequest, _cloud_storage_pb2.AllowDeviceResponse]
@@ -235,6 +237,8 @@ class AuthServiceAsyncStub(AuthServiceStub):
     """Added: list the caller's access keys, newest first."""
     EndAccessKey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndAccessKeyRequest, _cloud_storage_pb2.EndAccessKeyResponse]  # type: ignore[assignment]
     """Added: revoke an access key, stop any transfers that are using it and suspend the links that it created."""
+    ResumeAccessKey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ResumeAccessKeyRequest, _cloud_storage_pb2.ResumeAccessKeyResponse]  # type: ignore[assignment]
+    """Added: turn a team's access key back on, after its folder was moved to Managers only."""
     GetDeviceRequest: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetDeviceRequestRequest, _cloud_storage_pb2.GetDeviceRequestResponse]  # type: ignore[assignment]
     """Added: get details of the sync app that is requesting access through a link."""
     AllowDevice: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AllowDeviceRequest, _cloud_storage_pb2.AllowDeviceResponse]  # type: ignore[assignment]
@@ -512,6 +516,14 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.EndAccessKeyResponse, _abc.Awaitable[_cloud_storage_pb2.EndAccessKeyResponse]]:
         """Added: revoke an access key, stop any transfers that are using it and suspend the links that it created."""
+
+    @_abc_1.abstractmethod
+    def ResumeAccessKey(
+        self,
+        request: _cloud_storage_pb2.ResumeAccessKeyRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.ResumeAccessKeyResponse, _abc.Awaitable[_cloud_storage_pb2.ResumeAccessKeyResponse]]:
+        """Added: turn a team's access key back on, after its folder was moved to Managers only."""
 
     @_abc_1.abstractmethod
     def GetDeviceRequest(

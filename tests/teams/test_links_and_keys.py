@@ -78,7 +78,7 @@ def test_editor_cannot_manage_link_after_losing_write_access(team, anna, folder_
 
 
 @pytest.mark.parametrize("way", ["removed", "disabled"])
-def test_leavers_folder_links_are_suspended_until_a_manager_keeps_them(team, anna, folder_id, way):
+def test_leavers_folder_links_are_suspended_until_a_manager_turns_them_back_on(team, anna, folder_id, way):
     ben = team.add(new_user(anna.cluster))
     folder_link, kept = ben.link(folder_id), ben.link(folder_id)
     file_link = ben.link(ben.upload("quote.txt", b"quote", folder=folder_id).file_id)
@@ -89,7 +89,7 @@ def test_leavers_folder_links_are_suspended_until_a_manager_keeps_them(team, ann
     else:
         set_disabled(ben)
     assert [is_link_open(link) for link in (folder_link, kept, file_link, request)] == [False, False, True, True]
-    assert team.owner.change_link(kept.link_id).creator_email == anna.email
+    assert team.owner.change_link(kept.link_id).creator_email == ben.email
     assert (is_link_open(kept), is_link_open(folder_link)) == (True, False)
 
 
@@ -103,14 +103,6 @@ def test_leavers_file_link_never_shows_a_later_version_or_managers_only(team, an
     assert list(map(is_link_open, links)) == [True, False, False]
     team.owner.change_link(links[1].link_id)
     assert is_link_open(links[1])
-
-
-def test_editors_link_does_not_follow_its_target_into_managers_only(team, anna, folder_id):
-    ben = team.add(new_user(anna.cluster))
-    file_id = anna.upload("rates", b"rates", folder=folder_id).file_id
-    links = [ben.link(folder_id), ben.link(file_id), team.owner.link(folder_id)]
-    anna.move(folder_id, team.managers_folder_id)
-    assert list(map(is_link_open, links)) == [False, False, True]
 
 
 def test_new_viewers_links_only_work_if_they_are_read_only(team, anna, folder_id):

@@ -156,8 +156,23 @@ def test_removing_member_names_their_keys_and_links(team, top, manager, ben, kee
     assert link.link_id[:8] in output
     assert (team.role_of(ben.user), is_link_open(link)) == (None, keeps_links)
     if not keeps_links:
-        manager(re.findall("To keep one, run: (.*)", output)[0].replace("ID", link.link_id))
+        manager(re.findall("To turn one back on, run: (.*)", output)[0].replace("ID", link.link_id))
         assert is_link_open(link)
+
+
+def test_manager_turns_a_link_and_a_key_back_on_after_a_move_to_managers_only(team, top, manager):
+    as_team, private = f"--team {team.short_name}", f"shared:{team.short_name}/Managers only"
+    manager(f"keys add scanner --folder '{top}/Pay' {as_team}\nlink '{top}/Pay'\nmv '{top}/Pay' '{private}' --yes")
+    (link,) = call(team.owner, "ListLinks").links
+    assert "moved to Managers only" in manager(f"keys {as_team}")
+    assert f"It opens {private}/Pay." in manager(f"keys resume scanner {as_team}")
+    assert "moved to Managers only" in manager(f"links {as_team}")
+    terminal = manager.shell.terminal("links", "change", link.link_id, "--team", team.short_name)
+    for text in (f"{private}/Pay", f"created by {manager.email}", "Turn this link back on?"):
+        terminal.expect_exact(text)
+    assert not is_link_open(link)
+    terminal.sendline("y")
+    assert (terminal.wait_for_exit(), is_link_open(link)) == (Exit.OK, True)
 
 
 def test_invitation_link_says_that_managers_see_downloads(team, ben):

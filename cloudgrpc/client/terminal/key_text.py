@@ -19,6 +19,7 @@ STATE_LABELS = {
     "expired": "expired",
     "blocked": "the account is closed or disabled",
     "creator_gone": "stopped working, because its creator no longer manages the team",
+    "suspended": "suspended, because its folder was moved to Managers only; turn it back on with: keys resume",
 }
 BACKUP_KEY_EFFECT = "anything it deletes or replaces skips the trash, and is kept for up to 7 days"
 

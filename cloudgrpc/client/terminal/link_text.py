@@ -20,7 +20,16 @@ STATE_LABELS = {
     "all_suspended": "an admin has suspended this account's links",
     "blocked": "the account is closed or disabled",
 }
-OPTIONAL_FIELDS = ("url", "album_id", "path", "until", "last_used_at", "max_downloads", "creator_email")
+OPTIONAL_FIELDS = (
+    "url",
+    "album_id",
+    "path",
+    "until",
+    "last_used_at",
+    "max_downloads",
+    "creator_email",
+    "resumed_by_email",
+)
 
 
 def to_json(link: pb.LinkInfo) -> dict[str, object]:
@@ -32,10 +41,9 @@ def to_json(link: pb.LinkInfo) -> dict[str, object]:
 def format_title(link: pb.LinkInfo) -> str:
     label = f' "{render.printable(link.label)}"' if link.label else ""
     state = f" ({STATE_LABELS[link.state]})" if link.state in STATE_LABELS else ""
-    if link.is_creator_gone:
-        state = (
-            " (suspended, because its creator no longer has enough access; a manager can keep it with: links change)"
-        )
+    if link.state == "suspended" and (link.is_creator_gone or link.is_suspended_by_move):
+        reason = "its creator no longer has enough access" if link.is_creator_gone else "it moved to Managers only"
+        state = f" (suspended, because {reason}; a manager can turn it back on with: links change)"
     return f"{render.path_words(link.path or link.name, link.is_folder)}{label}{state}"
 
 
@@ -43,6 +51,7 @@ def describe_access(link: pb.LinkInfo) -> str:
     expiry = f"until {render.local_time(link.until)}" if link.until else "no expiry"
     extras = ["password" if link.has_password else "", "location hidden" if link.hide_position else ""]
     extras += [f"created by {render.printable(link.creator_email)}"] if link.creator_email else []
+    extras += [f"turned back on by {render.printable(link.resumed_by_email)}"] if link.resumed_by_email else []
     return ", ".join(filter(None, [ACCESS.get(link.access, link.access), expiry, *extras]))
 
 

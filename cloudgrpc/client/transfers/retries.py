@@ -13,6 +13,7 @@ from cloudgrpc.errors import (
     AccessKeyCreatorGone,
     AccessKeyFolderGone,
     AccessKeyReadOnly,
+    AccessKeySuspended,
     CallTooSlow,
     CloudError,
     GatewayStopping,
@@ -48,6 +49,7 @@ HOPELESS = (
     AccessKeyReadOnly,
     AccessKeyFolderGone,
     AccessKeyCreatorGone,
+    AccessKeySuspended,
 )
 
 # Errors that a dropped connection can cause.

@@ -308,6 +308,61 @@ class MovedOutOfShare(MemberChangeNotification):
     )
 
 
+class MovedToManagersOnly(MemberChangeNotification):
+    code = "moved_to_managers"
+    words = "{member}: [{count} items in ]{path}"
+    page = "/history"
+    rank = EmailPriority.NEWS
+    subject = "A sync app moved items to Managers only"
+    closing = "The team's viewers and editors can no longer open them. If this was a mistake, move them back."
+
+
+class MovedOutOfManagersOnly(MemberChangeNotification):
+    code = "moved_from_managers"
+    words = "{member}: [{count} items in ]{path}"
+    page = "/history"
+    subject = "A sync app moved items out of Managers only"
+    closing = "Everyone in the team can now open them. If this was a mistake, move them back."
+
+
+class AccessSuspendedByMove(Notification):
+    """An item arrived in Managers only. The other facts are lists of names, and at least one isn't empty."""
+
+    code = "suspended_by_move"
+    words = "“{name}” is now in Managers only."
+    more = (
+        "[ Suspended links to: {links}.]",
+        "[ Suspended people: {people}.]",
+        "[ Suspended access keys: {keys}.]",
+        "[ Removed from links to several items: {selected}.]",
+    )
+    page = "/shared?by=me"
+    subject = "Access was suspended after a move to Managers only"
+    closing = (
+        "This keeps confidential files private. You can turn each link or person back on under Manage team, then "
+        "Links, and each key under Access keys."
+    )
+    name: str
+    links: str
+    people: str
+    keys: str
+    selected: str
+
+
+class ReturnedToManagersOnly(Notification):
+    code = "returned_to_managers"
+    words = "{count} items were moved back to Managers only"
+    singular_words = "{count} item was moved back to Managers only"
+    counted_by = "count"
+    page = "/history"
+    subject = "Items were moved back to Managers only after a restore"
+    closing = (
+        "The server was restored from a backup that had these items in the team folder. Some may now be in a different "
+        "subfolder, or have a number after their name."
+    )
+    count: int
+
+
 class RestoredByEditor(MemberChangeNotification):
     code = "restored_by_editor"
     words = "{member}: [{count} items in ]{path}"

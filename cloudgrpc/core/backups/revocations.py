@@ -49,6 +49,9 @@ COUNTED_AS = {
 # Summaries count a stricter sign-up rule under this name, alongside the kinds of revocation.
 SIGN_UP_RULE = "sign_up_rule"
 
+# And under this name, the items that were moved back to a team's Managers only folder.
+MANAGERS_ONLY = "managers_only"
+
 # The permissions that each value of `LinkOptions.access` grants.
 RIGHTS = {
     "read": {"download"},

@@ -68,14 +68,18 @@ class ReaderCounts:
     people: int
     public_links: int
     invitation_links: int
+    # How many of the public links are suspended. They make nothing public, but can be turned back on.
+    suspended_links: int = 0
 
 
 def count_readers(grants: Iterable[Grant]) -> ReaderCounts:
-    kinds = list({grant.reader_key: grant.kind for grant in grants}.values())
+    by_reader = {grant.reader_key: grant for grant in grants}.values()
+    kinds = [grant.kind for grant in by_reader]
     return ReaderCounts(
         people=sum(kind in PEOPLE for kind in kinds),
         public_links=sum(kind in PUBLIC_LINKS for kind in kinds),
         invitation_links=kinds.count(GrantKind.INVITATION_LINK),
+        suspended_links=sum(grant.kind in PUBLIC_LINKS and grant.state == "suspended" for grant in by_reader),
     )
 
 

@@ -22,6 +22,7 @@ pytestmark = [
 ]
 
 LOG_NOTE = "Managers can see who opens files."
+AN_HOUR_AGO = "new Date(Date.now() - (new Date().getTimezoneOffset() + 60) * 60_000).toISOString().slice(0, 16)"
 PHONE = {"width": 360, "height": 740}
 
 
@@ -156,13 +157,73 @@ def test_editor_creates_links_and_manager_keeps_one_when_removing_them(shop, awa
     tab.sees("suspended because its creator no longer has enough access")
     review(tab, "team-links")
     tab.press("More options for {name}", name="Plans")
-    tab.touch(tab.page.get_by_role("menuitem", name=tab.say("Keep")))
+    tab.touch(tab.page.get_by_role("menuitem", name=tab.say("Turn back on")))
+    expect(panel(tab)).to_contain_text(ben.email)
+    expect(panel(tab)).to_contain_text("/Studio/Plans")
+    review(tab, "leavers-link")
+    assert not is_link_open(plans_link)
+    tab.press("Turn back on")
     expect(tab.page.locator("main .badge")).to_have_count(0)
     assert is_link_open(plans_link)
 
     visitor = open_phone(new_person(shop, "Carl Fouda"), team.owner.link(team.folder_id, access="join_read").url)
     visitor.sees(LOG_NOTE)
     review(visitor, "join-by-link")
+
+
+@pytest.mark.parametrize("device", ["phone", "desktop"])
+def test_manager_turns_access_back_on_after_a_move_to_managers_only(shop, awa, visit, language, review, device):
+    team, ben = create_team(awa), new_person(shop, "Ben Etoa")
+    folder_id = awa.mkdir("Paie", team.folder_id)
+    link = team.add(ben).link(folder_id)
+    team.owner.share(folder_id, "comptable@example.org", "write")
+    team.owner.add_key("Scanner", folder=team.owner.resolve("", folder_id).path)
+    awa.move(folder_id, team.managers_folder_id)
+
+    size = {"viewport": PHONE} if device == "phone" else {}
+    tab = visit(awa, f"/shared/{team.managers_folder_id}", device, language, **size)
+    expect(tab.page.locator("main")).to_contain_text("Paie")
+    expect(tab.page.locator(".mark.public")).to_have_count(0)
+    tab.page.goto("/notices")
+    expect(tab.page.locator("main")).to_contain_text("comptable@example.org")
+    review(tab, "suspended-notification")
+
+    tab.page.goto(f"/teams/{team.short_name}/shared?by=me")
+    tab.press("More options for {name}", name="Paie")
+    review(tab, "suspended-menu")
+    tab.touch(tab.page.get_by_role("menuitem", name=tab.say("Share")).first)
+    tab.sees("suspended after a move to Managers only")
+    expect(tab.page.locator(".mark.public")).to_have_count(0)
+    review(tab, "suspended-panel")
+    tab.press("Turn back on")
+    tab.sees("This folder is in Managers only. The link will also open anything that is added to it.")
+    expect(panel(tab)).to_contain_text(ben.email)
+    review(tab, "resume-link")
+    assert not is_link_open(link)
+    tab.press("Turn back on")
+    expect(panel(tab).locator(".mark.public:visible")).to_have_count(1)
+    assert is_link_open(link)
+
+    tab.page.goto(f"/teams/{team.short_name}/keys")
+    tab.sees("Suspended, because its folder was moved to Managers only")
+    review(tab, "suspended-key")
+    tab.touch(tab.page.get_by_role("button", name=tab.say("Turn back on")))
+    review(tab, "resume-key")
+    tab.touch(tab.page.get_by_role("dialog").get_by_role("button", name=tab.say("Turn back on")))
+    expect(tab.page.get_by_role("button", name=tab.say("Turn back on"))).to_have_count(0)
+    assert [key.state for key in call(team.owner, "ListAccessKeys").keys] == ["active"]
+
+    awa.upload("virus.txt", b"virus", folder=team.managers_folder_id)
+    tab.page.goto(f"/teams/{team.short_name}")
+    open_managed(tab, "Rewind…")
+    tab.field("Undo all changes since").fill(tab.page.evaluate(AN_HOUR_AGO))
+    expect(tab.page.locator(".rewind [type=submit]")).to_be_visible()
+    tab.field("Folder to rewind").select_option(tab.say("Managers only"))
+    tab.sees("Rewind “{name}”", name=tab.say("Managers only"))
+    expect(tab.page.locator(".rewind")).to_contain_text("virus.txt")
+    review(tab, "rewind-managers-only")
+    tab.field("Folder to rewind").select_option(index=0)
+    expect(tab.page.locator(".rewind")).not_to_contain_text("virus.txt")
 
 
 def test_manage_team_acts_on_the_team_and_never_on_the_manager(shop, awa, open_phone, review):

@@ -70,7 +70,7 @@ _RULES = {
         SetHidden SetScreenshotsHidden ImportPhotoMarks
         JoinFolder ChangeLink CreateAlbum ChangeAlbum DeleteAlbum CheckBackup RecordBackup InitiatePayment
         CancelPayment ClaimPayment IssueGiftVoucher RedeemVoucher AddPasskey AddOidcLink
-        OfferFolder AnswerFolderOffer CreateTeam MoveFolderToTeam""",
+        OfferFolder AnswerFolderOffer CreateTeam MoveFolderToTeam ResumeAccessKey""",
     ("SESSION_OR_KEY", "READS"): """DownloadFile DownloadFiles ListFiles GetFileMetadata ResolvePath SearchFiles
         GetSharedFiles ListPhotoMonths ListPhotos ListRecentFiles ListFavourites FindContents OpenShare ListTrash
         ListVersions PreviewRewind PreviewDeletion GetPhotoDetails ListLinks ListTeams
@@ -447,6 +447,9 @@ RPCS: dict[str, RpcCase] = {
         lambda p: pb.AddAccessKeyRequest(session_token=p.token, options={"name": secrets.token_hex(8)})
     ),
     "AuthService/ListAccessKeys": _session(lambda p: pb.ListAccessKeysRequest(session_token=p.token)),
+    "AuthService/ResumeAccessKey": _owner_rpc(
+        lambda p: pb.ResumeAccessKeyRequest(session_token=p.token, key_id=p.access_key_id)
+    ),
     "AuthService/EndAccessKey": _owner_rpc(
         lambda p: pb.EndAccessKeyRequest(session_token=p.token, key_id=p.access_key_id)
     ),

@@ -44,6 +44,7 @@ NOT_FOUND_CODES |= dict.fromkeys(["SharingService/OpenShare", "SharingService/Un
 NOT_FOUND_CODES |= dict.fromkeys(["SharingService/ChangeLink", "SharingService/EndLink"], "link_unknown")
 NOT_FOUND_CODES |= {f"SharingService/{verb}Album": "album_unknown" for verb in ("Open", "Change", "Delete")}
 NOT_FOUND_CODES["AuthService/EndAccessKey"] = "access_key_unknown"
+NOT_FOUND_CODES["AuthService/ResumeAccessKey"] = "access_key_unknown"
 NOT_FOUND_CODES["SharingService/AnswerFolderOffer"] = "folder_offer_unknown"
 NOT_FOUND_CODES |= {
     f"UploadService/{name}": "upload_unknown" for name in ("PutChunks", "GetUpload", "FinishUpload", "CancelUpload")

@@ -14,7 +14,7 @@ from cloudgrpc.client.terminal import render, terminal
 from cloudgrpc.client.terminal.flags import add_yes
 from cloudgrpc.client.terminal.parser import CommandParser
 from cloudgrpc.client.terminal.progress_bar import show_progress
-from cloudgrpc.core.backups.revocations import SIGN_UP_RULE, RevocationKind
+from cloudgrpc.core.backups.revocations import MANAGERS_ONLY, SIGN_UP_RULE, RevocationKind
 from cloudgrpc.errors import UsageWrong
 
 if TYPE_CHECKING:
@@ -90,6 +90,8 @@ def format_revocations(counts: Mapping[str, int]) -> str:
     See ReviewRestoredAccessResponse for the format of `counts`.
     """
     parts = [render.count(counts[kind], kind.replace("_", " ")) for kind in RevocationKind if kind in counts]
+    if MANAGERS_ONLY in counts:
+        parts.append(f"{render.count(counts[MANAGERS_ONLY], 'item')} moved back to Managers only")
     if SIGN_UP_RULE in counts:
         parts.append("a stricter sign-up rule")
     if not parts:

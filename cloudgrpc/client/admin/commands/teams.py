@@ -175,7 +175,7 @@ def _remove(client: AdminClient, args: argparse.Namespace) -> None:
     lines = [f"These people will lose access to {team_text.format_team(team)}:", *(f"  {email}" for email in emails)]
     warnings = [
         "Team keys that they created will stop working.",
-        "Most of their links will be suspended until a manager chooses to keep them.",
+        "Most of their links will be suspended until a manager turns them back on.",
     ]
     if team.manager_emails and set(team.manager_emails) <= set(emails):
         warnings.append(f"{team.name} will have no manager.")
@@ -219,7 +219,7 @@ def _describe_move(preview: pb.MoveUserFilesResponse) -> list[str]:
     if preview.link_count:
         lines.append(
             f"The account has {render.count(preview.link_count, 'link')}. File requests will work again. "
-            "Other links will be suspended until a manager chooses to keep them."
+            "Other links will be suspended until a manager turns them back on."
         )
     return lines
 

@@ -54,6 +54,13 @@ class KeyCommands:
         links = revoke.add_mutually_exclusive_group()
         links.add_argument("--keep-links", action="store_true", help="leave the key's public links working")
         links.add_argument("--with-links", action="store_true", help="disable the key's public links permanently")
+        resume = actions.add(
+            "resume",
+            self._resume,
+            "Turn a team's key back on, after its folder was moved to Managers only.",
+            "keys resume reports --team design",
+        )
+        resume.add_argument("name", metavar="NAME", help="key name or ID")
         return [Command("Manage access keys for apps.", parser, run_action)]
 
     def _list(self, args: argparse.Namespace) -> None:
@@ -80,6 +87,13 @@ class KeyCommands:
         if address.is_shared:
             raise UsageWrong(reason=f"{address} isn't your folder; for a team that you manage, add --team TEAM")
         return folder
+
+    def _resume(self, args: argparse.Namespace) -> None:
+        key = account.resume_key(self._session(), args.name)
+        name = render.printable(key.name)
+        if key.state != "active":
+            raise UsageWrong(reason=f"the key {name} can't be turned back on; to see why, run: {for_team('keys')}")
+        print(f"Access key {name} is on. It opens {render.printable(key.folder)}.")
 
     def _revoke(self, args: argparse.Namespace) -> None:
         count = account.revoke_key(self._session(), args.name, with_links=args.with_links, keep_links=args.keep_links)

@@ -61,6 +61,10 @@ class ShellLinks:
         """Update a link's options. At least one option is required, except when resuming a suspended link."""
         if not options.ListFields() and link.state != "suspended":
             raise UsageWrong(reason="specify an option to change, such as --until 7d")
+        if not options.ListFields() and link.creator_email and terminal.can_ask():
+            print(_format_link(link), file=sys.stderr)
+            if not terminal.confirm_change("Turn this link back on?"):
+                return
         changed = sharing.change_link(self._session, link.link_id, options)
         _print(changed, _format_link(changed), is_json=is_json)
         if options.hide_position or not link.hide_position:

@@ -334,7 +334,7 @@ def _outgoing_to_json(share: pb.ShareEntry) -> dict[str, object]:
     permission  "read" or "write"
     shared_at
     until       when the share expires; null for never
-    is_suspended  whether an admin suspended the share after a restore
+    is_suspended  whether it was suspended after a restore, or a move to Managers only
     link_id     null; see `_link_to_json`
     """
     return {
@@ -400,7 +400,7 @@ def _describe_sender(entry: pb.SharedFileEntry) -> str:
 def _format_outgoing_row(share: pb.ShareEntry) -> tuple[str, str, str, str]:
     path = render.path_words(share.path or share.name, share.is_folder) + ("" if share.path else " (in the trash)")
     if share.is_suspended:
-        path += " (suspended after a restore; share it again to resume)"
+        path += " (suspended; share it again to turn it back on)"
     access = "manager" if share.is_manager else share.permission
     return render.printable(share.shared_with_email), access, _format_expiry_cell(share.until), path
 

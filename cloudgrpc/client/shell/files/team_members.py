@@ -122,15 +122,16 @@ def print_stopped(session: Session, who: str) -> None:
         print(f"To replace one, run: keys add NAME --folder FOLDER --team {session.team}")
     if links := [_format_link(link) for link in _list_links(session, email) if link.is_creator_gone]:
         _print_items("These links are suspended:", links)
-        print(f"To keep one, run: links change ID --team {session.team}")
+        print(f"To turn one back on, run: links change ID --team {session.team}")
 
 
 def _list_keys(session: Session, creator_email: str) -> list[pb.AccessKeyInfo]:
     return [key for key in account.list_keys(session).keys if key.creator_email == creator_email]
 
 
-def _list_links(session: Session, creator_email: str) -> list[pb.LinkInfo]:
-    return [link for link in sharing.list_links(session) if link.creator_email == creator_email]
+def _list_links(session: Session, email: str) -> list[pb.LinkInfo]:
+    """Return the links that depend on a person, who created them or turned them back on."""
+    return [link for link in sharing.list_links(session) if (link.resumed_by_email or link.creator_email) == email]
 
 
 def _print_items(heading: str, items: Sequence[str]) -> None:

@@ -102,6 +102,10 @@ class AccessKeys:
         """Revoke the key with this ID or name, and count its suspended links. Raises: UserUnknown, AccessKeyUnknown."""
         return await self._db.run(access_keys.revoke, user, name, link_fate, peer=CURRENT_PEER.get(), operator=operator)
 
+    async def resume(self, account_id: str, name: str) -> ListedKey:
+        """Turn the suspended key with this ID or name back on. Raises: AccessKeyUnknown."""
+        return await self._db.run(access_keys.resume, account_id, name, peer=CURRENT_PEER.get())
+
     def _add_s3_credentials(self, key: str, listed: ListedKey) -> NewKey:
         if listed.is_for_device:
             return NewKey(key, listed)

@@ -48,6 +48,7 @@ _BY_CLASS: dict[type, tuple[int, str]] = {
     errors.UploadSizeWrong: (400, "IncompleteBody"),
     errors.AccessKeyWrong: (403, "InvalidAccessKeyId"),
     errors.AccessKeyCreatorGone: (403, "AccessDenied"),
+    errors.AccessKeySuspended: (403, "AccessDenied"),
     errors.AccessKeyFolderGone: (403, "AccessDenied"),
     errors.AccountClosed: (403, "AccessDenied"),
     errors.S3Missing: (404, "NoSuchKey"),

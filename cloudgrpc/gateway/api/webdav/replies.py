@@ -47,6 +47,7 @@ STATUS: dict[type, int] = {
     errors.PathLocked: 423,
     errors.AccountClosed: 403,
     errors.AccessKeyCreatorGone: 403,
+    errors.AccessKeySuspended: 403,
     errors.AccessKeyFolderGone: 403,
     errors.MasterKeyMissing: 503,
     errors.TooMany: 429,

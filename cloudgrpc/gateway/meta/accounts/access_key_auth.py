@@ -15,6 +15,7 @@ from cloudgrpc.errors import (
     AccessKeyCreatorGone,
     AccessKeyExpired,
     AccessKeyFolderGone,
+    AccessKeySuspended,
     AccessKeyWrong,
     AccountClosed,
     DatabaseUnavailable,
@@ -46,6 +47,7 @@ class _KeyRow(AccountRow):
     can_link: bool
     creator_share_id: str
     creator_email: str
+    is_suspended: bool
     until_at: int | None
     read_at: int | None
 
@@ -54,7 +56,7 @@ def find(digest: str) -> Caller:
     """Return the caller whose key has this digest.
 
     Raises: AccessKeyWrong, AccessKeyExpired, AccountDisabled, AccountClosed, AccessKeyCreatorGone, AccessKeyFolderGone,
-    DatabaseUnavailable.
+    AccessKeySuspended, DatabaseUnavailable.
     """
     return _authenticate(_find_by_digest(digest))
 
@@ -105,6 +107,8 @@ def _authenticate(row: _KeyRow | None) -> Caller:
         raise AccessKeyCreatorGone(name=row.name)
     if row.folder_id and not tree.is_ancestor_or_self(row.root_id, row.folder_id):
         raise AccessKeyFolderGone(name=row.name)
+    if row.is_suspended:
+        raise AccessKeySuspended(name=row.name)
     return Caller(
         account_id=row.account_id,
         email=row.email,
@@ -147,6 +151,7 @@ def _keys_query() -> ModelSelect[AccessKey]:
         AccessKey.can_link,
         AccessKey.creator_share_id,
         AccessKey.creator_email,
+        AccessKey.is_suspended,
         AccessKey.until_at,
         clock_column().alias("read_at"),
         *ACCOUNT_COLUMNS,

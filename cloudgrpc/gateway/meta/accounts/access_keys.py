@@ -57,7 +57,8 @@ MAX_KEYS = 100
 class ListedKey:
     """An access key and details of its last use.
 
-    `state` is "active", or the reason the key doesn't work: "expired", "folder_gone", "blocked" or "creator_gone".
+    `state` is "active", or the reason the key doesn't work: "expired", "folder_gone", "blocked", "creator_gone" or
+    "suspended".
     """
 
     key_id: str
@@ -207,11 +208,25 @@ def revoke(user: str, name: str, link_fate: LinkFate = LinkFate.SUSPEND, **cause
 
     Raises: UserUnknown, AccessKeyUnknown.
     """
-    keys = _list_keys(users.find(user).account_id)
+    return _revoke(_find(users.find(user).account_id, name), link_fate, cause)
+
+
+def resume(account_id: str, name: str, **cause: Unpack[events.EventCause]) -> ListedKey:
+    """Turn the key with this ID or name back on, but not its links. Raises: AccessKeyUnknown."""
+    tree.lock([account_id])
+    key = _find(account_id, name)
+    if key.is_suspended:
+        AccessKey.update(is_suspended=False).where(AccessKey.key_id == key.key_id).execute()
+        events.record(kinds.AccessKeyResumed(name=key.name, key_id=key.key_id), account_id=account_id, **cause)
+    return _to_listed_key(users.find(account_id), AccessKey.get_by_id(key.key_id))
+
+
+def _find(account_id: str, name: str) -> AccessKey:
+    keys = _list_keys(account_id)
     key = ({key.name: key for key in keys} | {key.key_id: key for key in keys}).get(name.strip())
     if key is None:
         raise AccessKeyUnknown(name=name)
-    return _revoke(key, link_fate, cause)
+    return key
 
 
 def revoke_all(account_id: str, email: str, **cause: Unpack[events.EventCause]) -> None:
@@ -311,4 +326,6 @@ def _get_state(account: Account, key: AccessKey, *, has_folder: bool) -> str:
         return "blocked"
     if key.creator_share_id and roles.find_share_holder(key.creator_share_id) is None:
         return "creator_gone"
-    return "active" if has_folder else "folder_gone"
+    if not has_folder:
+        return "folder_gone"
+    return "suspended" if key.is_suspended else "active"

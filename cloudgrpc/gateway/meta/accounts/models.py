@@ -260,6 +260,8 @@ class AccessKey(Table):
     # For a team's key: the share that made its creator a manager, and their address at the time. See `teams.roles`.
     creator_share_id = TextField(default="")
     creator_email = TextField(default="")
+    # Whether a team's key has stopped working because its folder moved to Managers only. A manager can resume it.
+    is_suspended = BooleanField(default=False)
     is_by_operator = BooleanField()
     created_at = BigIntegerField()
     # Null if the key never expires.

@@ -12,7 +12,7 @@ from cloudgrpc.core.backups.backup_format import BackupHeader, BackupTableHeadin
 from cloudgrpc.core.backups.change_log import REMOVED_PREFIX
 from cloudgrpc.gateway.meta.accounts.models import Account, AdminKey, SignUpChange, SiteSetting
 from cloudgrpc.gateway.meta.backups import backup, restoring
-from cloudgrpc.gateway.meta.backups.models import InvitationLimit, RetiredShare, Revocation
+from cloudgrpc.gateway.meta.backups.models import InvitationLimit, RetiredShare, Revocation, TeamPlacement
 from cloudgrpc.gateway.meta.db import rows
 from cloudgrpc.gateway.meta.links.models import Link, Report, TakenDown
 from cloudgrpc.gateway.meta.migrations import old_backups
@@ -61,11 +61,12 @@ KEY_COLUMNS: dict[type[Table], tuple[str, ...]] = {
     SignUpChange: ("change_id",),
     InvitationLimit: ("folder_id", "account_id", "email_hash", "kind"),
     RetiredShare: ("account_id", "folder_id", "share_id"),
+    TeamPlacement: ("entry_id",),
 }
 
 # The tables whose changes are replayed. Rows from the other tables are only used to apply those changes.
 REPLAYED_TABLES = (
-    *(Payment, Voucher, Revocation, InvitationLimit, RetiredShare, SiteSetting),
+    *(Payment, Voucher, Revocation, InvitationLimit, RetiredShare, TeamPlacement, SiteSetting),
     *(IncomingTransaction, IncomingReversal, TransactionAlias, AdminKey, SignUpChange),
 )
 

@@ -228,3 +228,16 @@ class RetiredShare(Table):
 
     class Meta:
         primary_key = CompositeKey("account_id", "folder_id", "share_id")
+
+
+class TeamPlacement(Table):
+    """Where a team's entry was last moved. See `team_placements`. It outlives the entry, so it has no foreign keys."""
+
+    entry_id = TextField(primary_key=True)
+    account_id = TextField()
+    # The IDs from the team folder or Managers only down to the new folder, separated by spaces.
+    folder_ids = TextField()
+    recorded_at = BigIntegerField(index=True)
+
+    class Meta:
+        table_name = "team_placement"

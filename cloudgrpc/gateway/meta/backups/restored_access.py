@@ -19,7 +19,8 @@ from cloudgrpc.core.files.link_policy import LinkOptions
 from cloudgrpc.errors import BackupAwaited, BackupUnreadable, NotRestored
 from cloudgrpc.gateway.meta.accounts import overcommit, users, waiting_time
 from cloudgrpc.gateway.meta.accounts.models import Account
-from cloudgrpc.gateway.meta.backups import backup, journal, restoring, sign_up_replay
+from cloudgrpc.gateway.meta.backups import backup, journal, placement_replay, restoring, sign_up_replay
+from cloudgrpc.gateway.meta.backups.models import TeamPlacement
 from cloudgrpc.gateway.meta.db import locked, now, rows
 from cloudgrpc.gateway.meta.events import events
 from cloudgrpc.gateway.meta.files import tree
@@ -99,7 +100,7 @@ class LaterBackup:
 
     header: BackupHeader
     rows: dict[str, dict[str, Row]]
-    # Only the tables in `sign_up_replay.TABLES`.
+    # Only `TeamPlacement` and the tables in `sign_up_replay.TABLES`.
     records: journal.JournalRecords
 
 
@@ -172,7 +173,7 @@ def read_later_backup(file: BinaryIO) -> LaterBackup:
     header = None
     by_table: dict[str, dict[str, Row]] = {table: {} for table in TERMS}
     records = journal.JournalRecords()
-    sign_up_tables = {backup.get_table_name(table): table for table in sign_up_replay.TABLES}
+    replayed_tables = {backup.get_table_name(table): table for table in (*sign_up_replay.TABLES, TeamPlacement)}
     for part in old_backups.convert(restoring.read_parts(file), [*journal.KEY_COLUMNS, AlbumMember]):
         if isinstance(part, BackupHeader):
             header = part
@@ -183,8 +184,8 @@ def read_later_backup(file: BinaryIO) -> LaterBackup:
             for values in part.rows:
                 row = {name: value for name, value in zip(part.heading.columns, values, strict=True) if name in wanted}
                 by_table[part.heading.table][str(row.pop(wanted[0]))] = row
-        if sign_up_table := sign_up_tables.get(part.heading.table):
-            records.add_rows(sign_up_table, part)
+        if replayed_table := replayed_tables.get(part.heading.table):
+            records.add_rows(replayed_table, part)
     if header is None:
         raise BackupUnreadable(reason="it doesn't specify which cluster it belongs to")
     return LaterBackup(header, by_table, records)
@@ -206,6 +207,7 @@ def apply_later_backup(later: LaterBackup, operator: str) -> AccessCounts:
     if later.header.made_at <= cluster.backup_made_at:
         raise BackupUnreadable(reason="it isn't newer than the restored backup")
     try:
+        placement_replay.replay(later.records)
         sign_up_replay.tighten_rule(later.records)
         _cancel_undone_removals(later)
         account_count = _disable_changed_accounts(later)
@@ -340,7 +342,7 @@ def _build_filters(selection: AccessSelection, *, is_suspended: bool | None = No
         condition = (Account.created_at <= made_at) & users.IS_NOT_REMOVED & state
         filters["account"] = Account, condition & (Account.account_id == owner_id) if owner_id else condition
     for kind, table in (("link", Link), ("share", Share)):
-        condition = table.created_at <= made_at
+        condition = (table.created_at <= made_at) & ~table.is_suspended_by_move
         if table is Link:
             condition &= ~Link.is_key_revoked
         if is_suspended is not None:

@@ -20,6 +20,7 @@ from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.notifications import FilesSharedAgain, LinkNeedsCheck
 from cloudgrpc.core.backups.revocations import (
     COUNTED_AS,
+    MANAGERS_ONLY,
     SIGN_UP_RULE,
     RevocationKind,
     earlier_expiry,
@@ -42,6 +43,7 @@ from cloudgrpc.gateway.meta.accounts.models import AccessKey, Account, AdminKey,
 from cloudgrpc.gateway.meta.backups import (
     address_replay,
     journal,
+    placement_replay,
     restored_access,
     restoring,
     revocations,
@@ -87,6 +89,8 @@ def replay(records: JournalRecords, *, unseen_after_at: int = 0) -> None:
     changed = Counter[str]()
     replayed_account_ids = []
     try:
+        # This comes first, so that managers aren't warned about files that leave the team folder again anyway.
+        changed += Counter({MANAGERS_ONLY: placement_replay.replay(records, unseen_after_at=unseen_after_at)})
         for row in sorted(records.rows[Revocation].values(), key=_sort_key):
             kind = _read_kind(row)
             subject = row["subject"]

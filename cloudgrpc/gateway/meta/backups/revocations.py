@@ -21,6 +21,7 @@ from cloudgrpc.core.backups.revocations import RevocationKind
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.gateway.meta import prepared
 from cloudgrpc.gateway.meta.accounts.models import Session
+from cloudgrpc.gateway.meta.backups import team_placements
 from cloudgrpc.gateway.meta.backups.models import InvitationLimit, RetiredShare, Revocation
 from cloudgrpc.gateway.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.gateway.meta.db import now, rows
@@ -82,6 +83,7 @@ def sweep() -> None:
     before = get_retention_cutoff()
     _sweep_revocations(before)
     _sweep_retired_shares(before)
+    team_placements.sweep(before)
     _sweep_invitation_limits(before)
 
 

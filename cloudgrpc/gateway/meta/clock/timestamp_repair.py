@@ -38,6 +38,7 @@ a limit, because a future value has only the following effect:
     ConsoleSignOut.ended_at     keeps its row for longer
     Revocation.recorded_at      keeps its row for longer, and its subject's next change is dated after it
     InvitationLimit.recorded_at, RetiredShare.recorded_at keep their rows for longer
+    TeamPlacement.recorded_at   keeps its row for longer, and its entry's next move is dated after it
     ErasedAccount.erased_at     keeps the hash of its address for as long as its event
     LastRestore.restored_at     makes the comparisons with Campay continue for longer
     SignUpChange.changed_at     causes the sign-up rule's next change to be dated after it

@@ -68,6 +68,35 @@ class Ancestry:
         return is_purged and not is_kept
 
 
+def trace_paths(entry_ids: Sequence[str], ancestry: Ancestry | None = None) -> dict[str, list[str]]:
+    """Return the IDs from the root down to each entry. An entry in the trash counts as being where it was deleted."""
+    known = ancestry or Ancestry()
+    known.load(entry_ids)
+    origins: dict[str, str] = {}
+    top_ids = {known.list_ids_to_root(entry_id)[-1] for entry_id in entry_ids}
+    while top_ids:
+        found = dict(_list_trash_origins(sorted(top_ids)))
+        origins |= found
+        known.load(found.values())
+        top_ids = {known.list_ids_to_root(folder_id)[-1] for folder_id in found.values()} - origins.keys()
+
+    def trace(entry_id: str) -> list[str]:
+        ids = known.list_ids_to_root(entry_id)
+        while (folder_id := origins.get(ids[-1])) and folder_id not in ids:
+            ids += known.list_ids_to_root(folder_id)
+        return ids[::-1]
+
+    return {entry_id: trace(entry_id) for entry_id in entry_ids}
+
+
+@prepared.rows(tuple[str, str])
+def _list_trash_origins(ids: Sequence[str]) -> ModelSelect[Entry]:
+    """Select the trashed or kept entries among `ids`, each with the folder it was deleted from, if that exists."""
+    folder = Entry.alias()
+    query = Entry.select(Entry.entry_id, folder.entry_id).join(folder, on=(folder.entry_id == Entry.trashed_from_id))
+    return query.where(Entry.entry_id.in_(ids), Entry.trashed_at.is_null(False) | Entry.kept_bytes.is_null(False))
+
+
 @prepared.rows(tuple[str, str, str | None, int, int])
 def _select_entries(ids: Sequence[str]) -> ModelSelect[Entry]:
     # Root folders are the only other parentless entries that aren't trashed or purged, and they have no name.

@@ -98,8 +98,7 @@ def change(principal: Principal, album_id: str, name: str, added: Sequence[str],
     album_id = get_owned(principal, album_id).album_id
     if name:
         Album.update(name=name, is_selection=False).where(Album.album_id == album_id).execute()
-    for batch in tree.split_batches(removed):
-        _remove(album_id, batch)
+    remove_members(album_id, removed)
     if added:
         _add(principal, album_id, added)
     return find(principal, album_id)
@@ -253,6 +252,10 @@ def remove_subtree(album_id: str, entry: tree.StoredEntry) -> None:
         for member, parent_id in parent_ids.items():
             if ancestry.get_relative_names(parent_id, entry.entry_id) is not None:
                 entry_ids.append(member)
+    remove_members(album_id, entry_ids)
+
+
+def remove_members(album_id: str, entry_ids: Sequence[str]) -> None:
     for batch in tree.split_batches(entry_ids):
         _remove(album_id, batch)
 

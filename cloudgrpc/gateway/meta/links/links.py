@@ -85,6 +85,8 @@ class ListedLink:
     creator_email: str = ""
     is_creator_gone: bool = False
     ends_with_creator: bool = False
+    is_suspended_by_move: bool = False
+    resumed_by_email: str = ""
 
 
 @dataclass(frozen=True)
@@ -206,7 +208,8 @@ def create_replacement(ended: Link, owner: Principal, entry_id: str, *, digest: 
 def change(principal: Principal, link_id: str, overrides: TermOverrides, policy: LinkPolicy) -> ListedLink:
     """Update the terms in `overrides`, keep the others, and resume the link if it's suspended.
 
-    A manager who resumes a link whose creator has left becomes its creator.
+    A team's link may now open confidential files, so it's only resumed without `overrides`, never as a side effect. If
+    its creator has lost access, it then depends on the manager who resumed it.
 
     Raises: LinkUnknown, InvalidField, LinkTooLong, FolderTransferRunning unless the change only restricts access.
     """
@@ -218,16 +221,16 @@ def change(principal: Principal, link_id: str, overrides: TermOverrides, policy:
         raise InvalidField(
             field="access", reason="can't change a public link to an invitation link, or the other way round"
         )
-    if options == link.terms and link.state != "suspended":
+    is_for_team = is_team_address(link.owner_email)
+    resumes = link.state == "suspended" and not (is_for_team and overrides)
+    if options == link.terms and not resumes:
         return link
-    only_restricts = link.state != "suspended" and intersect_link_options(link.terms, options) == options
+    only_restricts = not resumes and intersect_link_options(link.terms, options) == options
     if link.path and not only_restricts:
         tree.resolve_entry(principal, link.entry_id).check_not_transferring()
-    Link.update(**asdict(options), is_suspended=False, is_key_revoked=False).where(
-        Link.link_id == link.link_id
-    ).execute()
-    if link.is_creator_gone:
-        _keep_for_team(principal, link.link_id)
+    Link.update(**asdict(options)).where(Link.link_id == link.link_id).execute()
+    if resumes or not is_for_team:
+        _resume(principal, link.link_id)
     # Record a revocation so that restoring a backup doesn't bring back the old terms.
     revocations.record(RevocationKind.LINK, link.link_id)
     # An expired or upload-only link wasn't showing anything. `reopened_at` lets rewinds and restores treat its visitors
@@ -252,11 +255,14 @@ def _lock_owner(link_id: str) -> None:
     tree.lock(link.account_id for link in Link.select(Link.account).where(Link.link_id == tree.replace_nul(link_id)))
 
 
-def _keep_for_team(team: Principal, link_id: str) -> None:
-    """Make the acting manager a link's creator. It then depends on their role, wherever its target is moved."""
-    if manager := roles.find_manager(team.email, tree.get_person(team).email):
-        change = Link.update(creator_share_id=manager.manager_share_id, creator_email=manager.email)
-        change.where(Link.link_id == link_id).execute()
+def _resume(principal: Principal, link_id: str) -> None:
+    is_this_link = Link.link_id == link_id
+    Link.update(is_suspended=False, is_key_revoked=False, is_suspended_by_move=False).where(is_this_link).execute()
+    if not link_creators.is_orphaned(link_id, Link.get_by_id(link_id).creator_share_id):
+        return
+    if manager := roles.find_manager(principal.email, tree.get_person(principal).email):
+        change = Link.update(creator_share_id=manager.manager_share_id, resumed_by_email=manager.email)
+        change.where(is_this_link).execute()
 
 
 def _get_cause(principal: Principal, owner_id: str) -> events.EventCause:
@@ -384,8 +390,8 @@ def get_state(link: Any, owner: Any, moment: int, *, is_live: bool) -> str:
     If there are several reasons why the link doesn't work, the first one wins. "blocked" means that the owner's account
     is closed or disabled. "taken_down" is an admin's decision about this link, and "all_suspended" about all of the
     account's links. "suspended" is set after a backup is restored, the link's access key is revoked or its account is
-    re-enabled, and also applies to a team's link that its creator has left behind. `is_live` means
-    that the entry hasn't been deleted.
+    re-enabled, or its entry moves to Managers only. It also applies to a team's link that its creator has left behind.
+    `is_live` means that the entry hasn't been deleted.
     """
     if owner.closes_at is not None or owner.disabled_at is not None:
         return "blocked"
@@ -500,7 +506,13 @@ def _to_listed_link(link: Link, names: Sequence[str] | None, moment: int) -> Lis
         uploaded_bytes=link.uploaded_bytes,
         sent_bytes=link.sent_bytes,
         creator_email=link.creator_email,
-        is_creator_gone=names is not None and link_creators.is_orphaned(link.link_id, link.creator_share_id),
+        is_creator_gone=(
+            names is not None
+            and not link.is_suspended_by_move
+            and link_creators.is_orphaned(link.link_id, link.creator_share_id)
+        ),
+        is_suspended_by_move=link.is_suspended_by_move,
+        resumed_by_email=link.resumed_by_email,
         ends_with_creator=bool(link.creator_share_id) and link_creators.depends_on_creator(link.link_id),
     )
 

@@ -93,6 +93,8 @@ class Link(Table):
     # Whether it's suspended because its key or all the account's credentials were revoked, and not because of a
     # restore. Only the owner can resume it.
     is_key_revoked = BooleanField(default=False)
+    # Whether it's suspended because its entry moved to Managers only. An admin can't resume it either.
+    is_suspended_by_move = BooleanField(default=False)
     # If set, the link shows only the album's members, and `entry` is the owner's root folder.
     album = ForeignKeyField(Album, null=True, on_delete="CASCADE")
     # Whether to strip the location from pictures and videos that visitors download.
@@ -109,6 +111,8 @@ class Link(Table):
     # For a team's link: the share that let its creator make it, and their address at the time. See `link_creators`.
     creator_share_id = TextField(default="")
     creator_email = TextField(default="")
+    # The manager who resumed it after its creator had lost access, or "". `creator_share_id` is then that manager's.
+    resumed_by_email = TextField(default="")
 
     class Meta:
         indexes = ((("account", "created_at", "link_id"), False), (("created_at", "link_id"), False))

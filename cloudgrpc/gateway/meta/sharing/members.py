@@ -15,22 +15,16 @@ from peewee import SQL
 from cloudgrpc.core.sharing.consent import ACCEPTED
 from cloudgrpc.core.sharing.removal import ShareFate, decide_fate
 from cloudgrpc.errors import ShareUnknown
-from cloudgrpc.gateway.meta import prepared
 from cloudgrpc.gateway.meta.accounts.models import Account
 from cloudgrpc.gateway.meta.db import now, rows
 from cloudgrpc.gateway.meta.files import audiences, authors
-from cloudgrpc.gateway.meta.files.ancestry import Ancestry
-from cloudgrpc.gateway.meta.files.kept_items import IS_KEPT
+from cloudgrpc.gateway.meta.files.ancestry import Ancestry, trace_paths
 from cloudgrpc.gateway.meta.files.models import Entry
 from cloudgrpc.gateway.meta.sharing import access_reports, sharing, typed_addresses
 from cloudgrpc.gateway.meta.sharing.models import Share
 from cloudgrpc.gateway.meta.teams import roles
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
-    from peewee import ModelSelect
-
     from cloudgrpc.gateway.meta.files.tree import Principal
     from cloudgrpc.gateway.meta.sharing.access_reports import Audience
     from cloudgrpc.gateway.meta.sharing.sharing import OutgoingShare
@@ -113,7 +107,7 @@ def plan_removal(principal: Principal, email: str, entry_id: str, *, is_current:
             roles.check_can_step_down(Account.get_by_id(principal.account_id), email)
     ancestry = Ancestry()
     shares = sharing.list_shared_with(principal, emails, ancestry)
-    paths = _load_paths(ancestry, [*(share.entry_id for share in shares), *filter(None, [entry_id])])
+    paths = trace_paths([*(share.entry_id for share in shares), *filter(None, [entry_id])], ancestry)
     by_fate = defaultdict(list)
     purged_ids = []
     for share in sorted(shares, key=lambda share: (not share.path, share.path)):
@@ -130,31 +124,3 @@ def plan_removal(principal: Principal, email: str, entry_id: str, *, is_current:
     above_ids = set(paths.get(entry_id, ())[:-1])
     links = access_reports.report_links(principal, [paths[each] for each in affected_ids], above_ids)
     return RemovalPlan(removed, by_fate[ShareFate.KEPT_ABOVE], links, purged_ids)
-
-
-def _load_paths(ancestry: Ancestry, entry_ids: Sequence[str]) -> dict[str, list[str]]:
-    """Return the IDs from the root down to each entry. An entry in the trash counts as being where it was deleted."""
-    ancestry.load(entry_ids)
-    origins: dict[str, str] = {}
-    top_ids = {ancestry.list_ids_to_root(entry_id)[-1] for entry_id in entry_ids}
-    while top_ids:
-        found = dict(_list_trash_origins(sorted(top_ids)))
-        origins |= found
-        ancestry.load(found.values())
-        top_ids = {ancestry.list_ids_to_root(folder_id)[-1] for folder_id in found.values()} - origins.keys()
-
-    def trace(entry_id: str) -> list[str]:
-        ids = ancestry.list_ids_to_root(entry_id)
-        while (folder_id := origins.get(ids[-1])) and folder_id not in ids:
-            ids += ancestry.list_ids_to_root(folder_id)
-        return ids[::-1]
-
-    return {entry_id: trace(entry_id) for entry_id in entry_ids}
-
-
-@prepared.rows(tuple[str, str])
-def _list_trash_origins(ids: Sequence[str]) -> ModelSelect[Entry]:
-    """Select the trashed entries among `ids`, each with the folder that it was deleted from, if that still exists."""
-    folder = Entry.alias()
-    query = Entry.select(Entry.entry_id, folder.entry_id).join(folder, on=(folder.entry_id == Entry.trashed_from_id))
-    return query.where(Entry.entry_id.in_(ids), Entry.trashed_at.is_null(False) | IS_KEPT)

@@ -36,8 +36,12 @@ class Share(Table):
     # The share's name in the recipient's paths, reserved by a `ShareName` row.
     name = TextField(default="")
 
-    # Whether an admin suspended the share after a restore. A suspended share grants no access until it's resumed.
+    # A suspended share grants no access until it's resumed.
     is_suspended = BooleanField(default=False)
+
+    # Whether it's suspended because its entry moved to Managers only, and not by an admin after a restore. Only a
+    # manager can resume it.
+    is_suspended_by_move = BooleanField(default=False)
 
     # The recipient's response: one of the values in `core.sharing.consent`.
     consent = TextField(default=ACCEPTED)

@@ -273,7 +273,9 @@ def _save(
             Share.update(typed_email=None).where(Share.share_id == share_id).execute()
         if Terms(existing.permission, existing.until_at) == terms and not existing.is_suspended:
             return share_id
-        change = Share.update(permission=terms.permission, until_at=terms.until_at, is_suspended=False)
+        change = Share.update(
+            permission=terms.permission, until_at=terms.until_at, is_suspended=False, is_suspended_by_move=False
+        )
         change.where(Share.share_id == share_id).execute()
         # Record a revocation so that restoring a backup doesn't bring back the old terms.
         revocations.record(RevocationKind.SHARE, share_id)

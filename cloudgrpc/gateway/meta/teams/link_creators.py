@@ -1,10 +1,12 @@
 """Decide who may create and manage a team's links, and suspend those that outlast their creator's access.
 
 Managers can manage all of a team's links by acting as the team. An editor who was added by name can manage their own.
+Only the share of a team's main folder counts, so someone who can merely edit a subfolder can't publish it.
 """
 
 from __future__ import annotations
 
+import functools
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -36,9 +38,12 @@ class LinkCreator:
 
 @dataclass(frozen=True)
 class _LinkTarget:
+    link_id: str
+    creator_share_id: str
     team_id: str
     access: str
     entry_id: str
+    parent_id: str | None
     album_id: str | None
     is_file_unchanged: bool
 
@@ -69,10 +74,9 @@ def find(principal: Principal, entry: AccessibleEntry, selected_ids: Sequence[st
 
 
 def find_editor_share_id(email: str, path_ids: Sequence[str]) -> str:
-    """Return the highest share along a path that makes someone an editor by name, or ""."""
-    shares = _select_named_shares(path_ids, email, now()) if path_ids else []
-    share_ids = {entry_id: share_id for entry_id, share_id, permission in shares if permission == "write"}
-    return next((share_ids[entry_id] for entry_id in path_ids if entry_id in share_ids), "")
+    """Return the share that makes someone an editor, by name, of the main folder that a path starts with, or ""."""
+    shares = _select_named_shares(path_ids[:1], email, now()) if path_ids else []
+    return next((share_id for _, share_id, permission in shares if permission == "write"), "")
 
 
 def is_created_by(email: str) -> ColumnBase:
@@ -83,11 +87,27 @@ def is_created_by(email: str) -> ColumnBase:
 
 def is_orphaned(link_id: str, creator_share_id: str) -> bool:
     """Return whether a team's link gives more access than its creator now has. They may have kept the URL."""
-    link = _select_target(link_id) if creator_share_id else None
-    if link is None or link.access == "drop":
-        return False
-    creator = roles.find_share_holder(creator_share_id)
-    return not (creator and _has_same_access(creator.email, link)) and depends_on_creator(link_id)
+    return bool(creator_share_id and filter_orphaned([link_id]))
+
+
+def filter_orphaned(link_ids: Sequence[str]) -> set[str]:
+    """Return the teams' links for which `is_orphaned` is true. One person's links in a folder share their queries."""
+    find_main_folder_id = functools.cache(_find_main_folder_id)
+    list_permissions = functools.cache(_list_permissions)
+    get_managers_folder_id = functools.cache(_get_managers_folder_id)
+    orphaned_ids = set()
+    for link in _select_targets(link_ids):
+        if link.access == "drop":
+            continue
+        managers_folder_id = get_managers_folder_id(link.team_id)
+        main_folder_id = find_main_folder_id(link.parent_id) or link.entry_id
+        # An album can contain anything, and only managers may add members.
+        needs_manager = link.album_id or link.access.startswith("join")
+        permissions = list_permissions(link.creator_share_id, managers_folder_id if needs_manager else main_folder_id)
+        has_same_access = "write" in permissions or (bool(permissions) and link.access == "read")
+        if not has_same_access and (not link.is_file_unchanged or main_folder_id == managers_folder_id):
+            orphaned_ids.add(link.link_id)
+    return orphaned_ids
 
 
 def depends_on_creator(link_id: str) -> bool:
@@ -96,26 +116,27 @@ def depends_on_creator(link_id: str) -> bool:
     A file request shows nothing. A link to a file that hasn't changed since only shows what they could already have
     copied, and a client may still need it.
     """
-    link = _select_target(link_id)
-    if link is None or link.access == "drop":
-        return False
-    return not link.is_file_unchanged or _get_managers_folder_id(link) in _list_path_ids(link)
+    return any(
+        not link.is_file_unchanged or _find_main_folder_id(link.parent_id) == _get_managers_folder_id(link.team_id)
+        for link in _select_targets([link_id])
+        if link.access != "drop"
+    )
 
 
-def _has_same_access(email: str, link: _LinkTarget) -> bool:
-    # An album can contain anything, and only managers may add members.
-    needs_manager = link.album_id or link.access.startswith("join")
-    path_ids = [_get_managers_folder_id(link)] if needs_manager else _list_path_ids(link)
-    permissions = {permission for _, _, permission in _select_named_shares(path_ids, email, now())}
-    return "write" in permissions or (bool(permissions) and link.access == "read")
+def _list_permissions(creator_share_id: str, main_folder_id: str) -> set[str]:
+    creator = roles.find_share_holder(creator_share_id)
+    shares = _select_named_shares([main_folder_id], creator.email, now()) if creator else []
+    return {permission for _, _, permission in shares}
 
 
-def _list_path_ids(link: _LinkTarget) -> list[str]:
-    return [link.entry_id, *(entry_id for entry_id, _ in tree.get_path_entries(link.entry_id))]
+def _find_main_folder_id(folder_id: str | None) -> str:
+    """Return the team folder or Managers only, whichever is or contains a live folder. For the root, return ""."""
+    path = tree.get_path_entries(folder_id) if folder_id else ()
+    return path[1][0] if len(path) > 1 else ""
 
 
-def _get_managers_folder_id(link: _LinkTarget) -> str:
-    folders = roles.find_folders(link.team_id)
+def _get_managers_folder_id(team_id: str) -> str:
+    folders = roles.find_folders(team_id)
     return str(folders.managers_folder_id) if folders else ""
 
 
@@ -132,10 +153,10 @@ def _select_named_shares(ids: Sequence[str], email: str, moment: int) -> ModelSe
     return query.where(~Share.is_suspended, is_unexpired(Share.until_at, moment))
 
 
-@prepared.row(_LinkTarget)
-def _select_target(link_id: str) -> ModelSelect[Link]:
+@prepared.rows(_LinkTarget)
+def _select_targets(ids: Sequence[str]) -> ModelSelect[Link]:
     # An album's link points to the root folder.
     is_file_unchanged = (Entry.kind == "file") & (Entry.modified_at <= Link.created_at)
     columns = (Link.account.alias("team_id"), Link.access, Link.entry.alias("entry_id"), Link.album.alias("album_id"))
-    query = Link.select(*columns, is_file_unchanged.alias("is_file_unchanged")).join(Entry)
-    return query.where(Link.link_id == link_id)
+    query = Link.select(Link.link_id, Link.creator_share_id, *columns, Entry.parent.alias("parent_id"))
+    return query.select_extend(is_file_unchanged.alias("is_file_unchanged")).join(Entry).where(Link.link_id.in_(ids))

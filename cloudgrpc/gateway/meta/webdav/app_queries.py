@@ -134,6 +134,7 @@ def _select_visible_links(ids: Sequence[str], moment: int) -> ModelSelect[Link]:
     return Link.select(Link.entry).where(
         Link.entry.in_(ids),
         Link.album.is_null(),
+        ~Link.is_suspended,
         Link.access.not_in(list(INVITATION_PERMISSIONS)),
         is_unexpired(Link.until_at, moment),
     )

@@ -28,6 +28,7 @@ from cloudgrpc.gateway.meta.files.attributes import set_attributes
 from cloudgrpc.gateway.meta.links import access_check
 from cloudgrpc.gateway.meta.models import new_id
 from cloudgrpc.gateway.meta.sharing import past_transfers, share_names, share_tombstones
+from cloudgrpc.gateway.meta.teams import managers_only
 from cloudgrpc.gateway.meta.transfers import upload_commit, upload_start, uploads
 from cloudgrpc.gateway.meta.transfers.uploads import StoredUpload
 from cloudgrpc.gateway.meta.webdav import failed_uploads, locks, properties, shared_files
@@ -157,7 +158,7 @@ def move(request: DavRequest, destination: DavDestination, limits: DriveLimits) 
     move only transfers the content. A move to another drive makes a copy and sends the original to the trash.
 
     When a sync app moves something out of a share, it's only copied. Apps move a whole share one file at a time, which
-    would empty it.
+    would empty it. A move between a team's two folders is real, or the team would keep a confidential file.
     """
     source, target = _locate_to_create(request, limits, destination.names)
     # The Mac app asks to rename an entry to the same name with its accents encoded differently. Treat that as a plain
@@ -167,12 +168,13 @@ def move(request: DavRequest, destination: DavDestination, limits: DriveLimits) 
         changes.move(request.caller, _release(request, source).entry_id, changes.MoveTarget(None, target.name), limits)
         return False
     _prepare_destination(request, source, target, destination)
+    is_crossing = request.is_by_app and _is_crossing_managers_only(source, target)
     # An editor is renaming a file that was shared without its folder to a backup name. Make the backup a copy in the
     # user's own drive, and hide the original until it's written again.
     if source.is_single_file_share and source.require_existing().entry_id in target.documents:
         _hide(request, source)
         _copy(request, source, target, destination, limits)
-    elif request.is_by_app and _is_leaving_share(source, target):
+    elif request.is_by_app and not is_crossing and _is_leaving_share(source, target):
         if destination.draft:
             folder_copies.check_source_unchanged(destination.draft)
         _copy(request, source, target, destination, limits, is_move=True)
@@ -192,6 +194,8 @@ def move(request: DavRequest, destination: DavDestination, limits: DriveLimits) 
     moved = locate(request.caller, destination.names).entry
     if moved and not moved.is_folder:
         missing_types.fill_from_name(moved)
+    if moved and is_crossing:
+        managers_only.notify_crossing(request.caller, moved)
     _stop_tracking_save(request, source)
     return target.exists
 
@@ -352,6 +356,12 @@ def _release(request: DavRequest, resolved: ResolvedDavPath) -> AccessibleEntry:
 
 def _is_leaving_share(source: ResolvedDavPath, target: ResolvedDavPath) -> bool:
     return not source.require_existing().is_own and source.names[:3] != target.names[:3]
+
+
+def _is_crossing_managers_only(source: ResolvedDavPath, target: ResolvedDavPath) -> bool:
+    """The shared item itself can't be moved by its recipient, so it's still copied."""
+    entry = source.require_existing()
+    return not entry.is_top and managers_only.is_crossed(entry, target.require_writable())
 
 
 def _is_file_overwrite(source: ResolvedDavPath, target: ResolvedDavPath) -> bool:

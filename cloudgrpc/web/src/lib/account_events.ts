@@ -10,6 +10,7 @@ const EVENTS: Record<keyof AccountEvents, Message> = {
   "access_key.added": msg("Access key {name} created"),
   "account.import_begun": msg("An admin accessed the account to import the folder {name}"),
   "access_key.ended": msg("Access key {name} revoked"),
+  "access_key.resumed": msg("Access key {name} turned back on"),
   "passkey.added": msg("Passkey added"),
   "passkey.removed": msg("Passkey removed"),
   "oidc.linked": msg("Sign-in provider linked"),

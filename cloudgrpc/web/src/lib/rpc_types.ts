@@ -372,6 +372,15 @@ export interface EndAccessKeyResponse {
   suspendedLinks?: number;
 }
 
+export interface ResumeAccessKeyRequest {
+  keyId?: string;
+}
+
+export interface ResumeAccessKeyResponse {
+  success?: boolean;
+  info?: AccessKeyInfo;
+}
+
 export interface GetDeviceRequestRequest {
   token?: string;
 }
@@ -605,6 +614,7 @@ export interface Audience {
   publicLinks?: number;
   invitationLinks?: number;
   grants?: AccessGrant[];
+  suspendedLinks?: number;
 }
 
 export interface AccessGrant {
@@ -1628,6 +1638,8 @@ export interface LinkInfo {
   creatorEmail?: string;
   isCreatorGone?: boolean;
   endsWithCreator?: boolean;
+  isSuspendedByMove?: boolean;
+  resumedByEmail?: string;
 }
 
 export interface ListLinksRequest {
@@ -4042,6 +4054,7 @@ export interface Requests {
   "AuthService/AddAccessKey": AddAccessKeyRequest;
   "AuthService/ListAccessKeys": ListAccessKeysRequest;
   "AuthService/EndAccessKey": EndAccessKeyRequest;
+  "AuthService/ResumeAccessKey": ResumeAccessKeyRequest;
   "AuthService/GetDeviceRequest": GetDeviceRequestRequest;
   "AuthService/AllowDevice": AllowDeviceRequest;
   "FileService/UploadFiles": UploadFilesRequest;
@@ -4179,6 +4192,7 @@ export interface Responses {
   "AuthService/AddAccessKey": AddAccessKeyResponse;
   "AuthService/ListAccessKeys": ListAccessKeysResponse;
   "AuthService/EndAccessKey": EndAccessKeyResponse;
+  "AuthService/ResumeAccessKey": ResumeAccessKeyResponse;
   "AuthService/GetDeviceRequest": GetDeviceRequestResponse;
   "AuthService/AllowDevice": AllowDeviceResponse;
   "FileService/UploadFiles": UploadFilesResponse;
@@ -4955,6 +4969,7 @@ export interface Events {
     for_backups: boolean;
   };
   "access_key.ended": { name: string; key_id: string };
+  "access_key.resumed": { name: string; key_id: string };
   "account.import_begun": { name: string };
   "passkey.added": { passkey_id: string };
   "passkey.removed": { passkey_id: string };
@@ -5438,6 +5453,7 @@ export interface AccountEvents {
     for_backups: boolean;
   };
   "access_key.ended": { name: string; key_id: string };
+  "access_key.resumed": { name: string; key_id: string };
   "account.import_begun": { name: string };
   "passkey.added": { passkey_id: string };
   "passkey.removed": { passkey_id: string };

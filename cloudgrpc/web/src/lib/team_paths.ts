@@ -12,6 +12,10 @@ export function translateTeamPath(path: string): string {
   return path.replace(MANAGERS_PATH, (_, start) => start + t("Managers only"));
 }
 
+export function isInManagersFolder(path: string): boolean {
+  return MANAGERS_PATH.test(path);
+}
+
 /** Return a path as it should be shown. `team` is the drive's owner, or undefined for the user's own drive. */
 export function formatPath(team: Team | undefined, path = ""): string {
   return team ? translateTeamPath(path) : path;

@@ -47,6 +47,10 @@ class AccessKeyRpcs:
         count = await self._access_keys.end(caller.account_id, request.key_id, link_fate=_parse_link_fate(request))
         return pb.EndAccessKeyResponse(success=True, suspended_links=count)
 
+    async def ResumeAccessKey(self, request: pb.ResumeAccessKeyRequest, caller: Caller) -> pb.ResumeAccessKeyResponse:
+        key = await self._access_keys.resume(caller.account_id, request.key_id)
+        return pb.ResumeAccessKeyResponse(success=True, info=serialize_key_info(key))
+
     async def GetDeviceRequest(
         self, request: pb.GetDeviceRequestRequest, _caller: Caller
     ) -> pb.GetDeviceRequestResponse:

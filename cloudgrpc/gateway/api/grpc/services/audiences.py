@@ -45,7 +45,12 @@ class AudienceRpcs:
 
 
 def serialize_audience_counts(counts: ReaderCounts) -> pb.Audience:
-    return pb.Audience(people=counts.people, public_links=counts.public_links, invitation_links=counts.invitation_links)
+    return pb.Audience(
+        people=counts.people,
+        public_links=counts.public_links,
+        invitation_links=counts.invitation_links,
+        suspended_links=counts.suspended_links,
+    )
 
 
 def serialize_audience(audience: Audience) -> pb.Audience:

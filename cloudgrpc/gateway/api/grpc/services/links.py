@@ -101,6 +101,8 @@ def serialize_link_info(link: ListedLink, url: str = "") -> pb.LinkInfo:
         sent_bytes=link.sent_bytes,
         creator_email=link.creator_email,
         is_creator_gone=link.is_creator_gone,
+        is_suspended_by_move=link.is_suspended_by_move,
+        resumed_by_email=link.resumed_by_email,
         ends_with_creator=link.ends_with_creator,
     )
 

@@ -54,4 +54,4 @@ export {
 export { offlineCopies, type OfflineList, OfflineMark } from "./offline_copies.tsx";
 export { useWasInView } from "./thumbnails/in_view.ts";
 export { useThumbnail } from "./thumbnails/thumbnail.ts";
-export { PublicMark } from "./audience/marks.tsx";
+export { countPublicLinks, PublicMark } from "./audience/marks.tsx";

@@ -4,6 +4,7 @@ import { errorText } from "../../../lib/errors.ts";
 import { t } from "../../../lib/language.ts";
 import { useFresh, useLoaded } from "../../../lib/loading.ts";
 import type { AccessKeyInfo } from "../../../lib/rpc_types.ts";
+import { formatPath } from "../../../lib/team_paths.ts";
 import { callAs, type Team } from "../../../lib/teams.ts";
 import { confirmAction } from "../../../ui/confirmation.tsx";
 import { Shown } from "../../../ui/loading_states.tsx";
@@ -18,7 +19,7 @@ import { KeyFields, KeyList, readKeyOptions, showKey } from "./parts.tsx";
 
 export function AccessKeys({ team }: { team?: Team }): JSX.Element {
   const listed = useFresh(() => callAs(team, "AuthService/ListAccessKeys", {}), "", {
-    reloadAfter: ["AuthService/AddAccessKey", "AuthService/EndAccessKey"],
+    reloadAfter: ["AuthService/AddAccessKey", "AuthService/EndAccessKey", "AuthService/ResumeAccessKey"],
   });
   const revoke = async ({ keyId, name = "" }: AccessKeyInfo) => {
     const text = t(
@@ -28,6 +29,12 @@ export function AccessKeys({ team }: { team?: Team }): JSX.Element {
     );
     if (!await confirmAction({ title: t("Revoke the key {name}?", { name }), text, button: t("Revoke key") })) return;
     await revokeKeys([{ keyId }], team).catch((error) => toast(errorText(error)));
+  };
+  const resume = async ({ keyId, name = "", folder }: AccessKeyInfo) => {
+    const text = t("Any app that has this key will be able to open “{folder}”.", { folder: formatPath(team, folder) });
+    const title = t("Turn the key {name} back on?", { name });
+    if (!await confirmAction({ title, text, button: t("Turn back on") })) return;
+    await callAs(team, "AuthService/ResumeAccessKey", { keyId }).catch((error) => toast(errorText(error)));
   };
   const button = (key: AccessKeyInfo) => (
     <button
@@ -49,7 +56,9 @@ export function AccessKeys({ team }: { team?: Team }): JSX.Element {
         )}
       </p>
       <Shown of={listed}>
-        {({ keys }) => <KeyList keys={keys?.filter((key) => !key.forDevice)} button={button} team={team} />}
+        {({ keys }) => (
+          <KeyList keys={keys?.filter((key) => !key.forDevice)} button={button} resume={resume} team={team} />
+        )}
       </Shown>
       <div class="buttons">
         <button

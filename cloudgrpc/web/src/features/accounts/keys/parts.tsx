@@ -13,9 +13,15 @@ import { End, Option } from "../../../ui/options.tsx";
 import { Icon } from "../../../ui/parts.tsx";
 import { suggestBackupFolder } from "./suggestions.ts";
 
-export function KeyList(
-  { keys = [], button, team }: { keys?: AccessKeyInfo[]; button: (key: AccessKeyInfo) => JSX.Element; team?: Team },
-): JSX.Element | null {
+interface ListProps {
+  keys?: AccessKeyInfo[];
+  button: (key: AccessKeyInfo) => JSX.Element;
+  /** Turns a team's suspended key back on. */
+  resume?: (key: AccessKeyInfo) => unknown;
+  team?: Team;
+}
+
+export function KeyList({ keys = [], button, resume, team }: ListProps): JSX.Element | null {
   if (!keys.length) return null;
   return (
     <ul class="items access-keys">
@@ -39,6 +45,19 @@ export function KeyList(
               {key.lastUsedAt ? t("Last used {when}", { when: shortDate(key.lastUsedAt) }) : t("Never used")}
               {key.peer && ` · ${withoutMarks(key.peer)}`}
             </small>
+            {key.state === "suspended" && resume && (
+              <>
+                <small class="mail">{t("Suspended, because its folder was moved to Managers only")}</small>
+                <button
+                  type="button"
+                  class="button"
+                  aria-label={`${t("Turn back on")}: ${key.name}`}
+                  onClick={() => resume(key)}
+                >
+                  {t("Turn back on")}
+                </button>
+              </>
+            )}
           </div>
           {button(key)}
         </li>

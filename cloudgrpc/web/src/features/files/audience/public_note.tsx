@@ -4,14 +4,14 @@ import { call } from "../../../lib/api.ts";
 import { t } from "../../../lib/language.ts";
 import { useFresh } from "../../../lib/loading.ts";
 import { confirmAction } from "../../../ui/confirmation.tsx";
-import { PublicMark } from "./marks.tsx";
+import { countPublicLinks, PublicMark } from "./marks.tsx";
 
 // The owner may create a link while the editor is open.
 const POLL_MS = 60_000;
 
 export async function fetchIsPublic(id: string): Promise<boolean> {
   const { audience } = await call("FileService/ResolvePath", { folderId: id, withMembers: true });
-  return !!audience?.publicLinks;
+  return countPublicLinks(audience) > 0;
 }
 
 /** The note stays during a reload, because hiding it would suggest that the file has become private. */

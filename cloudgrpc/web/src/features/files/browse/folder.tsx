@@ -15,7 +15,7 @@ import { Link } from "../../../ui/link.tsx";
 import { FileName, Icon, IconButton, KindIcon } from "../../../ui/parts.tsx";
 import { createFolder } from "../actions/changes.ts";
 import { getSharingActions } from "../actions/file_actions.tsx";
-import { PublicMark } from "../audience/marks.tsx";
+import { countPublicLinks, PublicMark } from "../audience/marks.tsx";
 import { sharedItemUrl } from "../entries.ts";
 import { crumbDropHandlers } from "./dragging.ts";
 import { LayoutButtons } from "./list_header.tsx";
@@ -146,12 +146,14 @@ function FolderHeader(): JSX.Element {
 function AudienceLine({ share }: { share: () => void }): JSX.Element | null {
   const { audience, owner } = listing.value;
   if (!audience || !isOnline.value || hasRefreshFailed.value) return null;
-  const { people, publicLinks, invitationLinks } = audience;
+  const { people, invitationLinks } = audience;
+  const isPublic = countPublicLinks(audience) > 0;
+  if (!(people || invitationLinks || isPublic)) return null;
   // The server's count leaves out the user, and includes the owner even if that's a team.
   const members = people && t(plural("{n} member", "{n} members"), { n: isTeamAddress(owner) ? people : people + 1 });
   return (
     <button type="button" class="hint shared-with" onClick={share}>
-      {publicLinks ? <PublicMark /> : <Icon name="people" class="s" />}
+      {isPublic ? <PublicMark /> : <Icon name="people" class="s" />}
       {[members, invitationLinks && t("invitation link")].filter(Boolean).join(" · ")}
     </button>
   );

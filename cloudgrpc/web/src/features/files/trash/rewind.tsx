@@ -19,9 +19,12 @@ import { resultText, undoText } from "./rewind_result.ts";
 type Preview = Responses["HistoryService/PreviewRewind"];
 type Action = keyof typeof HEADINGS;
 
-interface Props {
+interface Folder {
   folderId: string;
   name: string;
+}
+
+interface Props extends Folder {
   suggestedMs: number | undefined;
   team: Team | undefined;
   close: () => void;
@@ -43,14 +46,26 @@ const HEADINGS = {
 /** The actions that change something. The others leave the file as it is. */
 const MODIFYING_ACTIONS: Action[] = ["trashed", "reverted", "restored", "moved"];
 
-/** Open the rewind dialog for a folder, or by default for all files. Only the mass change warning suggests a time. */
+/**
+ * Open the rewind dialog for a folder. By default, it's for all files, or for a choice of a team's two folders. Only the
+ * mass change warning suggests a time.
+ */
 export function showRewind(
-  { folderId = "", team, name = team?.name ?? "", suggestedMs }: Partial<Omit<Props, "close">> = {},
+  { folderId = "", team, name = "", suggestedMs }: Partial<Omit<Props, "close">> = {},
 ): Promise<unknown> {
   return openDialog((close) => <Rewind {...{ folderId, name, suggestedMs, team, close }} />);
 }
 
-function Rewind({ folderId, name, suggestedMs, team, close }: Props): JSX.Element {
+function listTeamFolders(team: Team): Folder[] {
+  return [
+    { folderId: team.folderId ?? "", name: team.name },
+    { folderId: team.managersFolderId ?? "", name: t("Managers only") },
+  ];
+}
+
+function Rewind({ suggestedMs, team, close, ...given }: Props): JSX.Element {
+  const folders = team && !given.folderId ? listTeamFolders(team) : [given];
+  const [{ folderId, name }, setFolder] = useState(folders[0]);
   const [typed, setTyped] = useState(suggestedMs ? localInput(suggestedMs) : "");
   const [isUndo, setUndo] = useState(false);
   const [reveal, setReveal] = useState(false);
@@ -65,7 +80,7 @@ function Rewind({ folderId, name, suggestedMs, team, close }: Props): JSX.Elemen
     const moment = isUndo ? "" : new Date(typed || serverNow() - MINUTE_MS).toISOString();
     return callAs(team, "HistoryService/PreviewRewind", { folderId, moment, options: { reveal, trashPhotos } });
   };
-  const loaded = useLoaded(load, [isUndo, typed, reveal, trashPhotos, outdatedCount].join());
+  const loaded = useLoaded(load, [folderId, isUndo, typed, reveal, trashPhotos, outdatedCount].join());
   const preview = isChosen ? loaded.data : undefined;
   const { lastRewoundAt, lastRewoundPath } = loaded.data ?? {};
   const hasChanges = MODIFYING_ACTIONS.some((action) => preview?.counts?.[action]);
@@ -92,6 +107,21 @@ function Rewind({ folderId, name, suggestedMs, team, close }: Props): JSX.Elemen
         <h2>{isUndo ? undoText(formatPath(team, lastRewoundPath)) : title}</h2>
       </header>
       <div class="body">
+        {!isUndo && folders.length > 1 && (
+          <div class="field">
+            <label for="rewind-folder">{t("Folder to rewind")}</label>
+            <select
+              class="input"
+              id="rewind-folder"
+              disabled={work.isBusy}
+              onChange={({ currentTarget: select }) => choose(() => setFolder(folders[select.selectedIndex]))}
+            >
+              {folders.map((folder) => (
+                <option key={folder.folderId} selected={folder.folderId === folderId}>{folder.name}</option>
+              ))}
+            </select>
+          </div>
+        )}
         {!isUndo && (
           <div class="field">
             <label for="moment">{t("Undo all changes since")}</label>

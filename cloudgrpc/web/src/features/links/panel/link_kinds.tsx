@@ -49,13 +49,15 @@ export function describeLinkAccess({ access, hasPassword }: LinkInfo): string {
 }
 
 /** Why a link doesn't work. An "active" one has expired since it was fetched. */
-export function LinkProblem({ link: { state, isCreatorGone } }: { link: LinkInfo }): JSX.Element {
+export function LinkProblem({ link: { state, isCreatorGone, isSuspendedByMove } }: { link: LinkInfo }): JSX.Element {
   const isFromAdmin = state === "taken_down" || state === "all_suspended";
   return (
     <span class={isFromAdmin ? "badge bad" : "badge warn"}>
       <span class="sentence">
         {isCreatorGone && state === "suspended"
           ? t("suspended because its creator no longer has enough access")
+          : isSuspendedByMove && state === "suspended"
+          ? t("suspended after a move to Managers only")
           : describeState(state === "active" ? "expired" : state)}
       </span>
     </span>

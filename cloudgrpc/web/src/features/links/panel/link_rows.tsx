@@ -20,6 +20,7 @@ import { HideLocation, WithheldFiles } from "./locations.tsx";
 import { closePanel, showView, View } from "./navigation.tsx";
 import { InheritedLinkRow } from "./other_access.tsx";
 import { showPrivateRequest } from "./received_files.tsx";
+import { resumeLink } from "./resume_link.tsx";
 import { Button, CurrentAccess, Row } from "./rows.tsx";
 
 interface Props {
@@ -154,8 +155,11 @@ function LinkRow({ item, work, link, title }: Props & { link: LinkInfo; title: s
       open={() => showLink(item, link)}
     >
       {link.state === "suspended" && (
-        <Button look="plain action" run={() => work.run(() => item.changeLink(link))}>
-          {t(link.isCreatorGone ? "Keep" : "Turn back on")}
+        <Button
+          look="plain action"
+          run={() => work.run(() => resumeLink(link, () => item.changeLink(link)))}
+        >
+          {t("Turn back on")}
         </Button>
       )}
     </Row>

@@ -17,6 +17,7 @@ import { describeLinkAccess, LINK_KINDS, LinkProblem, LinkTile } from "./link_ki
 import { showView, View } from "./navigation.tsx";
 import { describeSignUpRule } from "./newcomers.ts";
 import { addRequest, confirmLinkChange, confirmRevealingUploads, describeUploadReaders } from "./received_files.tsx";
+import { resumeLink } from "./resume_link.tsx";
 import { Button, CurrentAccess, Row } from "./rows.tsx";
 
 interface Props {
@@ -136,6 +137,14 @@ function LinkView({ item, link: opened, close }: Props): JSX.Element {
         <>
           <LinkFields key={resetCount} item={item} link={link} save={save} />
           <div class="buttons link-actions">
+            {link.state === "suspended" && (
+              <Button
+                look="plain action"
+                run={() => work.run(() => resumeLink(link, () => item.changeLink(link)))}
+              >
+                {t("Turn back on")}
+              </Button>
+            )}
             <Button
               look="plain action"
               run={() => showView((close) => <DisableQuestion item={item} link={link} close={close} />)}

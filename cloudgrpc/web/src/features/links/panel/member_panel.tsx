@@ -6,7 +6,7 @@ import { plural, t } from "../../../lib/language.ts";
 import { useFresh } from "../../../lib/loading.ts";
 import { isTeamAddress } from "../../../lib/teams.ts";
 import { type AsyncAction, useAsyncAction } from "../../../ui/forms.ts";
-import { type Entry, PublicMark } from "../../files/index.ts";
+import { countPublicLinks, type Entry, PublicMark } from "../../files/index.ts";
 import { fetchAudience, type Shareable, toShareable } from "../links.ts";
 import { shareCopy } from "../views/share_copy.tsx";
 import { SharedItem } from "./item.ts";
@@ -45,11 +45,11 @@ export function MemberPanel({ entry }: { entry: Entry }): JSX.Element {
         isTeam,
         otherCount,
         canEdit,
-        isPublic: canEdit && !!audience.publicLinks,
+        isPublic: canEdit && countPublicLinks(audience) > 0,
       };
     },
     "",
-    { reloadAfter: ["SharingService/CreateLink", "SharingService/EndLink"] },
+    { reloadAfter: ["SharingService/CreateLink", "SharingService/ChangeLink", "SharingService/EndLink"] },
   );
   const subtitle = access.data && !access.error && (
     <>
@@ -121,9 +121,10 @@ function EditorLinks({ file, work }: { file: Shareable; work: AsyncAction }): JS
   const canLink = !!item.photos.state.value.data;
   return (
     <CurrentAccess of={item.access}>
-      {({ audience: { publicLinks = 0 } = {} }) => (
+      {({ audience }) => (
         <>
-          {publicLinks > item.listLinks("public").length && <PublicRow file={file} />}
+          {countPublicLinks(audience) > item.listLinks("public").filter(({ state }) => state !== "suspended").length &&
+            <PublicRow file={file} />}
           {canLink && <LinkSection item={item} work={work} />}
         </>
       )}

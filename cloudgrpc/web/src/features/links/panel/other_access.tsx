@@ -5,7 +5,7 @@ import { plural, t, translate } from "../../../lib/language.ts";
 import type { AccessGrant, Audience } from "../../../lib/rpc_types.ts";
 import type { Team } from "../../../lib/teams.ts";
 import { type AsyncAction, useAsyncAction } from "../../../ui/forms.ts";
-import { PublicMark } from "../../files/index.ts";
+import { countPublicLinks, PublicMark } from "../../files/index.ts";
 import { hasReaders, listReaders } from "../../files/later.ts";
 import { fetchLinks } from "../links.ts";
 import { LongList } from "../views/long_list.tsx";
@@ -114,7 +114,9 @@ function ParentView({ item, source }: { item: SharedItem; source: AccessGrant })
 }
 
 export function InsideRow({ item }: { item: SharedItem }): JSX.Element {
-  const { people = 0, publicLinks = 0, invitationLinks } = item.access.data!.inside ?? {};
+  const { inside = {} } = item.access.data!;
+  const { people = 0, invitationLinks, suspendedLinks = 0 } = inside;
+  const publicLinks = countPublicLinks(inside);
   const isStillPublic = publicLinks > 0 && item.removed.value.length > 0;
   return (
     <Row
@@ -123,6 +125,7 @@ export function InsideRow({ item }: { item: SharedItem }): JSX.Element {
       status={joinDetails(
         people > 0 && t(plural("{n} person", "{n} people"), { n: people }),
         publicLinks > 0 && t(plural("{n} public link", "{n} public links"), { n: publicLinks }),
+        suspendedLinks > 0 && t(plural("{n} suspended link", "{n} suspended links"), { n: suspendedLinks }),
         !!invitationLinks && t("Invitation link"),
       )}
       open={() => showView(() => <InsideView item={item} />)}
@@ -137,6 +140,7 @@ function InsideView({ item }: { item: SharedItem }): JSX.Element {
     const details = joinDetails(
       summariseNames(grants.filter(({ email }) => email).map(getName)),
       grants.some(({ kind }) => kind === "invitation_link") && t("Invitation link"),
+      grants.some(({ state }) => state === "suspended") && describeState("suspended"),
       ...new Set(grants.filter(({ kind }) => kind === "album_link").map(describeAlbum)),
     );
     return (
@@ -144,7 +148,9 @@ function InsideView({ item }: { item: SharedItem }): JSX.Element {
         key={fileId}
         picture={<FileTile name={filename} isFolder={isFolder} />}
         title={filename}
-        status={<>{grants.some(isPublic) && <PublicMark />}{details}</>}
+        status={
+          <>{grants.some((grant) => isPublic(grant) && grant.state !== "suspended") && <PublicMark />}{details}</>
+        }
         open={() => work.run(() => openSource(grants[0], item.team))}
       />
     );

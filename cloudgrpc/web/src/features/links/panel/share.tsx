@@ -5,7 +5,7 @@ import type { Team } from "../../../lib/teams.ts";
 import { useAsyncAction } from "../../../ui/forms.ts";
 import { PERSON_ADD } from "../../../ui/later_icons.ts";
 import { Icon } from "../../../ui/parts.tsx";
-import { type Entry, PublicMark, refresh } from "../../files/index.ts";
+import { countPublicLinks, type Entry, PublicMark, refresh } from "../../files/index.ts";
 import { fetchManagedTeam, hasReaders } from "../../files/later.ts";
 import { MAX_IDS_PER_REQUEST } from "../album_items.ts";
 import { isOwnedByOther } from "../albums/copies.ts";
@@ -63,7 +63,7 @@ function ManagersFolderPanel({ team }: { team: Team }): JSX.Element {
 function OwnerPanel({ item }: { item: SharedItem }): JSX.Element {
   const { file, access } = item;
   const work = useAsyncAction();
-  const isPublic = !access.error && !!access.data?.audience?.publicLinks;
+  const isPublic = !access.error && countPublicLinks(access.data?.audience) > 0;
   const photos = item.photos.state.value;
   // Wait for the checkbox about photo locations, or it would move the buttons under the user's finger.
   const ready = photos.data || photos.error ? access : { ...access, data: undefined };

@@ -19,6 +19,7 @@ import { formatRecipient } from "../ownership/effects.tsx";
 import { getLinkKind } from "../panel/item.ts";
 import { describeLinkAccess, LinkProblem } from "../panel/link_kinds.tsx";
 import { summariseNames } from "../panel/other_access.tsx";
+import { resumeLink } from "../panel/resume_link.tsx";
 import { CurrentAccess, getName } from "../panel/rows.tsx";
 import { share } from "../panel/share.tsx";
 import { changeShare, fetchShares } from "../views/access.ts";
@@ -178,9 +179,9 @@ function buildMenu(item: OutgoingItem): MenuGroup[] {
 
 /** Each share and link is resumed by itself, because a restore may have brought back one that the owner had removed. */
 function listResumeActions({ links, shares, team }: OutgoingItem): MenuGroup {
-  const action = (hint: string | undefined, resume: () => Promise<unknown>, isKeep = false) => ({
+  const action = (hint: string | undefined, resume: () => Promise<unknown>) => ({
     icon: "retry",
-    text: t(isKeep ? "Keep" : "Turn back on"),
+    text: t("Turn back on"),
     hint,
     run: () => resume().catch(toastFailure),
   });
@@ -188,8 +189,7 @@ function listResumeActions({ links, shares, team }: OutgoingItem): MenuGroup {
     ...links.filter(({ state }) => state === "suspended").map((link) =>
       action(
         link.label || describeKind(link),
-        () => callAs(team, "SharingService/ChangeLink", { linkId: link.linkId }),
-        link.isCreatorGone,
+        () => resumeLink(link, () => callAs(team, "SharingService/ChangeLink", { linkId: link.linkId })),
       )
     ),
     ...shares.filter(({ isSuspended }) => isSuspended).map((share) =>

@@ -201,7 +201,7 @@ function PersonItem({ item, team, who, remove, work }: PersonItemProps): JSX.Ele
   ];
   const status = joinDetails(
     parent && t("In “{name}”", { name: parent }),
-    isSuspended && t("suspended after a server restore"),
+    isSuspended && t("suspended"),
     until && t("until {day}", { day: shortDate(until) }),
   );
   return (

@@ -19,7 +19,7 @@ export async function fetchCreatedAccess(team: Team, email: string | undefined):
     isWorking(link.isCreatorGone && link.state === "suspended" ? { ...link, state: "active" } : link);
   return {
     keys: keys.filter(({ creatorEmail, state }) => creatorEmail === email && state === "active"),
-    links: links.filter((link) => link.creatorEmail === email && isEnding(link)),
+    links: links.filter((link) => (link.resumedByEmail || link.creatorEmail) === email && isEnding(link)),
   };
 }
 

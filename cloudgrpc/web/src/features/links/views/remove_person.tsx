@@ -100,7 +100,7 @@ function RemovalQuestion({ who, email, team, request, close }: Props): JSX.Eleme
   return (
     <View title={t("Remove access?")} subtitle={who} error={work.error} footer={footer}>
       <Shown of={preview}>
-        {({ links: { grants: invitationsAbove = [], publicLinks = 0 } = {} }) => (
+        {({ links: { grants: invitationsAbove = [], publicLinks = 0, suspendedLinks = 0 } = {} }) => (
           <>
             <ul>
               {removed.map((share) => <ShareRow key={share.shareToken} entry={share} team={team} />)}
@@ -127,10 +127,10 @@ function RemovalQuestion({ who, email, team, request, close }: Props): JSX.Eleme
                   })}
                 </Effect>
               )}
-              {publicLinks > suspendedCount && (
+              {publicLinks - suspendedLinks > suspendedCount && (
                 <Effect icon="globe">
                   {t(plural("{n} public link will still work.", "{n} public links will still work."), {
-                    n: publicLinks - suspendedCount,
+                    n: publicLinks - suspendedLinks - suspendedCount,
                   })}
                 </Effect>
               )}
