@@ -42,7 +42,7 @@ def format_title(link: pb.LinkInfo) -> str:
     label = f' "{render.printable(link.label)}"' if link.label else ""
     state = f" ({STATE_LABELS[link.state]})" if link.state in STATE_LABELS else ""
     if link.state == "suspended" and (link.is_creator_gone or link.is_suspended_by_move):
-        reason = "its creator no longer has enough access" if link.is_creator_gone else "it moved to Managers only"
+        reason = "it moved to Managers only" if link.is_suspended_by_move else "its creator no longer has enough access"
         state = f" (suspended, because {reason}; a manager can turn it back on with: links change)"
     return f"{render.path_words(link.path or link.name, link.is_folder)}{label}{state}"
 

@@ -506,11 +506,7 @@ def _to_listed_link(link: Link, names: Sequence[str] | None, moment: int) -> Lis
         uploaded_bytes=link.uploaded_bytes,
         sent_bytes=link.sent_bytes,
         creator_email=link.creator_email,
-        is_creator_gone=(
-            names is not None
-            and not link.is_suspended_by_move
-            and link_creators.is_orphaned(link.link_id, link.creator_share_id)
-        ),
+        is_creator_gone=names is not None and link_creators.is_orphaned(link.link_id, link.creator_share_id),
         is_suspended_by_move=link.is_suspended_by_move,
         resumed_by_email=link.resumed_by_email,
         ends_with_creator=bool(link.creator_share_id) and link_creators.depends_on_creator(link.link_id),

@@ -46,8 +46,8 @@ export function KeyList({ keys = [], button, resume, team }: ListProps): JSX.Ele
               {key.peer && ` · ${withoutMarks(key.peer)}`}
             </small>
             {key.state === "suspended" && resume && (
-              <>
-                <small class="mail">{t("Suspended, because its folder was moved to Managers only")}</small>
+              <div class="suspended-key">
+                <span class="badge warn">{t("Suspended, because its folder was moved to Managers only")}</span>
                 <button
                   type="button"
                   class="button"
@@ -56,7 +56,7 @@ export function KeyList({ keys = [], button, resume, team }: ListProps): JSX.Ele
                 >
                   {t("Turn back on")}
                 </button>
-              </>
+              </div>
             )}
           </div>
           {button(key)}

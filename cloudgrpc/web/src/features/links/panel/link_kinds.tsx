@@ -54,10 +54,10 @@ export function LinkProblem({ link: { state, isCreatorGone, isSuspendedByMove } 
   return (
     <span class={isFromAdmin ? "badge bad" : "badge warn"}>
       <span class="sentence">
-        {isCreatorGone && state === "suspended"
-          ? t("suspended because its creator no longer has enough access")
-          : isSuspendedByMove && state === "suspended"
+        {isSuspendedByMove && state === "suspended"
           ? t("suspended after a move to Managers only")
+          : isCreatorGone && state === "suspended"
+          ? t("suspended because its creator no longer has enough access")
           : describeState(state === "active" ? "expired" : state)}
       </span>
     </span>

@@ -87,7 +87,8 @@ export function MemberRow(
         <RoleMenu
           name={getName(member)}
           role={isManager ? t("Manager") : describeRole(canWrite)}
-          groups={[roles, actions]}
+          // Changing the role would also turn a suspended share back on.
+          groups={isSuspended ? [actions] : [roles, actions]}
           isBusy={work.isBusy}
         />
       )}

@@ -209,7 +209,7 @@ function PersonItem({ item, team, who, remove, work }: PersonItemProps): JSX.Ele
       <RoleMenu
         name={name}
         role={isManager ? t("Manager") : describeRole(item.permission === "write")}
-        groups={path ? [roles, actions] : [actions]}
+        groups={path && !isSuspended ? [roles, actions] : [actions]}
         isBusy={work.isBusy}
       />
     </Row>

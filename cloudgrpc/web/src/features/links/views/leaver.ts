@@ -15,7 +15,7 @@ export async function fetchCreatedAccess(team: Team, email: string | undefined):
   ]);
   // An admin has usually disabled a leaver's account already, which suspends their links.
   const isEnding = (link: LinkInfo) =>
-    link.endsWithCreator &&
+    link.endsWithCreator && !link.isSuspendedByMove &&
     isWorking(link.isCreatorGone && link.state === "suspended" ? { ...link, state: "active" } : link);
   return {
     keys: keys.filter(({ creatorEmail, state }) => creatorEmail === email && state === "active"),

@@ -18,6 +18,7 @@ browserTest("a disabled leaver's suspended links are listed, so that they can be
   const suspended = { ...link, state: "suspended", isCreatorGone: true };
   gateway.onRoute("POST /api/teams/design/AuthService/ListAccessKeys", () => Response.json({}));
   const links = [suspended, { ...suspended, until: "2020-01-01T00:00:00Z" }, { ...link, state: "suspended" }];
+  links.push({ ...suspended, isSuspendedByMove: true } as typeof suspended);
   gateway.onRoute("POST /api/teams/design/SharingService/ListLinks", () => Response.json({ links }));
   equal((await fetchCreatedAccess(TEAM, link.creatorEmail)).links, [suspended]);
 });
