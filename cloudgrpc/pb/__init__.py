@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 484ce00f3ded91c659646d78d1b45967ce4fe0b0f5403d287da04dc01c044c55
+# sha256 of the proto: 8ede29f8d135b2909f13dfd97f60d8bc7407db08be232733144256a99906a694

@@ -1,85 +1,19 @@
 """No one keeps or gains access to a team's files through a link, a demotion, a rewind or a move to the team."""
 
-import asyncio
-
 import pytest
 
 from cloudgrpc.core.accounts.teams import TeamRole
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.core.files.rewind_planner import RewindOptions
 from cloudgrpc.errors import UserUnknown
-from cloudgrpc.gateway.actions.teams.folder_moves import TeamMoves
-from cloudgrpc.gateway.meta.accounts import account_admin
 from cloudgrpc.gateway.meta.db import now
 from cloudgrpc.gateway.meta.files import changes, rewinding, trash, tree
-from cloudgrpc.gateway.meta.links import links
-from cloudgrpc.gateway.meta.models import new_id
 from cloudgrpc.gateway.meta.sharing import sharing
-from cloudgrpc.gateway.meta.teams import acting, folder_moves, folders, members, teams
-from support.metadata.meta_database import GB, LIMITS, visitor
-from support.metadata.office import LINK_POLICY, Office
+from cloudgrpc.gateway.meta.teams import folders
+from support.metadata.design_team import DesignTeam
+from support.metadata.meta_database import LIMITS
+from support.metadata.office import Office
 
 pytestmark = pytest.mark.quick
-
-
-class DesignTeam:
-    """A team with storage and one manager. `owner` is that manager acting as the team."""
-
-    def __init__(self, database, manager, name="Design"):
-        self.db = database
-        created = database.run(teams.create, manager, name, visitor()).folders
-        self.folder_id, self.managers_folder_id = created.folder_id, created.managers_folder_id
-        self.owner = database.run(acting.find_caller, manager, name.lower(), may_be_closed=False)
-        database.sql(f"UPDATE account SET quota_bytes = {GB} WHERE account_id = '{self.owner.account_id}'")
-
-    def set_role(self, email, role):
-        self.db.run(members.set_role_as_admin, self.owner.account_id, email, role, "test")
-
-    def move(self, entry_id, folder_id):
-        self.db.run(changes.move, self.owner, entry_id, changes.MoveTarget(folder_id), LIMITS)
-
-    def restore(self, entry_id):
-        self.db.run(trash.restore, self.owner, entry_id, trash.RestoreTarget(None, reveals=True), LIMITS)
-
-    def plan_rewind(self, moment, folder_id=None, *, reveals=True):
-        """Plan to rewind a folder (by default, the team folder), or to undo the last rewind if `moment` is None."""
-        folder_id = self.folder_id if folder_id is None else folder_id
-        options = RewindOptions(reveals=reveals)
-        return self.db.read(lambda: rewinding.plan(rewinding.prepare_job(self.owner, folder_id, moment, options)))
-
-    def rewind(self, moment, folder_id=None, *, reveals=True):
-        plan = self.plan_rewind(moment, folder_id, reveals=reveals)
-        assert not self.db.run(rewinding.apply_steps, plan, plan.steps, LIMITS).needs_new_plan
-        self.db.run(rewinding.finish, plan.job, is_complete=True)
-
-    def link(self, person, entry_id, **terms):
-        target = links.LinkTarget(entry_id)
-        self.db.run(links.create, person, target, terms, LINK_POLICY, digest=new_id(), sealed_token="")
-
-    def list_links(self):
-        return self.db.read(links.list_own, self.owner, "", None, 100)[0]
-
-    def list_shared_names(self, person):
-        return sorted(
-            share.name for share in self.db.read(sharing.list_owned, self.owner, "", None, 100, person.email)[0]
-        )
-
-    def list_paths(self):
-        """Return the paths of the live files and folders inside the team's two folders."""
-        entries = self.db.rows(f"SELECT entry_id FROM entry WHERE account_id = '{self.owner.account_id}'")
-        live = [each for (each,) in entries if self.db.run(tree.is_ancestor_or_self, self.owner.root_id, each)]
-        return sorted(path for each in live if (path := self.db.run(tree.get_owner_path, each)).count("/") > 1)
-
-    def get_size(self, file_id):
-        query = f"SELECT size_bytes FROM version JOIN entry USING (version_id) WHERE entry.entry_id = '{file_id}'"
-        return self.db.rows(query)[0][0]
-
-    def move_account(self, office):
-        """Disable the office's owner, move their files to the team, and return the preview."""
-        self.db.run(account_admin.disable, office.owner.email, "left", "test", visitor())
-        preview = self.db.read(folder_moves.preview_account, office.owner.email, "design")
-        asyncio.run(TeamMoves(self.db.database, LIMITS, office.actions).move_account(preview, "", "test"))
-        return preview
 
 
 @pytest.fixture
@@ -200,8 +134,7 @@ def test_admin_cannot_appoint_a_manager_who_has_no_account(team):
         team.set_role("typo@example.org", TeamRole.MANAGER)
 
 
-@pytest.mark.parametrize("scope", ["team", "Managers only"])
-def test_rewinding_managers_only_keeps_in_it_what_was_moved_there_since(database, team, alice, scope):
+def test_rewinding_managers_only_keeps_in_it_what_was_moved_there_since(database, team, alice):
     payroll_id = database.mkdir(alice, "Payroll", team.folder_id)
     database.put(alice, "may", 1, parent_id=payroll_id)
     bonus_id = database.put(alice, "bonus", 1, parent_id=team.folder_id)
@@ -213,10 +146,10 @@ def test_rewinding_managers_only_keeps_in_it_what_was_moved_there_since(database
     for entry_id in (bonus_id, plan_id):
         database.run(changes.trash, alice, entry_id)
     paths = team.list_paths()
-    folder_id = "" if scope == "team" else team.managers_folder_id
+    folder_id = team.managers_folder_id
     team.rewind(before, folder_id)
-    # The bonus wasn't in Managers only at the restore point, so only the whole team's rewind covers it.
-    expected = ["HR", "HR/Payroll", "HR/Payroll/may", *(["bonus"] if scope == "team" else []), "plan"]
+    # The bonus wasn't in Managers only at the restore point, so this rewind doesn't cover it.
+    expected = ["HR", "HR/Payroll", "HR/Payroll/may", "plan"]
     assert team.list_paths() == [f"/Managers only/{path}" for path in expected]
     team.rewind(None, folder_id)
     assert team.list_paths() == paths
@@ -238,9 +171,9 @@ def test_undo_restores_the_contents_of_a_folder_that_stays_in_managers_only(data
     before = database.run(now)
     team.move(news_id, team.folder_id)
     database.put(alice, "new", 1, parent_id=news_id)
-    team.rewind(before, "")
+    team.rewind(before, team.managers_folder_id)
     assert team.list_paths() == ["/Managers only/News", "/Managers only/News/old"]
-    team.rewind(None, "")
+    team.rewind(None)
     assert team.list_paths() == ["/Managers only/News", "/Managers only/News/new", "/Managers only/News/old"]
 
 
@@ -254,15 +187,14 @@ def test_rewind_does_not_follow_a_files_former_folder_out_of_managers_only(datab
     assert team.list_paths() == ["/Design/A", "/Managers only/B", "/Managers only/B/pay"]
 
 
-@pytest.mark.parametrize("folder_id", [None, ""], ids=["team folder", "team"])
-def test_undo_leaves_a_rewound_file_whose_folder_is_now_in_managers_only(database, team, alice, folder_id):
+def test_undo_leaves_a_rewound_file_whose_folder_is_now_in_managers_only(database, team, alice):
     payroll_id = database.mkdir(alice, "Payroll", team.folder_id)
     file_id = database.put(alice, "may", 1, parent_id=payroll_id)
     before = database.run(now)
     team.move(file_id, team.folder_id)
-    team.rewind(before, folder_id)
+    team.rewind(before)
     team.move(payroll_id, team.managers_folder_id)
-    team.rewind(None, folder_id)
+    team.rewind(None)
     assert team.list_paths() == ["/Managers only/Payroll", "/Managers only/Payroll/may"]
 
 
@@ -271,9 +203,9 @@ def test_undo_keeps_a_folder_in_managers_only_once_a_manager_has_moved_a_file_in
     bonus_id = database.put(alice, "bonus", 1, parent_id=team.folder_id)
     before = database.run(now)
     team.move(news_id, team.folder_id)
-    team.rewind(before, "")
+    team.rewind(before, team.managers_folder_id)
     team.move(bonus_id, news_id)
-    team.rewind(None, "")
+    team.rewind(None)
     assert team.list_paths() == ["/Managers only/News", "/Managers only/News/bonus"]
 
 
@@ -302,7 +234,7 @@ def test_rewind_does_not_revert_a_published_file_whose_former_folder_is_gone(dat
     if is_trashed_first:
         database.run(changes.trash, alice, drafts_id)
     database.run(changes.purge, team.owner, drafts_id)
-    team.rewind(before, "")
+    team.rewind(before)
     assert (team.list_paths(), team.get_size(offer_id)) == (["/Design/offer"], 2)
 
 
@@ -310,18 +242,18 @@ def test_undo_keeps_a_folder_in_managers_only_once_a_manager_has_uploaded_a_phot
     news_id = database.mkdir(alice, "News", team.managers_folder_id)
     before = database.run(now)
     team.move(news_id, team.folder_id)
-    team.rewind(before, "")
+    team.rewind(before, team.managers_folder_id)
     database.put(alice, "passport.jpg", 1, parent_id=news_id)
-    team.rewind(None, "")
+    team.rewind(None)
     assert team.list_paths() == ["/Managers only/News", "/Managers only/News/passport.jpg"]
 
 
-def test_whole_team_rewind_repairs_a_file_in_place_if_it_was_moved_to_managers_only(database, team, alice):
+def test_rewinding_managers_only_repairs_a_file_that_was_moved_there_since(database, team, alice):
     pay_id = database.put(alice, "pay", 1, parent_id=team.folder_id)
     before = database.run(now)
     team.move(pay_id, team.managers_folder_id)
     database.put(alice, "pay", 2, parent_id=team.managers_folder_id)
-    team.rewind(before, "", reveals=False)
+    team.rewind(before, team.managers_folder_id, reveals=False)
     assert (team.list_paths(), team.get_size(pay_id)) == (["/Managers only/pay"], 1)
 
 
@@ -329,36 +261,44 @@ def test_resumed_undo_does_not_publish_a_file_that_it_reverted_in_managers_only(
     pay_id = database.put(alice, "pay", 1, parent_id=team.folder_id)
     before = database.run(now)
     database.mkdir(alice, "New", team.folder_id)
-    team.rewind(before, "")
+    team.rewind(before, team.managers_folder_id)
     team.move(pay_id, team.managers_folder_id)
     database.put(alice, "pay", 2, parent_id=team.managers_folder_id)
-    plan = team.plan_rewind(None, "")
+    plan = team.plan_rewind(None)
     database.run(rewinding.apply_steps, plan, plan.steps, LIMITS)
     assert (team.get_size(pay_id), database.read(rewinding.plan, plan.job).steps) == (1, [])
 
 
-def test_whole_team_rewind_restores_a_file_to_managers_only_if_its_folder_is_gone(database, team, alice):
+def test_rewind_restores_a_file_to_the_team_folder_if_its_folder_is_gone(database, team, alice):
     old_id = database.mkdir(alice, "Old", team.folder_id)
     file_id = database.put(alice, "plan", 1, parent_id=old_id)
     before = database.run(now)
     team.move(file_id, team.folder_id)
     database.run(changes.trash, alice, file_id)
     database.run(changes.purge, team.owner, old_id)
-    team.rewind(before, "", reveals=False)
-    assert team.list_paths() == ["/Managers only/plan"]
+    team.rewind(before, reveals=False)
+    assert team.list_paths() == ["/Design/plan"]
 
 
-@pytest.mark.parametrize("folder_id", [None, ""], ids=["team folder", "team"])
-def test_folder_goes_back_to_managers_only_after_the_contents_that_stay_behind(database, team, alice, folder_id):
+def test_rewind_of_the_whole_team_from_before_an_upgrade_can_be_undone(database, team, alice):
+    before = database.run(now)
+    database.mkdir(alice, "New", team.folder_id)
+    team.rewind(before)
+    database.sql(f"UPDATE rewind SET folder_id = '{team.owner.root_id}'")
+    team.rewind(None)
+    assert team.list_paths() == ["/Design/New"]
+
+
+def test_folder_goes_back_to_managers_only_after_the_contents_that_stay_behind(database, team, alice):
     news_id = database.mkdir(alice, "News", team.managers_folder_id)
     logo_id = database.put(alice, "logo", 1, parent_id=database.mkdir(alice, "Art", team.folder_id))
     before = database.run(now)
     team.move(news_id, team.folder_id)
     team.move(logo_id, news_id)
-    plan = team.plan_rewind(before, folder_id)
+    plan = team.plan_rewind(before)
     database.run(rewinding.apply_steps, plan, plan.steps[:1], LIMITS)
     assert "/Design/Art/logo" in team.list_paths()
-    team.rewind(before, folder_id)
+    team.rewind(before)
     assert team.list_paths() == ["/Design/Art", "/Design/Art/logo", "/Managers only/News"]
 
 
@@ -367,7 +307,7 @@ def test_running_rewind_leaves_the_files_of_a_folder_that_is_moved_to_managers_o
     file_id = database.put(alice, "may", 1, parent_id=team.folder_id)
     before = database.run(now)
     team.move(file_id, payroll_id)
-    plan = team.plan_rewind(before, "")
+    plan = team.plan_rewind(before)
     team.move(payroll_id, team.managers_folder_id)
     database.run(rewinding.apply_steps, plan, plan.steps, LIMITS)
     plan = database.read(rewinding.plan, plan.job)
@@ -403,10 +343,10 @@ def test_undo_does_not_publish_a_file_that_the_rewind_put_in_a_folder_in_manager
     before = database.run(now)
     team.move(pay_id, drafts_id)
     team.move(news_id, team.folder_id)
-    team.rewind(before, "")
+    team.rewind(before, team.managers_folder_id)
     database.run(changes.trash, alice, drafts_id)
     database.run(changes.purge, team.owner, drafts_id)
-    team.rewind(None, "")
+    team.rewind(None)
     assert team.list_paths() == ["/Managers only/News", "/Managers only/News/pay"]
 
 
@@ -417,7 +357,7 @@ def test_undo_removes_restored_drafts_from_a_folder_that_stays_in_managers_only(
     database.run(changes.trash, alice, pay_id)
     database.put(alice, "offer", 2, parent_id=news_id)
     team.move(news_id, team.folder_id)
-    team.rewind(before, "")
+    team.rewind(before, team.managers_folder_id)
     assert team.list_paths() == ["/Managers only/News", "/Managers only/News/offer", "/Managers only/News/pay"]
-    team.rewind(None, "")
+    team.rewind(None)
     assert (team.list_paths(), team.get_size(offer_id)) == (["/Managers only/News", "/Managers only/News/offer"], 2)

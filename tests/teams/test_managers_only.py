@@ -1,6 +1,7 @@
 """Managers only stays private, whichever client moves something there and whoever had access to it before."""
 
 from dataclasses import replace
+from datetime import UTC, datetime, timedelta
 
 import pytest
 
@@ -224,3 +225,12 @@ def test_dragging_to_managers_only_removes_the_editors_copy(team, anna, folder_i
     assert set(laptops[0].files()) == {"own", f"{private[1:]}/pay.txt", f"{private[1:]}/Clients/rates.txt"}
     assert set(laptops[1].files()) == {"own"}
     assert anna.resolve("/Clients", team.managers_folder_id).folder.folder_id == folder_id
+
+
+def test_team_is_rewound_one_folder_at_a_time(team):
+    moment = (datetime.now(UTC) - timedelta(hours=1)).isoformat()
+    for rpc in ("PreviewRewind", "Rewind"):
+        with rejected("PERMISSION_DENIED", "team_rewind_too_wide"):
+            call(team.owner, rpc, moment=moment)
+        for folder_id in (team.folder_id, team.managers_folder_id):
+            call(team.owner, rpc, folder_id=folder_id, moment=moment)

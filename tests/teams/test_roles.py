@@ -194,8 +194,9 @@ def test_team_folders_cannot_be_moved_deleted_or_rewound_away(anna):
                 person.delete(folder_id)
         with rejected("PERMISSION_DENIED", "team_folder_fixed"):
             team.owner.delete(folder_id, permanent=True)
-    result = call(team.owner, "Rewind", moment=before)
-    assert (result.is_finished, result.left) == (True, 0)
+    for folder_id in (team.folder_id, team.managers_folder_id):
+        result = call(team.owner, "Rewind", moment=before, folder_id=folder_id)
+        assert (result.is_finished, result.left) == (True, 0)
     assert sorted(folder.folder_name for folder in team.owner.ls().folders) == ["Managers only", "Renamed"]
     assert anna.names(team.folder_id) == []
 

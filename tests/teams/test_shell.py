@@ -109,7 +109,8 @@ def test_team_option_takes_and_prints_the_same_paths_after_a_rename(team, top, m
     assert [item["path"] for item in manager.json(f"trash {as_team}")] == [path]
     assert manager(f"restore '{path}' {as_team} --reveal") == f"Restored {path}\n"
     assert manager.shell.output("cat", path) == b"one"
-    assert path in manager(f"rewind shared:{team.short_name} --to 1h --dry-run {as_team}")
+    assert path in manager(f"rewind '{top}' --to 1h --dry-run {as_team}")
+    assert "one at a time" in manager(f"rewind shared:{team.short_name} --to 1h --yes {as_team}", Exit.NOT_ALLOWED)
     assert manager.email in manager(f"history {as_team}")
     manager(f"storage {as_team}\nrm --permanent --yes '{path}' {as_team}")
     assert manager.ls(top) == ["Out"]

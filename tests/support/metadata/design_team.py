@@ -17,11 +17,11 @@ from support.metadata.office import LINK_POLICY
 class DesignTeam:
     """A team with storage and one manager. `owner` is that manager acting as the team."""
 
-    def __init__(self, database, manager):
+    def __init__(self, database, manager, name="Design"):
         self.db = database
-        created = database.run(teams.create, manager, "Design", visitor()).folders
+        created = database.run(teams.create, manager, name, visitor()).folders
         self.folder_id, self.managers_folder_id = created.folder_id, created.managers_folder_id
-        self.owner = database.run(acting.find_caller, manager, "design", may_be_closed=False)
+        self.owner = database.run(acting.find_caller, manager, name.lower(), may_be_closed=False)
         database.sql(f"UPDATE account SET quota_bytes = {GB} WHERE account_id = '{self.owner.account_id}'")
 
     def set_role(self, email, role):
