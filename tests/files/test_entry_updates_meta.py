@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.core.accounts.access_keys import AccessKeyOptions, KeyScope
+from cloudgrpc.core.accounts.access_keys import AccessKeyOptions
 from cloudgrpc.gateway.meta.accounts import access_key_auth, access_keys
 from cloudgrpc.gateway.meta.files import changes, copying, saves, trash, tree
 from cloudgrpc.gateway.meta.links import links
@@ -144,16 +143,15 @@ def test_save_that_returns_file_to_share_hides_versions_written_elsewhere(
 
 
 def test_save_that_deletes_the_document_in_another_folder_hides_what_was_written_there(
-    database: Meta, bob: Caller
+    database: Meta, alice: Caller, mount: Caller, bob: Caller
 ) -> None:
     # Without room for a copy of the document, the save only finishes when the editor deletes it.
-    owner = database.enroll(quota=35)
-    editor = replace(owner, key=KeyScope("key", "editor", is_confined=False, is_read_only=False))
-    folder_id = database.mkdir(owner, "Team")
-    database.run(sharing.share, owner, folder_id, bob.email, sharing.Terms("read", None))
-    file_id = database.put(owner, "report.txt", 10, parent_id=folder_id)
-    database.run(saves.move, editor, file_id, changes.MoveTarget("", "report.txt~"), LIMITS)
-    database.put(editor, "report.txt~", 11)
-    assert database.put(editor, "report.txt", 12, parent_id=folder_id) != file_id
-    database.run(saves.delete, editor, file_id, changes.NO_CONDITIONS, LIMITS)
+    database.sql(f"UPDATE account SET quota_bytes = 35 WHERE account_id = '{alice.account_id}'")
+    folder_id = database.mkdir(alice, "Team")
+    database.run(sharing.share, alice, folder_id, bob.email, sharing.Terms("read", None))
+    file_id = database.put(alice, "report.txt", 10, parent_id=folder_id)
+    database.run(saves.move, mount, file_id, changes.MoveTarget("", "report.txt~"), LIMITS)
+    database.put(mount, "report.txt~", 11)
+    assert database.put(mount, "report.txt", 12, parent_id=folder_id) != file_id
+    database.run(saves.delete, mount, file_id, changes.NO_CONDITIONS, LIMITS)
     assert visible_sizes(database, bob, file_id) == [12]

@@ -9,7 +9,7 @@ import pytest
 
 from cloudgrpc.client import history
 from cloudgrpc.client.session import Gateway, Session, client_words
-from cloudgrpc.errors import Exit
+from cloudgrpc.errors import Exit, WouldReveal
 from cloudgrpc.gateway.actions.files.rewinds import STEPS_PER_CALL
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.dav_client import DavClient
@@ -96,7 +96,7 @@ def test_shell_rewind_lists_skipped_files_and_options_include_them(idle_cluster,
     device("DELETE", "/trip/passport", 204)
     device("PUT", "/new.jpg", 201, "photo")
     shell.run_in_process("share", "member@example.org", "/trip")
-    output = shell.run_in_process("rewind", "/", "--to", "1h", "--yes", exit_code=15)
+    output = shell.run_in_process("rewind", "/", "--to", "1h", "--yes", exit_code=WouldReveal.exit_code)
     assert "nothing else to undo" not in output
     assert "--trash-photos): 1 (1 file, 5 B)\n  /new.jpg" in output
     assert "(add --reveal to rewind them): 1 (1 file, 7 B)\n  /trip/passport" in output
