@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 8ede29f8d135b2909f13dfd97f60d8bc7407db08be232733144256a99906a694
+# sha256 of the proto: e27d460be8dc4900d7153102721c9a578aae90f189cc8530370b8b706ac25f99

@@ -666,7 +666,6 @@ export interface SearchFilesResponse {
   success?: boolean;
   found?: FoundEntry[];
   nextPageToken?: string;
-  supportsWords?: boolean;
   supportsContents?: boolean;
   unreadCount?: number;
   hiddenCount?: number;
@@ -1403,7 +1402,6 @@ export interface UnshareFileRequest {
   sharedWithEmail?: string;
   scope?: string;
   preview?: boolean;
-  barRejoining?: boolean;
 }
 
 export interface UnshareFileResponse {
@@ -1412,8 +1410,6 @@ export interface UnshareFileResponse {
   removed?: ShareEntry[];
   removedCount?: number;
   keptAbove?: ShareEntry[];
-  keptInside?: ShareEntry[];
-  keptInsideCount?: number;
   links?: Audience;
 }
 
@@ -1900,7 +1896,6 @@ export interface TrashDuplicateResponse {
 
 export interface GetStorageTiersRequest {
   waitingBytes?: string;
-  showsCurrency?: boolean;
   forecastTierId?: string;
   forecastQuantity?: number;
 }
@@ -2076,7 +2071,6 @@ export interface PaymentRecord {
 
 export interface CheckPaymentStatusRequest {
   paymentId?: string;
-  showsCurrency?: boolean;
 }
 
 export interface CheckPaymentStatusResponse {
@@ -2092,7 +2086,6 @@ export interface CheckPaymentStatusResponse {
 export interface GetPaymentHistoryRequest {
   limit?: number;
   pageToken?: string;
-  showsCurrency?: boolean;
 }
 
 export interface GetPaymentHistoryResponse {
@@ -2149,7 +2142,6 @@ export interface PreviewVoucherResponse {
 
 export interface RedeemVoucherRequest {
   code?: string;
-  showsCurrency?: boolean;
 }
 
 export interface RedeemVoucherResponse {
