@@ -48,7 +48,7 @@ class TeamPerson:
 @dataclass
 class TeamFile:
     file_id: str
-    content: bytes
+    content: bytes = field(repr=False)
     is_private: bool
     is_deleted: bool = False
 

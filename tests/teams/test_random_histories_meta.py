@@ -20,8 +20,8 @@ from cloudgrpc.errors import CloudError, Missing
 from cloudgrpc.gateway.meta.db import now
 from cloudgrpc.gateway.meta.files import changes, rewinding, trash, tree, undo_log, versions
 from cloudgrpc.gateway.meta.sharing import sharing
+from support.metadata.design_team import DesignTeam
 from support.metadata.meta_database import LIMITS, Meta
-from teams.test_access_meta import DesignTeam
 
 if TYPE_CHECKING:
     from cloudgrpc.gateway.meta.accounts.accounts import Caller

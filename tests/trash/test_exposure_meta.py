@@ -16,13 +16,14 @@ from cloudgrpc.gateway.meta.accounts import access_keys
 from cloudgrpc.gateway.meta.clock.timestamp_repair import MaxDurations, TimestampRepair
 from cloudgrpc.gateway.meta.db import now
 from cloudgrpc.gateway.meta.files import changes, copying, files, kept_restores, rewinding, trash, tree, versions
+from cloudgrpc.gateway.meta.links import links
 from cloudgrpc.gateway.meta.models import DATABASE, new_id
 from cloudgrpc.gateway.meta.sharing import sharing
 from cloudgrpc.gateway.meta.teams import roles
 from support.metadata.backup_keys import add_backup_key, list_kept
+from support.metadata.design_team import DesignTeam
 from support.metadata.meta_database import KEEP, LIMITS
-from teams.test_access_meta import DesignTeam
-from trash.test_rewind_audiences_meta import ANYWHERE, publish, visible_sizes
+from trash.test_rewind_audiences_meta import ANYWHERE, POLICY, publish, visible_sizes
 from trash.test_rewind_meta import read_tree, rewind
 
 pytestmark = pytest.mark.quick
@@ -145,6 +146,27 @@ def test_folder_key_sees_previous_versions_as_a_member_would(database, team, ali
     assert [database.read(files.find_file, key, offer_id, number).size_bytes for number in (2, 3)] == [FINAL, DAMAGED]
     backup_key = replace(key, key=KeyScope("id", "restic", is_confined=True, is_read_only=False, is_for_backups=True))
     assert visible_sizes(database, backup_key, offer_id) == [DAMAGED, FINAL, DRAFT]
+
+
+@pytest.mark.parametrize("grant", ["link", "share", "key"])
+def test_version_replaced_in_managers_only_stays_hidden_when_access_is_turned_back_on(
+    database, team, alice, bob, grant
+):
+    folder_id = database.mkdir(alice, "Client", team.folder_id)
+    team.link(team.owner, folder_id)
+    share(database, team.owner, folder_id, bob)
+    key = add_folder_key(database, team.owner, folder_id)
+    team.move(folder_id, team.managers_folder_id)
+    file_id = add_edited_file(database, alice, folder_id)
+    if grant == "link":
+        database.run(links.change, team.owner, team.list_links()[0].link_id, {}, POLICY)
+        assert list_unseen(database, team.owner, file_id) == [DRAFT]
+    elif grant == "share":
+        share(database, team.owner, folder_id, bob)
+        assert visible_sizes(database, bob, file_id) == [FINAL]
+    else:
+        database.run(access_keys.resume, team.owner.account_id, "client")
+        assert visible_sizes(database, key, file_id) == [FINAL]
 
 
 def test_folder_key_does_not_hold_back_a_rewind(database, alice):

@@ -223,7 +223,7 @@ def _rewind_team(history: ModelHistory, *, reveal: bool, **target: str) -> set[s
         file.is_deleted = file.file_id not in tree
         if item := tree.get(file.file_id):
             file.content = model.contents[item.size_bytes]
-            file.is_private = item.path.startswith(f"{tree[model.top_ids[True]].path}/")
+            file.is_private = item.path.startswith("/private/")
             is_safe = file.is_private or (file.content in model.shown and not was.is_private)
             require(is_safe, 2, f"the rewind has turned {was} into {file}")
         if file != was:
@@ -233,8 +233,17 @@ def _rewind_team(history: ModelHistory, *, reveal: bool, **target: str) -> set[s
 
 
 def _list_tree(history: ModelHistory) -> trees.Tree:
+    """Return the team's live files."""
     team = _get_team(history)
-    return trees.from_gateway(history.drive, team.open_as_team(team.model.list_people("manager")[0]))
+    manager = team.sign_in(team.model.list_people("manager")[0])
+    tree = {}
+    folders = [(top_id, "/private" if is_private else "/team") for is_private, top_id in team.model.top_ids.items()]
+    for folder_id, path in folders:
+        listing = manager.ls(folder_id)
+        folders += [(folder.folder_id, f"{path}/{folder.folder_name}") for folder in listing.folders]
+        for file in listing.files:
+            tree[file.file_id] = trees.TreeItem(f"{path}/{file.filename}", folder_id, file.file_size)
+    return tree
 
 
 @step(0, focused=4)

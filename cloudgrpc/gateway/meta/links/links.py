@@ -38,6 +38,7 @@ from cloudgrpc.gateway.meta.links import albums, takedowns
 from cloudgrpc.gateway.meta.links.models import Album, Link
 from cloudgrpc.gateway.meta.models import new_id
 from cloudgrpc.gateway.meta.photos import video_copies
+from cloudgrpc.gateway.meta.sharing import exposure
 from cloudgrpc.gateway.meta.teams import link_creators, roles
 
 if TYPE_CHECKING:
@@ -231,6 +232,8 @@ def change(principal: Principal, link_id: str, overrides: TermOverrides, policy:
     Link.update(**asdict(options)).where(Link.link_id == link.link_id).execute()
     if resumes or not is_for_team:
         _resume(principal, link.link_id)
+        if link.is_suspended_by_move:
+            exposure.record_resumption(link.entry_id)
     # Record a revocation so that restoring a backup doesn't bring back the old terms.
     revocations.record(RevocationKind.LINK, link.link_id)
     # An expired or upload-only link wasn't showing anything. `reopened_at` lets rewinds and restores treat its visitors

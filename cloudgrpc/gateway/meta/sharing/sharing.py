@@ -35,7 +35,14 @@ from cloudgrpc.gateway.meta.links import invitation_limits
 from cloudgrpc.gateway.meta.links.invitation_limits import LimitKind
 from cloudgrpc.gateway.meta.models import new_id
 from cloudgrpc.gateway.meta.prepared import fetch_records
-from cloudgrpc.gateway.meta.sharing import contacts, folder_offers, share_names, share_tombstones, typed_addresses
+from cloudgrpc.gateway.meta.sharing import (
+    contacts,
+    exposure,
+    folder_offers,
+    share_names,
+    share_tombstones,
+    typed_addresses,
+)
 from cloudgrpc.gateway.meta.sharing.models import Share, is_unexpired
 from cloudgrpc.gateway.meta.teams import roles
 
@@ -277,6 +284,8 @@ def _save(
             permission=terms.permission, until_at=terms.until_at, is_suspended=False, is_suspended_by_move=False
         )
         change.where(Share.share_id == share_id).execute()
+        if existing.is_suspended_by_move:
+            exposure.record_resumption(entry.entry_id)
         # Record a revocation so that restoring a backup doesn't bring back the old terms.
         revocations.record(RevocationKind.SHARE, share_id)
     # An accepted share reaches the recipient's sync apps, so it needs a tombstone when it ends.
