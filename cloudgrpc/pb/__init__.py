@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: e27d460be8dc4900d7153102721c9a578aae90f189cc8530370b8b706ac25f99
+# sha256 of the proto: b0d3a1e514dab90efa483b8239be4ff1dfb7fdd1b5fcf2284a311395d30f8e1c

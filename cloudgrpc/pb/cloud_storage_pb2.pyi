@@ -1557,6 +1557,8 @@ Global___ResumeAccessKeyRequest: _TypeAlias = ResumeAccessKeyRequest  # noqa: Y0
 
 @_typing.final
 class ResumeAccessKeyResponse(_message.Message):
+    """The key as it is now. The links that it created stay suspended."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
