@@ -101,8 +101,9 @@ def make_numbered_name(name: str, number: int) -> str:
 
 def is_same_or_numbered(name: str, plain_name: str) -> bool:
     """Return whether a name is `plain_name`, with or without a number from `make_numbered_name`."""
-    numbers = re.findall(r"\(([0-9]+)\)", name)
-    return name == plain_name or any(name == make_numbered_name(plain_name, int(number)) for number in numbers)
+    return name == plain_name or any(
+        name == make_numbered_name(plain_name, int(number)) for number in re.findall(r"\(([0-9]+)\)", name)
+    )
 
 
 def _find_name_error(name: str) -> field_errors.FieldError | None:

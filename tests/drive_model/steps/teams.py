@@ -166,7 +166,7 @@ def _pick_writer_and_file(history: ModelHistory) -> tuple[str, TeamFile]:
     return name, file
 
 
-@step(0, focused=3)
+@step(0, focused=6)
 def rewind_team_and_undo(history: ModelHistory) -> None:
     """Rewind one of the team's folders and undo that, while other people go on working."""
     team = _get_team(history)
