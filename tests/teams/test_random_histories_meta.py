@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.core.accounts.teams import TeamRole
+from cloudgrpc.core.files.exposure import Audiences, Exposure
 from cloudgrpc.core.files.rewind_planner import RewindContext, RewindOptions, RewindPlanner
-from cloudgrpc.core.sharing.exposure import Audiences, Exposure
 from cloudgrpc.errors import CloudError, Missing
 from cloudgrpc.gateway.meta.db import now
 from cloudgrpc.gateway.meta.files import changes, rewinding, trash, tree, undo_log, versions

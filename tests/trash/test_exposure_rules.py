@@ -2,7 +2,7 @@
 
 import pytest
 
-from cloudgrpc.core.sharing.exposure import NEVER, Audiences, Consent, Exposure, Place, find_renamed_at
+from cloudgrpc.core.files.exposure import NEVER, Audiences, Consent, Exposure, Place, find_renamed_at
 
 pytestmark = pytest.mark.quick
 

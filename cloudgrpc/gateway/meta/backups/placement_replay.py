@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.notifications import ReturnedToManagersOnly
 from cloudgrpc.core.backups.placements import Placement, find_last_paths
+from cloudgrpc.core.files.exposure import Consent
 from cloudgrpc.core.files.folder_history import FolderHistoryChange
-from cloudgrpc.core.sharing.exposure import Consent
 from cloudgrpc.gateway.meta.accounts import notifications
 from cloudgrpc.gateway.meta.backups import revocations, team_placements
 from cloudgrpc.gateway.meta.backups.models import TeamPlacement

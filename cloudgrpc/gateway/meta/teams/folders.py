@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.accounts.teams import MANAGERS_FOLDER_NAME, shorten_address
 from cloudgrpc.core.files import paths
+from cloudgrpc.core.files.exposure import Consent
 from cloudgrpc.core.sharing.consent import ACCEPTED
-from cloudgrpc.core.sharing.exposure import Consent
 from cloudgrpc.errors import InvalidField
 from cloudgrpc.gateway.meta.accounts.models import AccessKey, Account
 from cloudgrpc.gateway.meta.files import actors, changes, entry_updates, tree
