@@ -115,6 +115,17 @@ def test_moving_file_onto_another_outside_linked_folder_revokes_link_access(
     assert link_revocations(database) == [(link_id, source_id)]
 
 
+def test_save_hides_the_version_that_was_deleted_before_the_folder_was_shared(
+    database: Meta, alice: Caller, mount: Caller, bob: Caller
+) -> None:
+    folder_id = database.mkdir(alice, "Team")
+    file_id = database.put(alice, "report.txt", 1, parent_id=folder_id)
+    database.run(saves.delete, mount, file_id, changes.NO_CONDITIONS, LIMITS, is_retry=True)
+    database.run(sharing.share, alice, folder_id, bob.email, sharing.Terms("read", None))
+    assert database.put(mount, "report.txt", 2, parent_id=folder_id) == file_id
+    assert visible_sizes(database, bob, file_id) == [2]
+
+
 def test_save_that_returns_file_to_share_hides_versions_written_elsewhere(
     database: Meta, alice: Caller, mount: Caller, bob: Caller
 ) -> None:
@@ -129,3 +140,18 @@ def test_save_that_returns_file_to_share_hides_versions_written_elsewhere(
     assert visible_sizes(database, bob, file_id) == [4]
     assert visible_sizes(database, alice, file_id) == [4, 3, 2, 1]
     database.check_consistency(alice)
+
+
+def test_save_that_deletes_the_document_in_another_folder_hides_what_was_written_there(
+    database: Meta, alice: Caller, mount: Caller, bob: Caller
+) -> None:
+    # Without room for a copy of the document, the save only finishes when the editor deletes it.
+    database.sql(f"UPDATE account SET quota_bytes = 35 WHERE account_id = '{alice.account_id}'")
+    folder_id = database.mkdir(alice, "Team")
+    database.run(sharing.share, alice, folder_id, bob.email, sharing.Terms("read", None))
+    file_id = database.put(alice, "report.txt", 10, parent_id=folder_id)
+    database.run(saves.move, mount, file_id, changes.MoveTarget("", "report.txt~"), LIMITS)
+    database.put(mount, "report.txt~", 11)
+    assert database.put(mount, "report.txt", 12, parent_id=folder_id) != file_id
+    database.run(saves.delete, mount, file_id, changes.NO_CONDITIONS, LIMITS)
+    assert visible_sizes(database, bob, file_id) == [12]

@@ -36,8 +36,12 @@ class Share(Table):
     # The share's name in the recipient's paths, reserved by a `ShareName` row.
     name = TextField(default="")
 
-    # Whether an admin suspended the share after a restore. A suspended share grants no access until it's resumed.
+    # A suspended share grants no access until it's resumed.
     is_suspended = BooleanField(default=False)
+
+    # Whether it's suspended because its entry moved to Managers only, and not by an admin after a restore. Only a
+    # manager can resume it.
+    is_suspended_by_move = BooleanField(default=False)
 
     # The recipient's response: one of the values in `core.sharing.consent`.
     consent = TextField(default=ACCEPTED)
@@ -45,10 +49,6 @@ class Share(Table):
     # The invitation link that the recipient joined through, which may no longer be active. "" if the owner added the
     # recipient directly.
     link_id = TextField(default="")
-
-    # When a rewind last hid the shared file's previous versions. Versions replaced before then are hidden. See
-    # `shared_versions.hide_previous`.
-    versions_since_at = BigIntegerField(default=0)
 
     # The address that the owner typed, if the recipient changed theirs before accepting. See `typed_addresses`.
     typed_email = TextField(null=True)
