@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: b0d3a1e514dab90efa483b8239be4ff1dfb7fdd1b5fcf2284a311395d30f8e1c
+# sha256 of the proto: 988b9136103386f1b0d26235be60f8901d057f0349d05f16bb761d6d31c96dfe

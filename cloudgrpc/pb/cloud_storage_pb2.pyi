@@ -11382,6 +11382,8 @@ Global___IssueGiftVoucherResponse: _TypeAlias = IssueGiftVoucherResponse  # noqa
 
 @_typing.final
 class RedeemVoucherRequest(_message.Message):
+    """Adds a voucher's storage to the caller's account."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int

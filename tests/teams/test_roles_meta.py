@@ -4,7 +4,14 @@ import pytest
 
 from cloudgrpc.core.accounts.access_keys import AccessKeyOptions
 from cloudgrpc.core.accounts.teams import TeamRole
-from cloudgrpc.errors import AccessKeyCreatorGone, LastTeamManager, NotTeamManager, TeamFolderFixed, TeamUnavailable
+from cloudgrpc.errors import (
+    AccessKeyCreatorGone,
+    AccessKeySuspended,
+    LastTeamManager,
+    NotTeamManager,
+    TeamFolderFixed,
+    TeamUnavailable,
+)
 from cloudgrpc.gateway.meta.accounts import access_key_auth, access_keys
 from cloudgrpc.gateway.meta.files import changes, tree
 from cloudgrpc.gateway.meta.teams import acting, members, roles, teams
@@ -109,4 +116,16 @@ def test_team_key_stops_working_when_its_creator_leaves(database, team, folders,
     set_role(database, team, bob, TeamRole.MANAGER)
     set_role(database, team, alice, None)
     with pytest.raises(AccessKeyCreatorGone):
+        database.run(access_key_auth.find, "digest")
+
+
+def test_team_key_stops_working_when_its_folder_moves_to_managers_only(database, team, folders, alice):
+    scans_id = database.mkdir(team, "Scans", folders.folder_id)
+    options = AccessKeyOptions("scanner", folder=database.run(tree.resolve_entry, team, scans_id).owner_names)
+    manager = database.run(roles.find_manager, team.email, alice.email)
+    database.run(access_keys.create, team.account_id, options, "digest", LIMITS, manager=manager)
+    assert database.run(access_key_auth.find, "digest").root_id == scans_id
+
+    database.run(changes.move, team, scans_id, changes.MoveTarget(folders.managers_folder_id), LIMITS)
+    with pytest.raises(AccessKeySuspended):
         database.run(access_key_auth.find, "digest")

@@ -332,14 +332,14 @@ class AccessSuspendedByMove(Notification):
     words = "“{name}” is now in Managers only."
     more = (
         "[ Suspended links to: {links}.]",
-        "[ Suspended people: {people}.]",
+        "[ People whose access was suspended: {people}.]",
         "[ Suspended access keys: {keys}.]",
         "[ Removed from links to several items: {selected}.]",
     )
     page = "/shared?by=me"
     subject = "Access was suspended after a move to Managers only"
     closing = (
-        "This keeps confidential files private. You can turn each link or person back on under Manage team, then "
+        "This keeps confidential files private. You can turn each link or share back on under Manage team, then "
         "Links, and each key under Access keys."
     )
     name: str

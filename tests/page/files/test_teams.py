@@ -197,7 +197,7 @@ def test_manager_turns_access_back_on_after_a_move_to_managers_only(shop, awa, v
     expect(tab.page.locator(".mark.public")).to_have_count(0)
     review(tab, "suspended-panel")
     tab.press("Turn back on")
-    tab.sees("This folder is in Managers only. The link will also open anything that is added to it.")
+    tab.sees("This folder is in Managers only. The link will also give access to anything added to it later.")
     expect(panel(tab)).to_contain_text(ben.email)
     expect(panel(tab)).to_contain_text(tab.say("No longer has this access, but may still have the link"))
     review(tab, "resume-link")

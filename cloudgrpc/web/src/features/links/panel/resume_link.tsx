@@ -59,8 +59,8 @@ function ResumeQuestion({ link, resume, close }: { link: LinkInfo; resume: Resum
           <p>
             {t(
               isFolder
-                ? "This folder is in Managers only. The link will also open anything that is added to it."
-                : "This file is in Managers only. The link will also open any later version.",
+                ? "This folder is in Managers only. The link will also give access to anything added to it later."
+                : "This file is in Managers only. The link will also give access to any future versions.",
             )}
           </p>
         </div>
