@@ -27,9 +27,7 @@ SETTINGS = {
     "web_public_url": "https://drive.example.org",
     "drive_trash_days": 36_000,
     "drive_upload_days": 36_000,
-    "cluster_heartbeat_s": 0.3,
-    "upkeep_round_s": 0.3,
-    "upkeep_inventory_s": 0.5,
+    "cluster_heartbeat_s": 1,
 }
 NODES = ("node1", "node2")
 
@@ -70,7 +68,11 @@ def start(cluster):
 
 
 def reopen(cluster):
-    cluster.wait(lambda: not admin_json(cluster, "reconcile")["nodes_waiting"], what="all nodes compared")
+    def are_nodes_compared():
+        cluster.run_round("inventories")
+        return not admin_json(cluster, "reconcile")["nodes_waiting"]
+
+    cluster.wait(are_nodes_compared, what="all nodes compared")
     # The sandbox that took the archive's payments is gone, so they can't be checked.
     admin(cluster, "reconcile", "--open", "--force", "--yes")
 
