@@ -14,7 +14,6 @@ a limit, because a future value has only the following effect:
     Version.created_at          takes up one hourly, daily or weekly slot among the extra versions
     FreedName.vacated_at        makes a save create a new file, or continue the old one once the clock reaches it
     FormerState.ended_at, FormerState.created_at, Rewind.target_at make a rewind undo more, as its preview shows
-    FormerState.deleted_at      is only as wrong as FormerState.ended_at
     Link.reopened_at, AlbumMember.added_at make a rewind withhold more, as its preview also shows
     RewindHold.held_at          protects nothing until its hold ends
     DisplacedEntry.trashed_at, DisplacedEntry.restored_at let a restored entry follow its folder for longer
@@ -92,7 +91,7 @@ from cloudgrpc.gateway.meta.accounts.models import (
 )
 from cloudgrpc.gateway.meta.backups.models import AbandonedTimeline, Backup, ChangeLog, NodeBackup
 from cloudgrpc.gateway.meta.files import folder_copies
-from cloudgrpc.gateway.meta.files.models import Arrival, Entry, Rewind, RewindHold, Version
+from cloudgrpc.gateway.meta.files.models import Arrival, Entry, FormerState, Rewind, RewindHold, Version
 from cloudgrpc.gateway.meta.jobs import queue
 from cloudgrpc.gateway.meta.jobs.models import Job
 from cloudgrpc.gateway.meta.links.models import Link, LinkDownload
@@ -200,8 +199,11 @@ class TimestampRepair:
         Share.created_at, Share.until_at, Link.created_at, Link.until_at, AccessKey.created_at, AccessKey.until_at.
 
         A future Arrival.arrived_at would hide versions that members have seen. A future Version.replaced_at would show
-        a version to people who get access later, so it goes back to the last time that's known to be safe.
+        a version to people who get access later, so it goes back to the last time that's known to be safe. A name
+        must end before the shares, links and arrivals that now start here, so FormerState.deleted_at says that it did.
         """
+        shown_until = fn.COALESCE(FormerState.deleted_at, FormerState.ended_at)
+        FormerState.update(deleted_at=now - 1).where(shown_until > now + SLACK_US).execute()
         Arrival.update(arrived_at=now).where(Arrival.arrived_at > now + SLACK_US).execute()
         last_safe_at = Case(None, [(Version.created_at < now, Version.created_at)], 0)
         Version.update(replaced_at=last_safe_at).where(Version.replaced_at > now + SLACK_US).execute()
@@ -317,10 +319,11 @@ def _build_lifetime_limits(max_durations: MaxDurations) -> list[TimestampLimit]:
         TimestampLimit(IncomingTransaction.auto_confirmed_at),
         # Later claims wouldn't raise an alert.
         TimestampLimit(LastClaim.claimed_at),
-        # The trash would be emptied late.
-        TimestampLimit(Entry.trashed_at),
+        # The trash would be emptied late. A deletion must also precede the shares, links and arrivals that
+        # `clamp_promised` moves to the current time, or it would count as shown to them.
+        TimestampLimit(Entry.trashed_at, -1),
         # What a backup key deleted would be kept for too long.
-        TimestampLimit(Entry.kept_at, rows=Entry.kept_bytes.is_null(False)),
+        TimestampLimit(Entry.kept_at, -1, rows=Entry.kept_bytes.is_null(False)),
         # A share that has ended would be listed for too long.
         TimestampLimit(ShareName.ended_at),
         # An offer would stay open for too long.

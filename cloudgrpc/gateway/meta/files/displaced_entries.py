@@ -60,4 +60,4 @@ def pop_for_folder(principal: Principal, folder_id: str) -> list[DisplacedEntry]
         DisplacedEntry.delete().where(DisplacedEntry.entry.in_([entry.entry_id for entry in entries])).execute()
     if len(entries) == FOLLOWERS_PER_STEP:
         continuations.add(Step.MOVE_FOLLOWERS, principal.account_id, folder_id)
-    return [entry for entry in entries if not undo_log.filter_changed([entry.entry_id], entry.restored_at + 1)]
+    return [entry for entry in entries if not undo_log.has_changed(entry.entry_id, entry.restored_at + 1)]
