@@ -252,6 +252,24 @@ def test_kept_draft_is_not_restored_into_a_link_that_its_file_arrived_in_later(d
     assert visible_sizes(database, alice, file_id) == [FINAL]
 
 
+def test_draft_that_is_kept_after_its_file_arrived_in_a_link_is_not_restored_there(database, alice):
+    public_id = add_public_folder(database, alice)
+    move(database, alice, add_edited_file(database, alice), public_id, "final")
+    ((draft_id,),) = database.rows("SELECT version_id FROM version WHERE number = 1")
+    database.run(changes.delete_versions, alice.account_id, [draft_id], is_kept=True)
+    (item,) = list_kept(database, alice)
+    assert database.run(kept_restores.restore, alice, item.entry_id, ANYWHERE, LIMITS) == "/final"
+
+
+def test_member_does_not_get_the_drafts_of_a_file_that_is_restored_into_their_share(database, alice, bob):
+    folder_id = database.mkdir(alice, "shared")
+    share(database, alice, folder_id, bob)
+    file_id = add_edited_file(database, alice)
+    database.run(changes.trash, alice, file_id)
+    database.run(trash.restore, alice, file_id, trash.RestoreTarget(folder_id, reveals=True), LIMITS)
+    assert visible_sizes(database, bob, file_id) == [FINAL]
+
+
 def test_copy_of_a_version_is_not_dated_like_its_original(database, alice):
     file_id = add_edited_file(database, alice)
     database.run(versions.restore, alice, file_id, 1, None, KEEP)
@@ -279,6 +297,23 @@ def test_version_replaced_while_the_clock_was_ahead_stays_hidden_from_later_memb
 
 
 # What comes back
+
+
+def test_draft_comes_back_when_the_same_step_takes_its_file_out_of_a_link(database, alice):
+    public_id = add_public_folder(database, alice)
+    file_id = database.put(alice, "plan", DRAFT)
+    restore_point = database.run(now)
+    database.put(alice, "plan", FINAL)
+    move(database, alice, file_id, public_id)
+    assert rewind(database, alice, "", restore_point) == {"moved": ["/plan"], "reverted": ["/plan"]}
+
+
+def test_second_share_does_not_hide_the_versions_that_a_member_has_seen(database, alice, bob):
+    folder_id = database.mkdir(alice, "shared")
+    share(database, alice, folder_id, bob)
+    file_id = add_edited_file(database, alice, folder_id)
+    share(database, alice, file_id, bob)
+    assert visible_sizes(database, bob, file_id) == [FINAL, DRAFT]
 
 
 def test_item_moved_out_of_a_link_stays_out_but_is_repaired(database, alice):
