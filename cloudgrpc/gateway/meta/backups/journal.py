@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.backups.backup_format import BackupHeader, BackupTableHeading, TableRows
 from cloudgrpc.core.backups.change_log import REMOVED_PREFIX
-from cloudgrpc.gateway.meta.accounts.models import Account, AdminKey, SignUpChange, SiteSetting
+from cloudgrpc.gateway.meta.accounts.models import AccessKey, Account, AdminKey, SignUpChange, SiteSetting
 from cloudgrpc.gateway.meta.backups import backup, restoring
 from cloudgrpc.gateway.meta.backups.models import InvitationLimit, RetiredShare, Revocation, TeamPlacement
 from cloudgrpc.gateway.meta.db import rows
@@ -62,6 +62,7 @@ KEY_COLUMNS: dict[type[Table], tuple[str, ...]] = {
     InvitationLimit: ("folder_id", "account_id", "email_hash", "kind"),
     RetiredShare: ("account_id", "folder_id", "share_id"),
     TeamPlacement: ("entry_id",),
+    AccessKey: ("key_id",),
 }
 
 # The tables whose changes are replayed. Rows from the other tables are only used to apply those changes.

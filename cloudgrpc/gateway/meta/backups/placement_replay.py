@@ -1,7 +1,7 @@
 """After a restore, move whatever was last in a team's Managers only folder back there.
 
 Nothing is ever moved out, because the restored files may be older than the ones that a manager published. For the same
-reason, nothing is moved into a folder that has a link, share or key.
+reason, nothing is moved into a folder that has a link, share or key. Whatever a move suspended is suspended again.
 """
 
 from __future__ import annotations
@@ -15,11 +15,14 @@ from cloudgrpc.core.backups.placements import Placement, find_last_paths
 from cloudgrpc.core.files.exposure import Consent
 from cloudgrpc.core.files.folder_history import FolderHistoryChange
 from cloudgrpc.gateway.meta.accounts import notifications
+from cloudgrpc.gateway.meta.accounts.models import AccessKey
 from cloudgrpc.gateway.meta.backups import revocations, team_placements
 from cloudgrpc.gateway.meta.backups.models import TeamPlacement
 from cloudgrpc.gateway.meta.db import rows
 from cloudgrpc.gateway.meta.files import actors, changes, entry_updates, tree
 from cloudgrpc.gateway.meta.files.entry_updates import MoveEntry, RestoreEntry
+from cloudgrpc.gateway.meta.links.models import Link
+from cloudgrpc.gateway.meta.sharing.models import Share
 from cloudgrpc.gateway.meta.teams import managers_only, roles
 
 if TYPE_CHECKING:
@@ -28,6 +31,9 @@ if TYPE_CHECKING:
     from cloudgrpc.gateway.meta.backups.journal import JournalRecords, Row
     from cloudgrpc.gateway.meta.files.actors import Actor
     from cloudgrpc.gateway.meta.files.tree import AccessibleEntry
+    from cloudgrpc.gateway.meta.models import Table
+
+TABLES = (TeamPlacement, Link, Share, AccessKey)
 
 
 def replay(records: JournalRecords, *, unseen_after_at: int = 0) -> int:
@@ -40,10 +46,12 @@ def replay(records: JournalRecords, *, unseen_after_at: int = 0) -> int:
     for row in records.rows[TeamPlacement].values():
         if row["recorded_at"] > oldest_at:
             rows_by_team[row["account_id"]].append(row)
-    return sum(_replay_team(team_id, rows_by_team[team_id], unseen_after_at) for team_id in sorted(rows_by_team))
+    return sum(
+        _replay_team(team_id, rows_by_team[team_id], records, unseen_after_at) for team_id in sorted(rows_by_team)
+    )
 
 
-def _replay_team(team_id: str, later_rows: Sequence[Row], unseen_after_at: int) -> int:
+def _replay_team(team_id: str, later_rows: Sequence[Row], records: JournalRecords, unseen_after_at: int) -> int:
     team = actors.find(team_id)
     folders = roles.find_folders(team_id)
     if team is None or folders is None:
@@ -60,7 +68,28 @@ def _replay_team(team_id: str, later_rows: Sequence[Row], unseen_after_at: int) 
         if is_newer or is_unseen:
             placements[row["entry_id"]] = Placement(tuple(row["folder_ids"].split()), row["recorded_at"])
             has_news = True
-    return _return_all(team, folders.managers_folder_id, placements) if has_news else 0
+    if not has_news:
+        return 0
+    count = _return_all(team, folders.managers_folder_id, placements)
+    _suspend_again(team_id, records)
+    return count
+
+
+def _suspend_again(team_id: str, records: JournalRecords) -> None:
+    """Suspend what the team's later moves had suspended.
+
+    Repeating the moves isn't enough: an entry may have been in Managers only already, or have left it again, and
+    someone who is a manager in the backup may have been demoted before the move.
+    """
+
+    def list_ids(table: type[Table], column: str) -> list[str]:
+        return [key for key, row in records.rows[table].items() if row["account_id"] == team_id and row[column]]
+
+    managers_only.suspend(
+        link_ids=list_ids(Link, "is_suspended_by_move"),
+        share_ids=list_ids(Share, "is_suspended_by_move"),
+        key_ids=list_ids(AccessKey, "is_suspended"),
+    )
 
 
 def _load_placements(team_id: str) -> dict[str, Placement]:

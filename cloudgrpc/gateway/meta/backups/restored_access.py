@@ -20,7 +20,6 @@ from cloudgrpc.errors import BackupAwaited, BackupUnreadable, NotRestored
 from cloudgrpc.gateway.meta.accounts import overcommit, users, waiting_time
 from cloudgrpc.gateway.meta.accounts.models import Account
 from cloudgrpc.gateway.meta.backups import backup, journal, placement_replay, restoring, sign_up_replay
-from cloudgrpc.gateway.meta.backups.models import TeamPlacement
 from cloudgrpc.gateway.meta.db import locked, now, rows
 from cloudgrpc.gateway.meta.events import events
 from cloudgrpc.gateway.meta.files import tree
@@ -100,7 +99,7 @@ class LaterBackup:
 
     header: BackupHeader
     rows: dict[str, dict[str, Row]]
-    # Only `TeamPlacement` and the tables in `sign_up_replay.TABLES`.
+    # Only the tables in `sign_up_replay.TABLES` and `placement_replay.TABLES`.
     records: journal.JournalRecords
 
 
@@ -173,7 +172,9 @@ def read_later_backup(file: BinaryIO) -> LaterBackup:
     header = None
     by_table: dict[str, dict[str, Row]] = {table: {} for table in TERMS}
     records = journal.JournalRecords()
-    replayed_tables = {backup.get_table_name(table): table for table in (*sign_up_replay.TABLES, TeamPlacement)}
+    replayed_tables = {
+        backup.get_table_name(table): table for table in (*sign_up_replay.TABLES, *placement_replay.TABLES)
+    }
     for part in old_backups.convert(restoring.read_parts(file), [*journal.KEY_COLUMNS, AlbumMember]):
         if isinstance(part, BackupHeader):
             header = part

@@ -11,7 +11,7 @@ from collections import defaultdict
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from peewee import SQL, ModelUpdate, SelectBase
+from peewee import SQL, ModelSelect, ModelUpdate, SelectBase
 
 from cloudgrpc.core.accounts.notifications import AccessSuspendedByMove, MovedOutOfManagersOnly, MovedToManagersOnly
 from cloudgrpc.core.files.temporary_names import is_temporary
@@ -87,6 +87,13 @@ def is_opened(entry_ids: Sequence[str]) -> bool:
     return any(not access.is_suspended for access in _list_access_to(entry_ids))
 
 
+def suspend(*, link_ids: Sequence[str], share_ids: Sequence[str], key_ids: Sequence[str]) -> None:
+    """Suspend links, shares and keys until a manager turns them back on. Their drive must be locked."""
+    for suspend_all, ids in ((_suspend_links, link_ids), (_suspend_shares, share_ids), (_suspend_keys, key_ids)):
+        if ids:
+            suspend_all(ids)
+
+
 def _suspend_access(entry_id: str, destination: AccessibleEntry) -> None:
     (entry,) = tree.list_stored([entry_id])
     found = _find_in_folder(entry.account_id, entry_id) if entry.kind == "folder" else _list_access_to([entry_id])
@@ -94,17 +101,17 @@ def _suspend_access(entry_id: str, destination: AccessibleEntry) -> None:
     if not working:
         return
     # A manager's other shares give them nothing more, and end with their role.
-    manager_emails = {manager.email for manager in roles.list_managers(destination.owner_email)}
+    manager_emails = [manager.email for manager in roles.list_managers(destination.owner_email)]
+    spared_ids = set(_list_share_ids(entry.account_id, manager_emails))
     by_kind = defaultdict[str, list[_Access]](list)
     for access in working:
-        if not (access.kind == "share" and access.name in manager_emails):
+        if access.access_id not in spared_ids:
             by_kind[access.kind].append(access)
     if not by_kind:
         return
 
-    for kind, suspend in (("link", _suspend_links), ("share", _suspend_shares), ("key", _suspend_keys)):
-        if by_kind[kind]:
-            suspend([access.access_id for access in by_kind[kind]])
+    link_ids, share_ids, key_ids = ([each.access_id for each in by_kind[kind]] for kind in ("link", "share", "key"))
+    suspend(link_ids=link_ids, share_ids=share_ids, key_ids=key_ids)
     selected = by_kind["selection"]
     for album_id in sorted({access.access_id for access in selected}):
         albums.remove_members(album_id, [access.entry_id for access in selected if access.access_id == album_id])
@@ -167,6 +174,11 @@ def _list_access_in_drive(team_id: str) -> SelectBase:
         keys=AccessKey.account == team_id,
         selections=Album.account == team_id,
     )
+
+
+@prepared.rows(str)
+def _list_share_ids(team_id: str, emails: Sequence[str]) -> ModelSelect[Share]:
+    return Share.select(Share.share_id).where(Share.account == team_id, Share.email.in_(emails))
 
 
 @prepared.change
