@@ -209,8 +209,8 @@ def create_replacement(ended: Link, owner: Principal, entry_id: str, *, digest: 
 def change(principal: Principal, link_id: str, overrides: TermOverrides, policy: LinkPolicy) -> ListedLink:
     """Update the terms in `overrides`, keep the others, and resume the link if it's suspended.
 
-    A team's link may now open confidential files, so it's only resumed without `overrides`, never as a side effect. If
-    its creator has lost access, it then depends on the manager who resumed it.
+    A team's link may now open confidential files, so it's only resumed without `overrides`, never as a side effect,
+    and not by a sync app. If its creator has lost access, it then depends on the manager who resumed it.
 
     Raises: LinkUnknown, InvalidField, LinkTooLong, FolderTransferRunning unless the change only restricts access.
     """
@@ -223,7 +223,7 @@ def change(principal: Principal, link_id: str, overrides: TermOverrides, policy:
             field="access", reason="can't change a public link to an invitation link, or the other way round"
         )
     is_for_team = is_team_address(link.owner_email)
-    resumes = link.state == "suspended" and not (is_for_team and overrides)
+    resumes = link.state == "suspended" and not (is_for_team and (overrides or principal.key))
     if options == link.terms and not resumes:
         return link
     only_restricts = not resumes and intersect_link_options(link.terms, options) == options

@@ -161,13 +161,14 @@ def share(
     """Share an entry and everything in it, or update and resume an existing share. Return the share ID.
 
     With `notify`, email the recipient if the share is new. `expected_id` is the share that a client is showing, so that
-    a stale role menu can't bring back a removed member. A team's manager becomes a viewer or an editor.
+    a stale role menu can't bring back a removed member, or one whom a move to Managers only has suspended: with
+    `expected_id`, only unchanged terms resume that share. A team's manager becomes a viewer or an editor.
 
     Raises: Missing, OwnerOnly, InvalidField (for the root folder, or an expiry time in the past), TooManyShares,
     ShareUnknown.
     """
     entry = _get_shareable_entry(principal, entry_id, terms)
-    share_id, is_new = create_or_update(principal, entry, email, terms)
+    ((share_id, is_new),) = _create_or_update_all(principal, entry, {email: terms}, is_role_change=bool(expected_id))
     if expected_id and share_id != expected_id:
         # This rolls back the change.
         raise ShareUnknown(what="This share")
@@ -193,7 +194,9 @@ def share_with_all(
     email each new recipient.
     """
     entry = _get_shareable_entry(principal, entry_id, terms)
-    current = list(Share.select().where(Share.entry.in_(entry.path_ids), Share.email.in_(emails), _is_active()))
+    # Someone whom a move to Managers only has suspended gets the new terms, because their old ones may allow more.
+    is_current = Share.entry.in_(entry.path_ids) & _is_active() & ~Share.is_suspended_by_move
+    current = list(Share.select().where(is_current, Share.email.in_(emails)))
     own_terms = {
         each.email: Terms(each.permission, each.until_at) for each in current if each.entry_id == entry.entry_id
     }
@@ -226,7 +229,12 @@ def create_or_update(
 
 
 def _create_or_update_all(
-    principal: Principal, entry: AccessibleEntry, terms_by_email: Mapping[str, Terms], *, link_id: str = ""
+    principal: Principal,
+    entry: AccessibleEntry,
+    terms_by_email: Mapping[str, Terms],
+    *,
+    link_id: str = "",
+    is_role_change: bool = False,
 ) -> list[tuple[str, bool]]:
     """Do `create_or_update` for each address. Whatever reads all of an entry's or owner's shares is only done once."""
     emails = list(terms_by_email)
@@ -244,13 +252,23 @@ def _create_or_update_all(
     if new_count:
         _check_share_limit(entry, new_count)
     return [
-        (_save(principal, entry, email, terms, existing.get(email), link_id=link_id), email not in existing)
+        (
+            _save(principal, entry, email, terms, existing.get(email), link_id=link_id, is_role_change=is_role_change),
+            email not in existing,
+        )
         for email, terms in terms_by_email.items()
     ]
 
 
 def _save(
-    principal: Principal, entry: AccessibleEntry, email: str, terms: Terms, existing: Share | None, *, link_id: str
+    principal: Principal,
+    entry: AccessibleEntry,
+    email: str,
+    terms: Terms,
+    existing: Share | None,
+    *,
+    link_id: str,
+    is_role_change: bool,
 ) -> str:
     """Write a share that has passed its checks, and return its ID."""
     if entry.is_folder and not link_id:
@@ -278,13 +296,15 @@ def _save(
         if existing.typed_email and not link_id:
             # The owner has learnt the new address.
             Share.update(typed_email=None).where(Share.share_id == share_id).execute()
-        if Terms(existing.permission, existing.until_at) == terms and not existing.is_suspended:
+        has_same_terms = Terms(existing.permission, existing.until_at) == terms
+        if has_same_terms and not existing.is_suspended:
             return share_id
+        stays_off = bool(existing.is_suspended_by_move) and is_role_change and not has_same_terms
         change = Share.update(
-            permission=terms.permission, until_at=terms.until_at, is_suspended=False, is_suspended_by_move=False
+            permission=terms.permission, until_at=terms.until_at, is_suspended=stays_off, is_suspended_by_move=stays_off
         )
         change.where(Share.share_id == share_id).execute()
-        if existing.is_suspended_by_move:
+        if existing.is_suspended_by_move and not stays_off:
             exposure.record_resumption(entry.entry_id)
         # Record a revocation so that restoring a backup doesn't bring back the old terms.
         revocations.record(RevocationKind.SHARE, share_id)
