@@ -56,8 +56,9 @@ class DavResources:
     async def add_extras(
         self, caller: Caller, resources: Sequence[DavResource], extra_fields: ExtraResourceFields
     ) -> None:
-        needs_team_names = extra_fields.team_names and any(resource.team for resource in resources)
-        if extra_fields.checksums or extra_fields.favourites or extra_fields.links or needs_team_names:
+        has_team_fields = extra_fields.team_names or extra_fields.team_permissions
+        needs_teams = has_team_fields and any(resource.team for resource in resources)
+        if extra_fields.checksums or extra_fields.favourites or extra_fields.links or needs_teams:
             await self._db.read(app_queries.add_extras, caller, resources, extra_fields)
 
     async def describe_written(self, caller: Caller, entry_id: str) -> WrittenEntry:

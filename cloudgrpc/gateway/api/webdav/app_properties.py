@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 
 FAVOURITE = f"{OC}favorite"
 OWNER_NAME = f"{OC}owner-display-name"
+PERMISSIONS = f"{OC}permissions"
 SHARE_TYPES = f"{OC}share-types"
 DIMENSIONS = f"{NC}metadata-photos-size"
 SHAREES = f"{NC}sharees"
@@ -72,8 +73,7 @@ def _get_permissions(resource: DavResource, dav: DavRequest) -> str:
     # The root of the user's drive and the root of a share can't be deleted, renamed or moved.
     top_depth = 0 if is_own else SHARE_DEPTH
     if len(resource.names) > top_depth:
-        # A team's editors can create links too.
-        if (is_own or resource.team) and key is not None and key.is_for_device:
+        if (is_own or resource.can_link_for_team) and key is not None and key.is_for_device:
             letters += "R"
         letters += "DNV"
     elif resource.is_tombstone:
@@ -127,7 +127,7 @@ LIVE: dict[str, Callable[[DavResource, DavRequest], object]] = {
     "{DAV:}getlastmodified": _get_last_modified,
     f"{OC}id": lambda resource, _: format_id(resource.number, resource.names, is_own=resource.permission == "own"),
     f"{OC}fileid": lambda resource, _: resource.number,
-    f"{OC}permissions": _get_permissions,
+    PERMISSIONS: _get_permissions,
     f"{OC}size": lambda resource, _: resource.size_bytes,
     f"{OC}data-fingerprint": lambda resource, _: resource.fingerprint or None,
     f"{OC}owner-id": lambda resource, dav: _get_owner(resource, dav.caller.account_id),

@@ -120,6 +120,7 @@ def get_requested_extras(requested: RequestedProperties) -> ExtraResourceFields:
         favourites=app_properties.FAVOURITE in names,
         links=has_links,
         team_names=app_properties.OWNER_NAME in names,
+        team_permissions=app_properties.PERMISSIONS in names,
     )
 
 

@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 
     from peewee import ModelSelect
 
+    from cloudgrpc.core.webdav.conditions import Names
     from cloudgrpc.gateway.meta.accounts.accounts import Caller
     from cloudgrpc.gateway.meta.webdav.read_operations import DavResource
 
@@ -37,6 +38,7 @@ class ExtraResourceFields:
     favourites: bool
     links: bool
     team_names: bool
+    team_permissions: bool
 
 
 @dataclass(frozen=True)
@@ -76,6 +78,20 @@ def _add_team_extras(caller: Caller, resources: Sequence[DavResource], extra_fie
         query = _select_visible_links(list(editable), now()).where(link_creators.is_created_by(caller.email))
         for (entry_id,) in rows(query):
             editable[entry_id].has_link = True
+    if extra_fields.team_permissions:
+        # Everything in a share is in the same one of the team's two folders.
+        by_share: dict[Names, bool] = {}
+        for entry_id, resource in editable.items():
+            share_path = resource.names[:3]
+            if share_path not in by_share:
+                by_share[share_path] = _can_link(caller, entry_id)
+            resource.can_link_for_team = by_share[share_path]
+
+
+def _can_link(caller: Caller, entry_id: str) -> bool:
+    with suppress(Missing):
+        return bool(link_creators.find_editor_share_id(caller.email, tree.resolve_entry(caller, entry_id).path_ids))
+    return False
 
 
 def get_entry_id(resource: DavResource) -> str:

@@ -66,10 +66,11 @@ class DavResource:
     usage: StorageUsage | None = None
     # Set only on request, and only for files.
     checksums: str = ""
-    # This field and the next two are set only on request.
+    # This field and the next three are set only on request.
     is_favourite: bool = False
     has_link: bool = False
     team_name: str = ""
+    can_link_for_team: bool = False
     # Same values as in `AccessibleEntry`, or "" for a virtual folder.
     permission: str = ""
     # The `Entry.entry_number`. Virtual folders also have a number.
