@@ -138,6 +138,28 @@ def test_changing_a_suspended_team_link_does_not_turn_it_back_on(team, anna, fol
     assert (changed.label, changed.is_suspended_by_move, is_link_open(link)) == ("old", True, False)
 
 
+def test_sync_app_cannot_turn_a_link_back_on(team, anna, folder_id, top):
+    app, shares = SyncAppClient(anna, for_device=True), "/apps/files_sharing/api/v1/shares"
+    share_id = app.ocs("POST", shares, path=f"{top}/Clients", shareType=3)["id"]
+    anna.move(folder_id, team.managers_folder_id)
+    app.ocs("PUT", f"{shares}/{share_id}", note="")
+    assert [link.state for link in team.owner.links()] == ["suspended"]
+
+
+def test_sync_app_only_offers_links_to_those_who_can_create_them(team, anna, folder_id, private):
+    payroll_id = anna.mkdir("Payroll", team.managers_folder_id)
+    outsider, editor = new_user(anna.cluster), team.add(new_user(anna.cluster))
+    for entry_id in (folder_id, payroll_id):
+        anna.upload("a.txt", b"a", folder=entry_id)
+        for person in (outsider, editor):
+            add_outsider(team, entry_id, person=person)
+    paths = [f"/shared/{team.short_name}/{name}/a.txt" for name in ("Clients", "Payroll")]
+    for person, expected in ((outsider, [False, False]), (editor, [True, False])):
+        app = SyncAppClient(person, for_device=True)
+        assert ["R" in app.details(path)["oc:permissions"] for path in paths] == expected
+    assert "R" in SyncAppClient(anna, for_device=True).details(f"{private}/Payroll/a.txt")["oc:permissions"]
+
+
 def test_link_that_was_turned_back_on_names_its_creator_and_depends_on_the_manager(team, anna, folder_id):
     ben, carl = team.add(new_user(anna.cluster)), team.add(new_user(anna.cluster), "manager")
     link = ben.link(anna.upload("rates.txt", b"rates", folder=folder_id).file_id)

@@ -5,23 +5,28 @@ from contextlib import contextmanager
 
 import pytest
 
+from cloudgrpc.core.accounts.access_keys import AccessKeyOptions
 from cloudgrpc.core.accounts.teams import TeamRole
 from cloudgrpc.core.backups.placements import Placement, find_last_paths
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.gateway.meta.backups import restored_access, revocation_replay, revocations
+from cloudgrpc.gateway.meta.accounts import access_keys
+from cloudgrpc.gateway.meta.backups import backup, restored_access, restoring, revocation_replay, revocations
 from cloudgrpc.gateway.meta.db import now
-from cloudgrpc.gateway.meta.files import changes, trash
+from cloudgrpc.gateway.meta.files import changes, saves, trash, tree
 from cloudgrpc.gateway.meta.links import links
+from cloudgrpc.gateway.meta.links.models import Link
 from cloudgrpc.gateway.meta.models import new_id
 from cloudgrpc.gateway.meta.sharing import sharing
-from support.metadata.backups import another_database, back_up, find_faults, journal_records, read_records, restore
+from support.metadata.backups import another_database, back_up, find_faults, journal_records, read_records
 from support.metadata.design_team import DesignTeam
+from support.metadata.large_folder import clone_statements
 from support.metadata.meta_database import LIMITS
 from support.metadata.office import LINK_POLICY
 
 pytestmark = pytest.mark.quick
 
 READ = sharing.Terms("read", None)
+WRITE = sharing.Terms("write", None)
 
 
 @pytest.fixture
@@ -34,9 +39,9 @@ def restored_from(database, team, request, tmp_path):
     """Return a context manager that restores a backup into a new database, which `team` then uses."""
 
     @contextmanager
-    def restore_into_new(data):
+    def restore_into_new(data, *, with_keys=False):
         with another_database(request, "postgres" if database.is_postgres else "sqlite", tmp_path / "new") as restored:
-            restore(restored, data)
+            restored.run(restoring.restore, io.BytesIO(data), "boss", with_keys=with_keys)
             team.db = restored
             yield restored
 
@@ -45,6 +50,21 @@ def restored_from(database, team, request, tmp_path):
 
 def list_states(team):
     return sorted((link.name, link.state) for link in team.list_links())
+
+
+def add_key(team, *folder):
+    options = AccessKeyOptions("script", folder=folder)
+    return team.db.run(access_keys.create_own, team.owner, options, new_id(), LIMITS).key_id
+
+
+def back_up_with_keys(database):
+    file = io.BytesIO()
+    database.read(backup.write, file, "test", with_keys=True)
+    return file.getvalue()
+
+
+def list_suspended_people(database):
+    return sorted(database.rows("SELECT email, permission FROM share WHERE is_suspended AND is_suspended_by_move"))
 
 
 def test_link_to_a_deleted_file_does_not_return_in_a_folder_that_moved_to_managers_only(database, team, alice):
@@ -100,6 +120,114 @@ def test_link_that_was_made_through_a_subfolder_share_is_suspended(database, tea
     team.link(team.owner, folder_id)
     database.sql(f"UPDATE link SET creator_share_id = '{share_id}'")
     assert list_states(team) == [("Books", "suspended")]
+
+
+def test_arrival_only_spares_shares_that_a_manager_holds(database, team, alice, bob):
+    folder_id = database.mkdir(alice, "Clients", team.folder_id)
+    for email in (alice.email, bob.email):
+        database.run(sharing.share, team.owner, folder_id, email, READ)
+    # Bob changed his address before he accepted, and Alice has the old one now.
+    database.sql(f"UPDATE share SET typed_email = '{alice.email}', consent = 'waiting' WHERE email = '{bob.email}'")
+    team.move(folder_id, team.managers_folder_id)
+    assert list_suspended_people(database) == [(bob.email, "read")]
+
+
+def test_changing_a_suspended_persons_role_does_not_turn_their_share_back_on(database, team, alice, bob):
+    folder_id = database.mkdir(alice, "Clients", team.folder_id)
+    share_id = database.run(sharing.share, team.owner, folder_id, bob.email, WRITE)
+    team.move(folder_id, team.managers_folder_id)
+    database.run(sharing.share, team.owner, folder_id, bob.email, READ, expected_id=share_id)
+    assert list_suspended_people(database) == [(bob.email, "read")]
+    database.run(sharing.share, team.owner, folder_id, bob.email, READ, expected_id=share_id)
+    assert list_suspended_people(database) == []
+
+
+def test_suspended_editor_who_is_added_again_as_a_viewer_cannot_edit(database, team, alice, bob):
+    folder_id = database.mkdir(alice, "Clients", team.folder_id)
+    database.run(sharing.share, team.owner, folder_id, bob.email, WRITE)
+    team.move(folder_id, team.managers_folder_id)
+    added = database.run(sharing.share_with_all, team.owner, folder_id, [bob.email], READ, notify=False)
+    assert (added.shared, added.already_members) == ([bob.email], [])
+    assert database.read(tree.resolve_entry, bob, folder_id).permission == "read"
+
+
+def test_file_that_was_moved_onto_one_in_managers_only_does_not_return(database, team, alice, restored_from):
+    source_id = database.put(alice, "pay", 2, parent_id=team.folder_id)
+    target_id = database.put(alice, "pay", 1, parent_id=team.managers_folder_id)
+    data, moment = back_up(database), database.run(now)
+    source, target = (database.read(tree.resolve_entry, alice, each) for each in (source_id, target_id))
+    database.run(saves.overwrite, alice, source, target, LIMITS, is_move=True)
+    team.rewind(moment)
+    assert (team.list_paths(), team.get_size(target_id)) == (["/Managers only/pay"], 2)
+    records = journal_records(database)
+    with restored_from(data) as restored:
+        restored.run(revocation_replay.replay, records)
+        assert team.list_paths() == ["/Managers only/pay", "/Managers only/pay (2)"]
+
+
+def test_folder_with_thousands_of_links_arrives_in_one_transaction(database, team, alice):
+    folder_id = database.mkdir(alice, "Payslips", team.folder_id)
+    file_id = database.put(alice, "first", 1, parent_id=folder_id)
+    team.link(team.owner, file_id)
+    for statement in clone_statements(file_id, [folder_id], 5000):
+        database.sql(statement)
+    (link,) = database.read(lambda: list(Link.select().dicts()))
+    clone_ids = database.rows(f"SELECT entry_id FROM entry WHERE parent_id = '{folder_id}' AND name <> 'first'")
+    clones = [link | {"link_id": new_id(), "digest": new_id(), "entry": entry_id} for (entry_id,) in clone_ids]
+    for start in range(0, len(clones), 500):
+        database.run(lambda start=start: Link.insert_many(clones[start : start + 500]).execute())
+    team.move(folder_id, team.managers_folder_id)
+    assert database.rows("SELECT COUNT(*) FROM link WHERE is_suspended") == [(5001,)]
+
+
+def replay_from(source, restored, later_data, records):
+    if source == "later backup":
+        later = restored_access.read_later_backup(io.BytesIO(later_data))
+        restored.run(restored_access.apply_later_backup, later, "boss")
+    else:
+        restored.run(revocation_replay.replay, records)
+
+
+@pytest.mark.parametrize("source", ["journal", "later backup"])
+def test_restore_does_not_spare_the_share_of_a_former_manager(database, team, alice, bob, restored_from, source):
+    team.set_role(bob.email, TeamRole.MANAGER)
+    folder_id = database.mkdir(alice, "Payroll", team.folder_id)
+    database.run(sharing.share, team.owner, folder_id, bob.email, WRITE)
+    data = back_up(database)
+    team.set_role(bob.email, TeamRole.VIEWER)
+    team.move(folder_id, team.managers_folder_id)
+    later = back_up(database), journal_records(database)
+    with restored_from(data) as restored:
+        replay_from(source, restored, *later)
+        assert list_suspended_people(restored) == [(bob.email, "write")]
+
+
+@pytest.mark.parametrize("source", ["journal", "later backup"])
+def test_restore_does_not_turn_on_what_a_move_suspended(database, team, alice, bob, restored_from, source):
+    folder_id = database.mkdir(alice, "Payroll", team.managers_folder_id)
+    database.run(sharing.share, team.owner, folder_id, bob.email, READ)
+    team.link(team.owner, folder_id)
+    data = back_up(database)
+    for parent_id in (team.folder_id, team.managers_folder_id):
+        team.move(folder_id, parent_id)
+    later = back_up(database), journal_records(database)
+    with restored_from(data) as restored:
+        replay_from(source, restored, *later)
+        restored.run(restored_access.set_suspended, restored_access.AccessSelection(), "boss", is_suspended=False)
+        assert list_suspended_people(restored) == [(bob.email, "read")]
+        assert list_states(team) == [("Payroll", "suspended")]
+
+
+def test_restore_does_not_turn_on_a_key_that_a_move_suspended(database, team, alice, restored_from):
+    folder_id = database.mkdir(alice, "Clients", team.folder_id)
+    add_key(team, "Design", "Clients")
+    data = back_up_with_keys(database)
+    for parent_id in (team.managers_folder_id, team.folder_id):
+        team.move(folder_id, parent_id)
+    records = read_records(io.BytesIO(back_up_with_keys(database)))
+    with restored_from(data, with_keys=True) as restored:
+        restored.run(revocation_replay.replay, records)
+        assert restored.rows("SELECT name FROM access_key WHERE is_suspended") == [("script",)]
 
 
 def test_admin_cannot_resume_what_a_move_suspended(database, team, alice, bob, restored_from):
