@@ -17,6 +17,8 @@ from cloudgrpc.gateway.meta.links import links
 from cloudgrpc.gateway.meta.links.models import Link
 from cloudgrpc.gateway.meta.models import new_id
 from cloudgrpc.gateway.meta.sharing import sharing
+from cloudgrpc.gateway.meta.webdav import write_operations
+from cloudgrpc.gateway.meta.webdav.path_lookup import DavRequest
 from support.metadata.backups import another_database, back_up, find_faults, journal_records, read_records
 from support.metadata.design_team import DesignTeam
 from support.metadata.large_folder import clone_statements
@@ -111,6 +113,23 @@ def test_arrival_takes_only_its_own_items_out_of_a_selection(database, team, ali
     team.move(folder_id, team.managers_folder_id)
     assert database.rows("SELECT entry_id FROM album_member") == [(other_id,)]
     assert [link.state for link in team.list_links()] == ["active"]
+
+
+def test_file_that_arrives_alone_leaves_its_selection(database, team, alice):
+    pay_id, menu_id = (database.put(alice, name, 1, parent_id=team.folder_id) for name in ("pay", "menu"))
+    target = links.LinkTarget(entry_ids=[pay_id, menu_id])
+    database.run(links.create, team.owner, target, {}, LINK_POLICY, digest=new_id(), sealed_token="")
+    team.move(pay_id, team.managers_folder_id)
+    assert database.rows("SELECT entry_id FROM album_member") == [(menu_id,)]
+
+
+def test_sync_app_only_copies_to_another_teams_managers_only(database, team, alice):
+    other = DesignTeam(database, alice, "Sales")
+    database.put(alice, "rates", 1, parent_id=team.folder_id)
+    request = DavRequest(alice, ("shared", "design", "Design", "rates"), is_by_app=True)
+    destination = write_operations.DavDestination(("shared", "sales", "Managers only", "rates"), may_replace=False)
+    database.run(write_operations.move, request, destination, LIMITS)
+    assert (team.list_paths(), other.list_paths()) == (["/Design/rates"], ["/Managers only/rates"])
 
 
 def test_link_that_was_made_through_a_subfolder_share_is_suspended(database, team, alice, bob):
@@ -297,6 +316,23 @@ def test_restore_returns_whatever_was_last_in_managers_only(database, team, alic
         assert list_states(team) == [("Clients", "suspended")]
         assert restored.rows("SELECT 1 FROM listed_notice WHERE kind = 'returned_to_managers'")
         assert find_faults(restored) == []
+
+
+def test_restore_avoids_a_folder_that_has_a_key_or_is_still_in_the_team_folder(database, team, alice, restored_from):
+    pay_id, tax_id = (database.put(alice, name, 1, parent_id=team.folder_id) for name in ("pay", "tax"))
+    books_id = database.mkdir(alice, "Books", team.managers_folder_id)
+    add_key(team, "Managers only", "Books")
+    staff_id = database.mkdir(alice, "Staff", team.folder_id)
+    data = back_up_with_keys(database)
+    team.move(staff_id, team.managers_folder_id)
+    # The folder's own move has expired, so it stays in the team folder.
+    database.age("team_placement", "recorded_at", revocations.RETENTION_US + DAY_US)
+    team.move(pay_id, staff_id)
+    team.move(tax_id, books_id)
+    records = journal_records(database)
+    with restored_from(data, with_keys=True) as restored:
+        restored.run(revocation_replay.replay, records)
+        assert team.list_paths() == ["/Design/Staff", *(f"/Managers only/{name}" for name in ("Books", "pay", "tax"))]
 
 
 def test_replay_does_not_undo_a_move_that_a_manager_made_after_the_restore(database, team, alice, restored_from):
