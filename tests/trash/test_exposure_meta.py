@@ -169,6 +169,31 @@ def test_version_replaced_in_managers_only_stays_hidden_when_access_is_turned_ba
         assert visible_sizes(database, key, file_id) == [FINAL]
 
 
+@pytest.mark.parametrize("grant", ["link", "share"])
+def test_draft_replaced_during_any_suspension_stays_hidden(database, alice, bob, grant):
+    folder_id = database.mkdir(alice, "Client")
+    publish(database, alice, folder_id) if grant == "link" else share(database, alice, folder_id, bob)
+    database.sql(f"UPDATE {grant} SET is_suspended = TRUE")
+    file_id = add_edited_file(database, alice, folder_id)
+    if grant == "link":
+        database.run(links.change, alice, database.rows("SELECT link_id FROM link")[0][0], {}, POLICY)
+    else:
+        share(database, alice, folder_id, bob)
+        assert visible_sizes(database, bob, file_id) == [FINAL]
+    assert list_unseen(database, alice, file_id) == [DRAFT]
+
+
+def test_turning_a_key_back_on_hides_nothing_from_other_readers(database, team, alice, bob):
+    folder_id = database.mkdir(alice, "Client", team.folder_id)
+    add_folder_key(database, team.owner, folder_id)
+    team.move(folder_id, team.managers_folder_id)
+    share(database, team.owner, folder_id, bob)
+    file_id = add_edited_file(database, alice, folder_id)
+    database.run(access_keys.resume, team.owner.account_id, "client")
+    assert visible_sizes(database, bob, file_id) == [FINAL, DRAFT]
+    assert list_unseen(database, team.owner, file_id) == []
+
+
 def test_folder_key_does_not_hold_back_a_rewind(database, alice):
     folder_id = database.mkdir(alice, "app")
     database.put(alice, "plan", DRAFT, parent_id=folder_id)

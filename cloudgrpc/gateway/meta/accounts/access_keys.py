@@ -35,7 +35,7 @@ from cloudgrpc.gateway.meta.files import changes, tree
 from cloudgrpc.gateway.meta.links import links
 from cloudgrpc.gateway.meta.links.models import Link
 from cloudgrpc.gateway.meta.models import new_id
-from cloudgrpc.gateway.meta.sharing import contacts, exposure
+from cloudgrpc.gateway.meta.sharing import contacts
 from cloudgrpc.gateway.meta.sharing.models import Share
 from cloudgrpc.gateway.meta.teams import roles
 from cloudgrpc.gateway.meta.transfers import uploads
@@ -216,8 +216,7 @@ def resume(account_id: str, name: str, **cause: Unpack[events.EventCause]) -> Li
     tree.lock([account_id])
     key = _find(account_id, name)
     if key.is_suspended:
-        AccessKey.update(is_suspended=False).where(AccessKey.key_id == key.key_id).execute()
-        exposure.record_resumption(key.folder_id)
+        AccessKey.update(is_suspended=False, reopened_at=now()).where(AccessKey.key_id == key.key_id).execute()
         events.record(kinds.AccessKeyResumed(name=key.name, key_id=key.key_id), account_id=account_id, **cause)
     return _to_listed_key(users.find(account_id), AccessKey.get_by_id(key.key_id))
 

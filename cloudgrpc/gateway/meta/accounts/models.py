@@ -262,6 +262,8 @@ class AccessKey(Table):
     creator_email = TextField(default="")
     # Whether a team's key has stopped working because its folder moved to Managers only. A manager can resume it.
     is_suspended = BooleanField(default=False)
+    # When the key was last resumed. It can't open the versions that were replaced earlier.
+    reopened_at = BigIntegerField(default=0)
     is_by_operator = BooleanField()
     created_at = BigIntegerField()
     # Null if the key never expires.

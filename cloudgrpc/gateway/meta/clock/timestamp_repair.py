@@ -15,6 +15,7 @@ a limit, because a future value has only the following effect:
     FreedName.vacated_at        makes a save create a new file, or continue the old one once the clock reaches it
     FormerState.ended_at, FormerState.created_at, Rewind.target_at make a rewind undo more, as its preview shows
     Link.reopened_at, AlbumMember.added_at make a rewind withhold more, as its preview also shows
+    Share.reopened_at, AccessKey.reopened_at hide more previous versions, and the first makes a rewind withhold more
     RewindHold.held_at          protects nothing until its hold ends
     DisplacedEntry.trashed_at, DisplacedEntry.restored_at let a restored entry follow its folder for longer
     Cluster.backup_made_at      changes which days are reconciled with Campay after a restore

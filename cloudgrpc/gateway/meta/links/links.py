@@ -38,7 +38,6 @@ from cloudgrpc.gateway.meta.links import albums, takedowns
 from cloudgrpc.gateway.meta.links.models import Album, Link
 from cloudgrpc.gateway.meta.models import new_id
 from cloudgrpc.gateway.meta.photos import video_copies
-from cloudgrpc.gateway.meta.sharing import exposure
 from cloudgrpc.gateway.meta.teams import link_creators, roles
 
 if TYPE_CHECKING:
@@ -232,14 +231,12 @@ def change(principal: Principal, link_id: str, overrides: TermOverrides, policy:
     Link.update(**asdict(options)).where(Link.link_id == link.link_id).execute()
     if resumes or not is_for_team:
         _resume(principal, link.link_id)
-        if link.is_suspended_by_move:
-            exposure.record_resumption(link.entry_id)
     # Record a revocation so that restoring a backup doesn't bring back the old terms.
     revocations.record(RevocationKind.LINK, link.link_id)
-    # An expired or upload-only link wasn't showing anything. `reopened_at` lets rewinds and restores treat its visitors
-    # as a new audience, who must not see anything that was deleted or replaced earlier.
+    # A suspended, expired or upload-only link wasn't showing anything. `reopened_at` lets rewinds and restores treat
+    # its visitors as a new audience, who must not see anything that was deleted or replaced earlier.
     has_expired = link.terms.until_at is not None and link.terms.until_at <= now()
-    if has_expired or link.terms.access == "drop":
+    if resumes or has_expired or link.terms.access == "drop":
         Link.update(reopened_at=now()).where(Link.link_id == link.link_id).execute()
     return _record_event(kinds.LinkChanged, principal, link.link_id)
 

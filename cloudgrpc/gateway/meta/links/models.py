@@ -104,7 +104,8 @@ class Link(Table):
     sent_bytes = BigIntegerField(default=0)
     # Whether an admin has taken the link down. Only an admin can undo this.
     is_taken_down = BooleanField(default=False)
-    # When the link last started showing its entry again after being expired or upload-only. See `files.audiences`.
+    # When the link last started showing its entry again after being suspended, expired or upload-only. See
+    # `files.audiences`.
     reopened_at = BigIntegerField(default=0)
     # For a file request in a private folder: the shared folder that it collects files for, which may no longer exist.
     for_folder_id = TextField(default="")

@@ -10,6 +10,8 @@ STATEMENTS = [
     "CREATE INDEX team_placement_recorded_at ON team_placement (recorded_at)",
     "ALTER TABLE access_key ADD COLUMN is_suspended BOOLEAN NOT NULL DEFAULT FALSE",
     "ALTER TABLE share ADD COLUMN is_suspended_by_move BOOLEAN NOT NULL DEFAULT FALSE",
+    "ALTER TABLE access_key ADD COLUMN reopened_at BIGINT NOT NULL DEFAULT 0",
+    "ALTER TABLE share ADD COLUMN reopened_at BIGINT NOT NULL DEFAULT 0",
     "ALTER TABLE link ADD COLUMN is_suspended_by_move BOOLEAN NOT NULL DEFAULT FALSE",
     "ALTER TABLE link ADD COLUMN resumed_by_email TEXT NOT NULL DEFAULT ''",
 ]

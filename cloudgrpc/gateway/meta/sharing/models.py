@@ -43,6 +43,9 @@ class Share(Table):
     # manager can resume it.
     is_suspended_by_move = BooleanField(default=False)
 
+    # When the share was last resumed. It showed nothing while it was suspended. See `files.audiences`.
+    reopened_at = BigIntegerField(default=0)
+
     # The recipient's response: one of the values in `core.sharing.consent`.
     consent = TextField(default=ACCEPTED)
 

@@ -37,7 +37,6 @@ from cloudgrpc.gateway.meta.models import new_id
 from cloudgrpc.gateway.meta.prepared import fetch_records
 from cloudgrpc.gateway.meta.sharing import (
     contacts,
-    exposure,
     folder_offers,
     share_names,
     share_tombstones,
@@ -304,8 +303,8 @@ def _save(
             permission=terms.permission, until_at=terms.until_at, is_suspended=stays_off, is_suspended_by_move=stays_off
         )
         change.where(Share.share_id == share_id).execute()
-        if existing.is_suspended_by_move and not stays_off:
-            exposure.record_resumption(entry.entry_id)
+        if existing.is_suspended and not stays_off:
+            Share.update(reopened_at=now()).where(Share.share_id == share_id).execute()
         # Record a revocation so that restoring a backup doesn't bring back the old terms.
         revocations.record(RevocationKind.SHARE, share_id)
     # An accepted share reaches the recipient's sync apps, so it needs a tombstone when it ends.
