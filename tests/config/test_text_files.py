@@ -129,6 +129,12 @@ def test_export_is_read_exactly(text: str, encoding: str, caplog: pytest.LogCapt
     assert not caplog.records
 
 
+@pytest.mark.parametrize("word", ["SALARIÉ·E", "NESCAFÉ®", "PAYÉ€", "YAOUNDÉ\u2013DOUALA", "CARRÉ²", "thaï\u00a0»"])
+def test_french_export_is_read_even_if_an_accent_and_a_symbol_look_like_utf_8(word: str) -> None:
+    text = f"Hélène;{word}\n"
+    assert text_files.decode_export(text.encode("cp1252")) == text
+
+
 def test_byte_that_windows_1252_lacks_does_not_garble_the_rest() -> None:
     assert text_files.decode_any(b"\xe9l\xe8ve \x81").startswith("élève ")
 
@@ -140,7 +146,9 @@ def test_export_with_a_line_added_in_another_encoding_is_rejected(encoding: str)
         text_files.decode_export(content)
 
 
-@pytest.mark.parametrize("name", ["Zoé", "voilà", "O\u2019Neil", "Ma\u014bga", "\u0639\u0644\u064a"])
+@pytest.mark.parametrize(
+    "name", ["Zoé", "voilà", "O\u2019Neil", "Ma\u014bga", "\u0639\u0644\u064a", "SŒUR", "Ada\u00a0Eto", "\ufeffAda"]
+)
 def test_windows_1252_export_with_one_line_in_utf_8_is_rejected(name: str) -> None:
     content = f"{name};a@example.org\r\n".encode() + "Hélène Côté;b@example.org\r\n".encode("cp1252")
     with pytest.raises(text_files.NotUnicodeError, match="line 2 "):

@@ -27,9 +27,9 @@ ASCII_CRLF_AS_UTF_16 = "\u0a0d"
 # Latin-1 accepts any bytes, so the library never has to guess. Its guesses garble short French texts.
 LEGACY_ENCODINGS = ("windows-1252", "latin-1")
 EMPTY_FILES = frozenset({b"", codecs.BOM_UTF8, codecs.BOM_UTF16_LE, codecs.BOM_UTF32_LE})
-# A no-break space, a closing quote or an ellipsis in Windows-1252. After an accent, as in "«CAFÉ»", it happens to be
-# valid UTF-8. After the two excluded bytes, it's the end of a real UTF-8 letter or dash.
-LEGACY_PUNCTUATION = re.compile(rb"(?<![\xc3\x80])[\xa0\xbb\x85\x92\x94]")
+# In Windows-1252, an accented letter and then a symbol or a no-break space, as in "«CAFÉ»", happens to be valid UTF-8.
+# The bytes that start UTF-8's own French letters, punctuation and byte-order mark don't count as accented letters.
+LEGACY_PUNCTUATION = re.compile("(?<=[Ç-áã-ï])(?!»¿)[\u00a0«»“”\u2018\u2019…\u2013—•·°²®€]".encode("windows-1252"))
 
 UNREADABLE_SECRET = TranslatableText("the file is damaged or isn't Unicode text; if you edited it, save it as UTF-8")
 
