@@ -243,6 +243,11 @@ def test_web_page_saved_as_office_file_is_read_as_shown(page):
     assert read_line(page.encode()) == "Société 1 500 FCFA"
 
 
+def test_single_file_web_page_that_is_cut_inside_a_character_keeps_its_accents():
+    page = b"MIME-Version: 1.0\nContent-Type: text/html\nContent-Transfer-Encoding: quoted-printable\n\n"
+    assert read_line(page + b"<p>Soci=C3=A9t=C3=A9 =C3") == "Société"
+
+
 def test_text_file_keeps_its_markup():
     request = TextRequest(100, MAX_LETTERS, is_plain_text=True)
     assert searchable_text.read_text(io.BytesIO(b"<table>&amp;"), request).text == "<table>&amp;"

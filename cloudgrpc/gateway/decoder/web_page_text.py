@@ -89,4 +89,5 @@ def read_web_page(content: bytes, text: str) -> Iterator[str]:
 def _unpack_pages(content: bytes) -> list[str]:
     parts = email.message_from_bytes(content.lstrip(), policy=email.policy.default).walk()
     pages = (part.get_payload(decode=True) for part in parts if part.get_content_type() == "text/html")
-    return [text_files.decode_any(page) for page in pages if isinstance(page, bytes)]
+    # The file may have been cut inside a page, whose own encoding only shows once it's unpacked.
+    return [text_files.decode_any(text_files.drop_cut_character(page)) for page in pages if isinstance(page, bytes)]
