@@ -169,7 +169,6 @@ def test_file_id_gives_no_access_to_another_users_file(app: SyncAppClient) -> No
     assert list(search(app, build_condition("eq", "oc:fileid", number))) == ["/a.jpg"]
 
 
-@pytest.mark.release
 def test_direct_url_needs_no_password_until_it_expires_or_key_is_revoked(make_cluster: Any) -> None:
     movable = make_cluster(nodes=2, movable=True, web_port=free_port(), **IDLE)
     app, direct = SyncAppClient(new_user(movable), for_device=True), "/apps/dav/api/v1/direct"
