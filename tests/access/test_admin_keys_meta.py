@@ -155,6 +155,7 @@ def test_unassignable_role_is_rejected(harness: AdminKeyHarness, role: str) -> N
     assert harness.run(harness.admins.keys()) == []
 
 
+@pytest.mark.both_databases
 def test_concurrent_adds_with_same_name_create_one_key(harness: AdminKeyHarness) -> None:
     results = harness.run_all(*(harness.admins.add(OWNER, "same", "view") for _ in range(6)))
     assert sum(isinstance(result, str) for result in results) == 1

@@ -82,6 +82,7 @@ def restored_from(database, request, tmp_path):
 
 @pytest.mark.lengthy
 @pytest.mark.parametrize("source", ["journal", "later backup"])
+@pytest.mark.both_databases
 def test_replay_reapplies_every_kind_of_revocation_in_any_file_order(database, restored_from, source):
     database.add_node("pool")
     alice, bob, disabled, closed, reopened, moved = (database.enroll() for _ in range(6))

@@ -187,6 +187,7 @@ def reset_when_unused(folder: Path, database: Database | None) -> str:
 
 
 @pytest.mark.parametrize("engine", ["sqlite", "postgres"])
+@pytest.mark.both_databases
 def test_reset_empties_development_database_and_lists_what_is_lost(
     engine: str, request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -502,6 +502,7 @@ def test_deleting_file_during_swap_leaks_no_chunks(database: Meta, alice: Caller
         database.check_consistency(alice)
 
 
+@pytest.mark.both_databases
 def test_sweep_releases_chunk_swapped_in_concurrently(
     database: Meta, alice: Caller, plain_chunk: UnencryptedChunk, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -270,6 +270,7 @@ def test_account_events_are_listed_newest_first_including_unnumbered(database: M
     assert (newest[2].kind, newest[2].number > 0) == ("session.started", True)
 
 
+@pytest.mark.both_databases
 def test_account_lookup_by_id_or_email_and_by_id_when_only_events_remain(database: Meta) -> None:
     alice = database.enroll()
     for identifier in (alice.account_id, alice.email, f" {alice.email.upper()}"):

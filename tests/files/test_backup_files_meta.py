@@ -157,6 +157,7 @@ def test_phone_photo_is_not_backed_up_by_a_copy_that_a_program_may_delete(databa
 
 
 @pytest.mark.parametrize("had_marks", [False, True], ids=["before 0.10.0", "0.10.0"])
+@pytest.mark.both_databases
 def test_upgrade_finds_backup_files_in_history(database, alice, key, folder_id, had_marks):
     database.put(alice, "replaced.jpg", 5, parent_id=folder_id)
     names = "replaced.jpg", "a.jpg", "moved.jpg", "returned.jpg"

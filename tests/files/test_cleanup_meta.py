@@ -112,6 +112,7 @@ def test_largest_files_lists_file_for_drive_owner_not_uploader(database, alice, 
     assert [item.path for item in largest(database, bob)] == ["/own copy"]
 
 
+@pytest.mark.both_databases
 def test_largest_files_includes_files_from_earlier_release_after_upgrade(database, alice, put):
     put("old", "abc")
     database.sql("UPDATE version SET owner_id = ''")

@@ -152,6 +152,7 @@ def test_trashed_file_name_can_be_reused(user: GrpcUser) -> None:
     assert user.names() == ["notes"]
 
 
+@pytest.mark.both_databases
 def test_concurrent_permanent_deletes_free_quota_once(anna: GrpcUser) -> None:
     anna.upload("other", b"123")
     file_id = anna.upload("notes", b"12345").file_id

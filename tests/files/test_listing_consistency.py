@@ -61,6 +61,7 @@ def fill(user: GrpcUser, files: int, folder: str = "") -> list[str]:
     return [item.file_id for start in range(0, files, 64) for item in user.upload_small(*batch[start : start + 64])]
 
 
+@pytest.mark.both_databases
 def test_webdav_lists_each_file_once_during_repeated_renames(anna: GrpcUser) -> None:
     file_ids, dav, is_done = fill(anna, ENTRIES_PER_PAGE + 1), DavClient(anna), threading.Event()
 

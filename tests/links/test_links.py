@@ -209,6 +209,7 @@ def test_disabling_link_stops_download_in_progress(movable_cluster):
             b"".join(pieces)
 
 
+@pytest.mark.both_databases
 def test_download_limit_holds_under_concurrency_and_allows_resume(owner, file):
     link = owner.link(file, max_downloads=1)
     # Warm up with HEAD requests, so that the gateway has all its database connections open for the race below. They
@@ -251,6 +252,7 @@ def test_forged_cookie_or_range_cannot_bypass_download_limit(owner, file):
         assert [fetch(url, **headers).ok for _ in range(3)] == [True, False, False]
 
 
+@pytest.mark.both_databases
 def test_single_download_sends_content_at_most_three_times(owner, folder, browser):
     url = owner.link(folder, max_downloads=1).url
     cookie = f"visitor={browser.get(url).cookies['visitor']}"
@@ -307,6 +309,7 @@ def test_password_protects_every_route_and_changing_it_locks_visitors_out(owner,
     assert requests.get(f"{url}/a.bin?download=1", auth=("", "new")).content == DATA
 
 
+@pytest.mark.both_databases
 def test_drop_box_never_reveals_or_overwrites_files(owner, folder):
     url = owner.link(folder, access="drop").url
     assert "a.bin" not in requests.get(url).text
@@ -336,6 +339,7 @@ def test_visitor_upload_cannot_have_hidden_or_option_like_name(idle_cluster):
     assert set(owner.names(folder)) == {"_cloudgrpcignore", "_rf", "_Jean - a"}
 
 
+@pytest.mark.both_databases
 def test_concurrent_uploads_count_against_quota_and_respect_link_limit(owner):
     folder = owner.mkdir("in")
     link = owner.link(folder, access="drop", max_upload_bytes=3 * len(DATA) + 1)

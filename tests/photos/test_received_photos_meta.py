@@ -42,6 +42,7 @@ def test_copy_of_received_photo_is_hidden_everywhere(database, alice):
 
 
 @pytest.mark.parametrize("was_hidden_by_owner", [False, True])
+@pytest.mark.both_databases
 def test_mark_is_filled_in_from_0_9_0_rows(database, alice, was_hidden_by_owner):
     receive(database, alice, database.mkdir(alice, "Homework"))
     database.sql(f"UPDATE version SET is_hidden_on_arrival = FALSE, is_foreign = {not was_hidden_by_owner}")

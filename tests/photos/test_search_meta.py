@@ -56,6 +56,7 @@ def test_invalid_search_terms_are_rejected(terms):
         PhotoSearch(**terms).check()
 
 
+@pytest.mark.both_databases
 def test_search_by_words_kind_and_date_separately_and_combined(database, alice, bob):
     names = "IMG_20250615_000000.jpg", "VID_20250614_235959.mp4", "IMG_20240614_000000.jpg", "IMG_20240229_120000.jpg"
     next_day, video, year_before, leap_day = (database.put(alice, name, 1) for name in names)
@@ -99,6 +100,7 @@ def test_caption_follows_versions_and_copies_and_is_deleted_with_file(database, 
     assert database.rows("SELECT entry_id FROM caption") == [(file_id,)]
 
 
+@pytest.mark.both_databases
 def test_caption_is_sanitised_and_reimport_does_not_restore_removed_caption(database, alice):
     file_id = database.put(alice, "a.jpg", 1)
     set_caption(database, alice, file_id, Caption("a\0\r\nb" + "é" * MAX_TEXT_BYTES, ("Ada\nObi", "", "Ada Obi")))

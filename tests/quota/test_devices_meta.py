@@ -170,6 +170,7 @@ def test_rejected_device_notifies_again_when_added_storage_is_also_full(database
     assert [kind for kind, _ in new_emails(database)] == ["device_refused"] * 2
 
 
+@pytest.mark.both_databases
 def test_missing_files_are_capped_and_cleared_when_stale_or_key_is_revoked(database: Meta) -> None:
     ada = database.enroll(quota=10)
     phone, other = connect_device(database, ada), connect_device(database, ada, "Other")

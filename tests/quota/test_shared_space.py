@@ -103,6 +103,7 @@ def test_node_created_by_setup_grows_beyond_initial_capacity(make_cluster):
 
 
 @pytest.mark.parametrize(("written_gb", "expected_gb"), [(900, 2000), (100, 100)], ids=["by setup", "by the operator"])
+@pytest.mark.both_databases
 def test_quotas_from_earlier_release_track_disks_if_chosen_by_setup(database, written_gb, expected_gb):
     set_disks(database, 900.6, 950)
     database.run(accounts.create, "a@example.org", "A", written_gb * GIB)

@@ -113,6 +113,7 @@ def test_rewind_does_not_reverse_a_move_to_managers_only_that_commits_late(datab
     assert team.list_paths() == ["/Managers only/pay.old"]
 
 
+@pytest.mark.both_databases
 def test_rewind_that_races_a_move_to_managers_only_leaves_the_file_there(database, team, alice):
     folder_id = database.mkdir(alice, "HR", team.folder_id)
     file_id = database.put(alice, "pay", 1, parent_id=team.folder_id)

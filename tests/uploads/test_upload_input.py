@@ -122,6 +122,7 @@ def test_upload_over_quota_is_rejected_up_front_with_both_sizes(user: GrpcUser) 
     user.delete(user.ls().files[0].file_id, permanent=True)
 
 
+@pytest.mark.both_databases
 def test_concurrent_uploads_never_exceed_quota(anna: GrpcUser) -> None:
     limit_quota(anna, 1000)
 

@@ -97,6 +97,7 @@ def test_retry_succeeds_after_client_cancels_near_last_message(anna: GrpcUser) -
     anna.cluster.wait(lambda: anna.cluster.used_bytes(anna.email) == (6 * len(sent), 0), what="every byte charged once")
 
 
+@pytest.mark.both_databases
 def test_concurrent_uploads_with_same_request_id_create_one_version(anna: GrpcUser) -> None:
     sent = content(100_000)
     for round_ in range(3):
@@ -117,6 +118,7 @@ def test_concurrent_uploads_with_same_request_id_create_one_version(anna: GrpcUs
     assert anna.cluster.used_bytes(anna.email) == (3 * len(sent), 0)
 
 
+@pytest.mark.both_databases
 def test_concurrent_first_uploads_of_same_name_become_versions_of_one_file(anna: GrpcUser) -> None:
     with ThreadPoolExecutor(6) as pool:
         responses = list(pool.map(lambda number: anna.upload("notes", content(number)), range(1, 7)))

@@ -525,6 +525,7 @@ def test_expired_upload_can_only_be_cancelled(database: Meta, alice: Caller) -> 
 
 
 @pytest.mark.parametrize("upload_id", INVALID_IDS)
+@pytest.mark.both_databases
 def test_unknown_or_malformed_upload_id_is_not_found(database: Meta, alice: Caller, upload_id: str) -> None:
     bad_id = upload_id.replace("\0", "?")  # the service layer rejects NUL characters before this point
     for call in (check_call(alice, bad_id), cancel_call(alice, bad_id), finish_call(database, alice, bad_id)):

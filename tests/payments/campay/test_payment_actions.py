@@ -168,6 +168,7 @@ def test_late_success_credits_cancelled_or_failed_payment(buying: SandboxCustome
     assert buying.count_grants() == 1
 
 
+@pytest.mark.both_databases
 def test_concurrent_checks_on_two_gateways_grant_storage_once(buying: SandboxCustomer) -> None:
     payment, before = buying.buy(WAITING), buying.quota()
     buying.settle(payment, "SUCCESSFUL")
@@ -326,6 +327,7 @@ def test_joining_payment_is_rejected_beyond_request_id_limit(buying: SandboxCust
     assert buying.buy(WAITING, request_id="device 0").payment_id == first.payment_id
 
 
+@pytest.mark.both_databases
 def test_concurrent_purchases_of_same_tier_create_one_payment(buying: SandboxCustomer) -> None:
     async def both() -> list[Any]:
         tries = (buying.shop.payments.buy(buying.alice, TIER, "mtn_momo", WAITING, "") for _ in range(6))
@@ -657,6 +659,7 @@ def test_account_removal_racing_with_payment_leaves_no_quota(buying: SandboxCust
         assert is_granted == (buying.reload(payment).state == "completed")
 
 
+@pytest.mark.both_databases
 def test_concurrent_admin_key_guesses_are_rate_limited(buying: SandboxCustomer) -> None:
     admins = AdminKeys(buying.database.database, "the right key of this gateway", 5)
 

@@ -166,6 +166,7 @@ def test_larger_voucher_matches_preview_and_gift_keeps_paid_year(database, amoun
 
 @pytest.mark.lengthy
 @pytest.mark.parametrize("source", ["journal", pytest.param("later backup", marks=pytest.mark.lengthy)])
+@pytest.mark.both_databases
 def test_replay_restores_payments_refunds_and_new_customers_once(database, request, tmp_path, source):
     alice, permanent = database.enroll(100), replace(MONTH, tier_id="lasting", days=0)
     refunded, open_then = buy(database, alice, permanent), begin(database, alice)
