@@ -224,14 +224,12 @@ def test_restore_without_its_folder_goes_to_managers_only(team, anna):
     assert call(team.owner, "RestoreFile", file_id=file_ids[1], target_folder_id="").path == "/Managers only/b.txt"
 
 
-def test_restore_after_a_member_joined_only_needs_confirming(team, anna):
+def test_restore_after_a_member_joined_needs_no_confirmation(team, anna):
     file_id = anna.upload("a.txt", b"a", folder=team.folder_id).file_id
     anna.delete(file_id)
     newcomer = team.add(new_user(anna.cluster))
     assert newcomer.email in {grant.email for grant in team.owner.preview_access("restore", file_id).gained.grants}
-    with rejected("FAILED_PRECONDITION", "would_reveal"):
-        call(team.owner, "RestoreFile", file_id=file_id, make_room=True)
-    call(team.owner, "RestoreFile", file_id=file_id, reveal=True)
+    call(team.owner, "RestoreFile", file_id=file_id, make_room=True)
     assert newcomer.names(team.folder_id) == ["a.txt"]
 
 
