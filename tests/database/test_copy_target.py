@@ -99,6 +99,12 @@ def execute_sqlite(path: Path, sql: str) -> None:
         connection.execute(sql)
 
 
+def to_sqlite_value(value: object) -> object:
+    if isinstance(value, bool):
+        return int(value)
+    return bytes(value) if isinstance(value, memoryview) else value
+
+
 def read_all_rows(path: Path) -> dict[str, list[tuple[Any, ...]]]:
     with closing(sqlite3.connect(path)) as connection:
         names = [name for (name,) in connection.execute("SELECT name FROM sqlite_master WHERE type = 'table'")]
@@ -126,7 +132,7 @@ def test_copy_of_any_schema_version_is_complete_and_can_be_migrated(
         with closing(sqlite3.connect(path)) as connection:
             columns = [row[1] for row in connection.execute(f"PRAGMA table_info({name})")]
         copied = query_postgres(postgres_database, f"SELECT {', '.join(columns)} FROM {name}")
-        actual = [tuple(int(value) if value is True or value is False else value for value in row) for row in copied]
+        actual = [tuple(map(to_sqlite_value, row)) for row in copied]
         assert sorted(actual, key=repr) == rows, name
     with opened(database_settings(postgres_database), tmp_path) as meta:
         assert meta.run(schema.migrate) == STEPS[STEPS.index(step) + 1 :]
@@ -286,12 +292,12 @@ def test_gateway_waiting_for_copy_does_not_start_if_copy_is_interrupted(
 def test_copy_never_overwrites_existing_cluster(latest_db: Path, postgres_database: Database, tmp_path: Path) -> None:
     copy_database(latest_db, postgres_database)
     with pytest.raises(
-        DatabaseNotEmpty, match=r"earlier copy of this server's database \(accounts: 8, nodes: 2"
+        DatabaseNotEmpty, match=r"earlier copy of this server's database \(accounts: 13, nodes: 2"
     ) as own:
         copy_database(latest_db, postgres_database)
     assert own.value.advice.startswith("Start the gateway")
     other = unpack_database(ARCHIVED_STEPS[0], tmp_path / "other")
-    with pytest.raises(DatabaseNotEmpty, match=r"a server's database \(accounts: 8") as foreign:
+    with pytest.raises(DatabaseNotEmpty, match=r"a server's database \(accounts: 13") as foreign:
         copy_database(other, postgres_database)
     assert foreign.value.advice.startswith("Create an empty database")
 
